@@ -101,6 +101,26 @@ const rows = {
     isRetried: true,
   },
 
+  // HTTP routes
+  'http-route-refused': {
+    effect: 'responds with 503 on some HTTP routes',
+    fix: 'Upgrade the node to the version of the managers, or simplify the rules of those routes.',
+    affects: ({ ID }, ids) => ids.includes(ID),
+  },
+  'http-certificate-unusable': {
+    effect: 'cannot load a TLS certificate, so HTTPS fails for its name',
+    fix: 'Replace the certificate with one that has a common key type, such as ECDSA P-256 or RSA 2048.',
+  },
+  'basic-auth-failing': {
+    effect: 'cannot check passwords, so routes with basic authentication reject new logins',
+    fix: 'Check that the node has free memory, and may start another thread. It tries again at the next login.',
+  },
+  'http-proxy-unreachable': {
+    effect: 'cannot forward HTTP requests to a proxy node',
+    fix: 'Allow connections from this node to ports 80 and 443 of the proxy nodes.',
+    isRetried: true,
+  },
+
   // Firewalls
 
   // Overlay networks

@@ -1,5 +1,6 @@
 import { ShoalError } from '../../../model/errors.js';
 import type { ControlReport } from '../process/control-messages.js';
+import { proxyLimitationCodes } from '../proxy/configuration.js';
 
 type Check = (value: unknown) => boolean;
 
@@ -21,6 +22,8 @@ const shape =
     value !== null &&
     Object.entries(fields).every(([name, check]) => check(Reflect.get(value, name)));
 
+const limitation = optional(shape({ reason: text, subjects: listOf(text) }));
+
 const isReport = shape({
   answers: optional(amount),
   error: optional(text),
@@ -30,6 +33,7 @@ const isReport = shape({
       isRetiring: flag,
       failedPorts: listOf(shape({ port: amount, code: text })),
       drainingTasks: listOf(text),
+      limitations: optional(shape(Object.fromEntries(proxyLimitationCodes.map((code) => [code, limitation])))),
     }),
   ),
   traffic: optional(

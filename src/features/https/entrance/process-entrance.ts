@@ -8,7 +8,7 @@ import type { BlockedPort } from '../../../network/firewall/cluster-ports.js';
 import type { DesiredHttp, HostEntrance, HostEntranceOptions } from '../../../network/http-entrance.js';
 import type { RecentTraffic } from '../../../network/traffic/node-traffic.js';
 import { type ControlReport, type EntranceIdentity, portsOfIdentity } from '../process/control-messages.js';
-import type { HostTraffic, ProxyConfiguration } from '../proxy/configuration.js';
+import { type HostTraffic, type ProxyConfiguration, proxyLimitationCodes } from '../proxy/configuration.js';
 import { EntranceProcesses } from './entrance-processes.js';
 import { EntranceLog, portProblem } from './entrance-reports.js';
 import { HostMetrics } from './host-metrics.js';
@@ -56,6 +56,7 @@ export class ProcessEntrance implements HostEntrance {
   #cancelCheck: (() => void) | undefined;
   #closedPorts: readonly BlockedPort[] = [];
   #isClosed = false;
+  #controlFailure = '';
   readonly #build: string;
   readonly #limits: typeof defaultLimits;
   readonly #processes: EntranceProcesses;
@@ -123,13 +124,21 @@ export class ProcessEntrance implements HostEntrance {
   }
 
   #change(work: () => Promise<void>): Promise<void> {
-    const { log } = this.options;
+    const { log, limitations } = this.options;
     const isAdoption = this.#desired === undefined;
     return this.#changes.run(async () => {
       if (this.#isClosed && !isAdoption) return;
-      await work().catch((error) =>
-        log.error('could not control the process of HTTP routes', { reason: messageOf(error) }),
-      );
+      try {
+        await work();
+        this.#controlFailure = '';
+      } catch (error) {
+        log.error('could not control the process of HTTP routes', { reason: messageOf(error) });
+        this.#controlFailure = `the routes could not be applied: ${messageOf(error)}`;
+      }
+      for (const code of proxyLimitationCodes) {
+        const limitation = this.#processes.current?.status.limitations?.[code];
+        limitations?.set(code, limitation?.reason, limitation?.subjects);
+      }
       this.#updateDraining();
       this.#updateState();
       this.#scheduleCheck();
@@ -223,7 +232,11 @@ export class ProcessEntrance implements HostEntrance {
     const { identity, failedPorts = [] } = current?.status ?? {};
     const role = this.#desired?.http.settings.Role ?? identity?.role ?? 'off';
     if (role === 'off') return null;
-    const problems = [failure, ...failedPorts.map((failed) => portProblem(failed, this.options.publishAddress))];
+    const problems = [
+      failure,
+      this.#controlFailure,
+      ...failedPorts.map((failed) => portProblem(failed, this.options.publishAddress)),
+    ];
     const [closed] = this.#closedPorts;
     return {
       Role: identity?.role ?? role,

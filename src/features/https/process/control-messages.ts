@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import type { ProxyTraffic } from '../proxy/configuration.js';
+import type { ProxyLimitations, ProxyTraffic } from '../proxy/configuration.js';
 import type { ConfigurationChange } from './configuration-change.js';
 
 // What the daemon and the entrance's process say to each other: one JSON text a line. After an upgrade the daemon controls a process of the former
@@ -33,6 +33,8 @@ export interface ProcessStatus {
   /** The ports at which it could not listen, with the system's error codes. */
   failedPorts: { port: number; code: string }[];
   drainingTasks: readonly string[];
+  /** A process of 0.3.0 reports none. */
+  limitations?: ProxyLimitations | undefined;
 }
 
 /** From the process, which may send any part at any time. */

@@ -50,6 +50,7 @@ export class EntranceService {
       isRetiring: this.#isRetiring,
       failedPorts: this.#listeners.failedPorts,
       drainingTasks: this.#server?.drainingTasks() ?? [],
+      limitations: this.#server?.limitations(),
     };
   }
 

@@ -4,7 +4,13 @@ import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import type { HttpSettings } from '../../../model/types.js';
 import { descriptorLimit, limitsFor } from '../../../network/user-space/connection-limit.js';
 import { clientKeyOf } from '../proxy/clients/shares.js';
-import type { ConnectionServer, ProxyConfiguration, ProxyTraffic } from '../proxy/configuration.js';
+import {
+  type ConnectionServer,
+  type ProxyConfiguration,
+  type ProxyLimitations,
+  type ProxyTraffic,
+  proxyLimitation,
+} from '../proxy/configuration.js';
 import { ProxyDialer } from './proxy-dialer.js';
 import { signedProxyHeader } from './proxy-header.js';
 
@@ -31,6 +37,9 @@ export class TcpForwarder implements ConnectionServer {
   readonly #countByClient = new Map<string, number>();
   /** Of former proxies: cancels the end of their connections. */
   readonly #departures = new Map<string, () => void>();
+  /** By port: why the last connection reached no proxy. */
+  readonly #unreachable = new Map<number, string>();
+  readonly #probedPorts = new Set<number>();
   #onEmpty = () => {};
 
   constructor(private readonly options: TcpForwarderOptions) {
@@ -56,6 +65,20 @@ export class TcpForwarder implements ConnectionServer {
     this.#dialer.addresses = addresses;
   }
 
+  /** Also tries the failed ports again, so that the limitation ends without a client. */
+  limitations(): ProxyLimitations {
+    for (const port of this.#unreachable.keys()) {
+      if (this.#probedPorts.has(port)) continue;
+      this.#probedPorts.add(port);
+      this.#dialer.dial(port, (proxy) => {
+        this.#probedPorts.delete(port);
+        if (proxy !== undefined) this.#unreachable.delete(port);
+        proxy?.destroy();
+      });
+    }
+    return { 'http-proxy-unreachable': proxyLimitation([...this.#unreachable.values()]) };
+  }
+
   accept(
     client: Socket,
     { isSecure, clientAddress, hops = 0 }: { isSecure: boolean; clientAddress: string; hops?: number },
@@ -71,10 +94,11 @@ export class TcpForwarder implements ConnectionServer {
     this.#count(key, 1);
     const port = isSecure ? this.#settings!.SecurePort : this.#settings!.PlainPort;
     const giveUp = this.#dialer.dial(port, (proxy, address) => {
+      this.#unreachable.delete(port);
       if (proxy === undefined) {
-        this.options.log(
-          `no proxy accepts connections at port ${port}; tried: ${this.#dialer.addresses.join(', ') || 'none'}`,
-        );
+        const reason = `no proxy accepts connections at port ${port}; tried: ${this.#dialer.addresses.join(', ') || 'none'}`;
+        this.#unreachable.set(port, reason);
+        this.options.log(reason);
         client.destroy();
         return;
       }

@@ -40,6 +40,25 @@ export interface ProxyTraffic {
   hosts: HostTraffic[];
 }
 
+export const proxyLimitationCodes = [
+  'http-route-refused',
+  'http-certificate-unusable',
+  'basic-auth-failing',
+  'http-proxy-unreachable',
+] as const;
+
+/** What the process cannot do at present: the arguments of `NodeLimitations.set`. */
+export type ProxyLimitations = {
+  [Code in (typeof proxyLimitationCodes)[number]]?: { reason: string; subjects: string[] } | undefined;
+};
+
+/** Undefined without reasons. It is cut to what the daemon accepts in a report. */
+export function proxyLimitation(reasons: readonly string[], subjects: readonly string[] = []) {
+  return reasons.length === 0
+    ? undefined
+    : { reason: reasons.join('; ').slice(0, 1_000), subjects: [...new Set(subjects)] };
+}
+
 /** What serves the connections that the process accepts: the proxy, or the forwarder of a node that has no keys. */
 export interface ConnectionServer {
   /** From its return no request goes to an endpoint that it does not name. */
@@ -51,6 +70,7 @@ export interface ConnectionServer {
   /** Called when `drainingTasks` has become shorter. */
   onDrained: () => void;
   takeTraffic(): ProxyTraffic;
+  limitations(): ProxyLimitations;
   /** A successor accepts the connections now. Ends those here without losing a request, and resolves when none is left. It is still configured meanwhile. */
   retire(): Promise<void>;
 }

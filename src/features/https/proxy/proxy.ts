@@ -7,10 +7,17 @@ import { createHttp1Server } from './clients/http1.js';
 import { startHttp2Session } from './clients/http2.js';
 import { allowanceOf, clientKeyOf, ProxyShare } from './clients/shares.js';
 import { TlsTerminator } from './clients/tls.js';
-import type { ConnectionServer, ProxyConfiguration, ProxyTraffic } from './configuration.js';
+import {
+  type ConnectionServer,
+  type ProxyConfiguration,
+  type ProxyLimitations,
+  type ProxyTraffic,
+  proxyLimitation,
+} from './configuration.js';
 import { proxyLimits } from './limits.js';
 import { type ProxyOptions, ProxyState } from './proxy-state.js';
 import { Reply } from './reply.js';
+import { hashingFailures } from './routing/hashing-thread.js';
 import { subnetTest } from './routing/subnets.js';
 import { failRequest, serveRequest } from './serve-request.js';
 
@@ -85,6 +92,18 @@ class HttpProxy implements ConnectionServer {
     const awaited = [...state.awaited];
     state.awaited.clear();
     return { tasks: state.backends.takeTraffic(), awaited, hosts: state.takeHosts() };
+  }
+
+  limitations(): ProxyLimitations {
+    const routes = this.state.router.unsupportedRoutes();
+    return {
+      'http-route-refused': proxyLimitation(
+        routes.length === 0 ? [] : ['a rule, pattern or middleware is not supported by this version'],
+        routes.map(({ ServiceID }) => ServiceID),
+      ),
+      'http-certificate-unusable': proxyLimitation(this.tls.failures()),
+      'basic-auth-failing': proxyLimitation(hashingFailures()),
+    };
   }
 
   async retire(): Promise<void> {

@@ -48,6 +48,7 @@ export class TlsTerminator {
   private ticketKey: Buffer = Buffer.alloc(0);
   /** Made at the first handshake: a thousand would take a second. Null: it cannot be used. */
   private readonly contexts = new WeakMap<ServedCertificate, SecureContext | null>();
+  private readonly errors = new WeakMap<ServedCertificate, string>();
   /** By the certificate for clients that name no host, as those of an address do. */
   private readonly servers = new Map<ServedCertificate | undefined, Server>();
   private readonly handshakes = new Map<string, (socket: TLSSocket) => void>();
@@ -60,6 +61,11 @@ export class TlsTerminator {
     if (!this.ticketKey.equals(ticketKey)) this.servers.clear();
     this.ticketKey = Buffer.from(ticketKey);
     for (const one of this.servers.keys()) if (one && !this.ofAddresses.includes(one)) this.servers.delete(one);
+  }
+
+  /** Why current certificates could not be loaded for a handshake. */
+  failures(): string[] {
+    return [...this.certificates.values()].flatMap((certificate) => this.errors.get(certificate) ?? []);
   }
 
   /** A handshake that fails closes `socket`. */
@@ -112,7 +118,9 @@ export class TlsTerminator {
         this.contexts.set(certificate, createSecureContext({ ...tlsOptions, cert, key }));
       } catch (error) {
         this.contexts.set(certificate, null);
-        this.log(`the certificate for ${certificate.ID} cannot be used: ${(error as Error).message}`);
+        const message = `the certificate for ${certificate.ID} cannot be used: ${(error as Error).message}`;
+        this.errors.set(certificate, message);
+        this.log(message);
       }
     }
     return (certificate && this.contexts.get(certificate)) ?? undefined;

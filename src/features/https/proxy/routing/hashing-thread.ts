@@ -30,6 +30,10 @@ interface Thread {
 }
 
 let current: Thread | undefined;
+let failures: string[] = [];
+
+/** Why the last hash could not be computed; empty if it could. */
+export const hashingFailures = (): readonly string[] => failures;
 
 function start(): Thread {
   const worker = new Worker(program, { eval: true, execArgv: [], env: {} });
@@ -47,10 +51,15 @@ function start(): Thread {
 
 /** The hash of the password with the kind, cost and salt of `setting`, which is a hash of bcrypt or MD5 crypt. */
 export function hashInThread(password: string, setting: string): Promise<string> {
-  return new Promise((resolve, reject) => {
+  const hash = new Promise<string>((resolve, reject) => {
     current ??= start();
     current.calls.push({ resolve, reject });
     current.worker.ref();
     current.worker.postMessage([password, setting]);
   });
+  hash.then(
+    () => (failures = []),
+    (error: Error) => (failures = [error.message]),
+  );
+  return hash;
 }

@@ -77,6 +77,13 @@ export class HostRouter {
     this.forAnyHost = this.byName.get('');
   }
 
+  /** Routes that the managers have accepted, but whose rule or steps this process does not understand. */
+  unsupportedRoutes(): HttpRoute[] {
+    return [...this.compiled].flatMap(([route, [first]]) =>
+      route.Refusal === '' && first?.steps === refused ? [route] : [],
+    );
+  }
+
   find(request: RoutedRequest): RouteEntry | undefined {
     const found = this.best(request);
     if (found === undefined) return undefined;
