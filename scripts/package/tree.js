@@ -9,7 +9,6 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -42,10 +41,11 @@ export function layOut(prefix, { architecture, runtime, koffi, version, time_s }
     .replaceAll('@ARCHITECTURE@', architecture.name);
   mkdirSync(join(home, 'bin'));
   writeFileSync(join(home, 'bin/shoal'), launcher, { mode: 0o755 });
-  mkdirSync(join(prefix, 'bin'));
-  symlinkSync('../lib/shoal/bin/shoal', join(prefix, 'bin/shoal'));
+  // Not a link: a new file inherits the SELinux label of its directory, and systemd starts no service from one with that of lib/.
+  addFile(join(home, 'bin/shoal'), join(prefix, 'bin/shoal'), 0o755);
   for (const unit of ['shoal.service', 'shoal.socket'])
     addFile(join('deploy', unit), join(prefix, 'lib/systemd/system', unit));
+  addFile('deploy/docker-stop-timeout.conf', join(prefix, 'lib/systemd/system/docker.service.d/10-shoal.conf'));
   addFile('deploy/docker-socket.conf', join(home, 'deploy/docker-socket.conf'));
   addReference(prefix, time_s);
 }

@@ -99,6 +99,7 @@ describe('the Debian package on a machine with systemd', function () {
     const property = async (name: string) =>
       (await machine.run('systemctl', 'show', '--value', '-p', name, 'shoal')).trim();
     assert.ok((await property('After')).split(' ').includes('docker.service'));
+    assert.match(await property('Environment'), /\bSHOAL_FLAGS=/);
     const pid = await property('MainPID');
     const status = await machine.run('cat', `/proc/${pid}/status`);
     assert.match(status, /^NoNewPrivs:\s+1$/m);
@@ -113,8 +114,20 @@ describe('the Debian package on a machine with systemd', function () {
     assert.match(stderr, /Read-only file system/);
   });
 
-  it('serves again after a restart of the machine', async () => {
+  it("gives a task its grace period beyond systemd's default timeout, and serves again after a restart of the machine", async () => {
+    const defaults = '/run/systemd/system.conf.d';
+    await machine.shell(
+      `mkdir -p ${defaults}; printf '[Manager]\\nDefaultTimeoutStopSec=3\\n' >${defaults}/short.conf`,
+    );
+    await machine.run('systemctl', 'daemon-reload');
+    const script = 'test -e /srv/saved || trap "sleep 20 && touch /srv/saved; exit" TERM; sleep 999 & wait';
+    await machine.shell(
+      `shoal service create --name slow --init --no-healthcheck --stop-grace-period 5m --mount type=bind,src=/srv,dst=/srv --entrypoint sh shoal/web:1 -c '${script}'`,
+    );
     await machine.restart();
+    await machine.run('test', '-e', '/srv/saved');
+    await eventually(async () => (await machine.tryRun('shoal', 'service', 'rm', 'slow')).stderr || undefined);
+    await eventually(async () => (await containersOf('slow', '--all')).join() || undefined);
     assert.equal(await state('shoal'), 'active');
     await serves();
   });

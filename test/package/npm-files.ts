@@ -22,6 +22,7 @@ export function expectedFiles(): string[] {
     'README.md',
     'package.json',
     'deploy/docker-socket.conf',
+    'deploy/docker-stop-timeout.conf',
     'deploy/shoal.service',
     'deploy/shoal.socket',
     'dist/bundle/build.txt',

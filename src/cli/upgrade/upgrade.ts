@@ -12,6 +12,7 @@ import { awaitReady, daemonStatus } from './await-ready.js';
 import { examineNode, stateProblem } from './checks.js';
 import { findDaemon, localSocket } from './daemon-process.js';
 import { restartDaemon } from './restart.js';
+import { restoreSELinuxLabels } from './selinux-labels.js';
 
 const checkFlag = booleanFlag('check', 'Only show versions and problems, and change nothing');
 const forceFlag = booleanFlag('force', 'Restart the daemon despite problems, or if it is up to date', { short: 'f' });
@@ -63,6 +64,8 @@ export const upgrade: CommandSpec = {
     const render = format === '' || format === 'json' ? JSON.stringify : await parseTemplate(format);
 
     const socket = localSocket(context);
+    // First: the next boot starts the new files even if this upgrade is refused.
+    const labelProblem = isCheck ? undefined : await restoreSELinuxLabels();
     const installed = installedBuild();
     const status = await daemonStatus(context);
     const running = status ?? { Version: await runningVersion(context), Build: '' };
@@ -73,7 +76,7 @@ export const upgrade: CommandSpec = {
 
     const daemon = await findDaemon(socket);
     const before = await examineNode(context, Swarm);
-    const problems = [before.problem, await stateProblem(daemon.stateDirectory, before.unlockKey)].filter(
+    const problems = [labelProblem, before.problem, await stateProblem(daemon.stateDirectory, before.unlockKey)].filter(
       (problem) => problem !== undefined,
     );
     const report: Report = {

@@ -34,12 +34,15 @@ install_deb() {
   esac
 }
 
+# Writes the package's files below $1 to disk. A power cut could otherwise leave them empty, with no daemon to repair them.
+flush() { (cd "$new" && find . ! -type l -print0) | (cd "$1" && xargs -0 sync); }
+
 install_tar() {
   # Unpacked beside the installation first, which a full disk would otherwise leave in pieces. Links take no room, but need one file system.
   new=$prefix/lib/.shoal-new
   rm -rf "$new"
-  mkdir "$new" && tar -C "$new" -xzf ${packageFileOf('tar')} &&
-    { cp -RlP --remove-destination "$new"/* "$prefix" 2>/dev/null || tar -C "$prefix" -xzf ${packageFileOf('tar')}; }
+  mkdir "$new" && tar -C "$new" -xzf ${packageFileOf('tar')} && flush "$new" &&
+    { cp -RlP --remove-destination "$new"/* "$prefix" 2>/dev/null || tar -C "$prefix" -xzf ${packageFileOf('tar')}; } && flush "$prefix"
   unpacked=$?
   rm -rf "$new"
   [ $unpacked = 0 ] && "$prefix/bin/shoal" \${host:+-H "$host"} upgrade --quiet "$@"
@@ -48,5 +51,5 @@ install_tar() {
 "install_$kind" "$@"
 code=$?
 [ $code != 0 ] || rm -f ${upgradeFiles.held} ${packageFileOf('deb')} ${packageFileOf('tar')}
-echo $code >${upgradeFiles.exitCode}.new && mv ${upgradeFiles.exitCode}.new ${upgradeFiles.exitCode}
+echo $code >${upgradeFiles.exitCode}.new && sync ${upgradeFiles.exitCode}.new && mv ${upgradeFiles.exitCode}.new ${upgradeFiles.exitCode}
 `;

@@ -23,7 +23,7 @@ export async function beginInstall(
   await writeFile(pathOf('script'), installScript);
   await rm(pathOf('exitCode'), { force: true });
   await rm(pathOf('output'), { force: true });
-  await writeFile(pathOf('lastInstall'), JSON.stringify(held));
+  await writeFile(pathOf('lastInstall'), JSON.stringify(held), { flush: true });
   await unit.start(['/bin/sh', pathOf('script'), ...args]);
 }
 
