@@ -16,6 +16,7 @@ import { NodeLimitations } from '../model/node/node-limitations.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
 import { askWeb } from '../security/ask-web.js';
+import { setDefaultProxy } from '../security/outbound-connection.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
 import { proxyWait_ms_max } from '../worker/tasks/proxied-tasks.js';
 import { apiAddresses, tokenTLS } from './api-addresses.js';
@@ -33,6 +34,7 @@ import { readElectionTimeout_ms } from './membership/election-timeout.js';
 import { removeNodeResources, startLocalWorker } from './membership/local-worker.js';
 import { openRaft, prepareRaft } from './membership/raft.js';
 import { type DaemonOptions, defaultDaemonOptions } from './options.js';
+import { daemonProxyFor } from './outbound-proxy.js';
 import { hardenProcess } from './process/hardening.js';
 import { createLog } from './process/log.js';
 import { isMachineStopping } from './process/machine-shutdown.js';
@@ -195,6 +197,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   };
   const build = installedBuild();
   const daemon: Daemon = new Daemon(parts, { ...options, stateDirectory: resolve(options.stateDirectory) }, build);
+  setDefaultProxy((target) => daemonProxyFor(target, daemon.manager()?.view));
   const newHistory = await eventStoreFactory(options.eventStoreURL, () => daemon.clusterID, log);
   const gate = new StartupGate(daemon);
   const api = createApiServer(daemon, {

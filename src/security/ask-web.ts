@@ -1,41 +1,63 @@
-import { type IncomingMessage, request as plainRequest } from 'node:http';
-import { type RequestOptions, request as secureRequest } from 'node:https';
+import { type ClientRequest, type IncomingMessage, request as plainRequest } from 'node:http';
+import { request as secureRequest } from 'node:https';
+import type { Socket } from 'node:net';
 import { messageOf } from '../model/errors.js';
 import type { WebAnswer, WebRequest } from '../model/web-request.js';
+import {
+  connectOutbound,
+  proxyAuthorization,
+  proxyOf,
+  proxyRefusal,
+  type WebConnectionOptions,
+} from './outbound-connection.js';
 
-/** The HTTP client for all servers outside the cluster: see `AskWeb`. `options`: how to connect, such as through a proxy. */
-export const askWeb = (
+/** The HTTP client for all servers outside the cluster: see `AskWeb`. `options.path` is sent instead of the URL's, and is not normalized. */
+export async function askWeb(
   { method, url, headers, body, rootsPEM = [], timeout_ms, answer_bytes_max }: WebRequest,
-  options: RequestOptions = {},
-): Promise<WebAnswer> =>
-  new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(timeout_ms);
-    const fail = (error: unknown) =>
-      reject(new Error(signal.aborted ? `no answer within ${timeout_ms / 1000} s` : reasonOf(error), { cause: error }));
-    const request = new URL(url).protocol === 'http:' ? plainRequest : secureRequest;
-    const ca = rootsPEM.length === 0 ? undefined : [...rootsPEM];
-    request(
-      url,
-      { method, ca, signal, ...options, headers: { 'user-agent': 'shoal', ...headers, ...options.headers } },
-      (answer) => {
-        const texts = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
-        limitedText(answer, answer_bytes_max).then(
-          (text) => resolve({ status: answer.statusCode ?? 0, headers: Object.fromEntries(texts), body: text }),
-          fail,
-        );
+  options: WebConnectionOptions & { path?: string } = {},
+): Promise<WebAnswer> {
+  const target = new URL(url);
+  const isPlain = target.protocol === 'http:';
+  if (!isPlain && target.protocol !== 'https:') throw new Error('only http:// and https:// URLs are supported');
+  const proxy = proxyOf(target, options);
+  const forwarder = isPlain ? proxy : null;
+  const tls = { ...(rootsPEM.length > 0 && { ca: [...rootsPEM] }), ...options.tls };
+  const signal = AbortSignal.timeout(timeout_ms);
+  let socket: Socket | undefined;
+  try {
+    socket = await connectOutbound(target, { ...options, proxy, tls }, signal);
+    const request = (isPlain ? plainRequest : secureRequest)(target, {
+      method,
+      signal,
+      createConnection: () => socket,
+      path: (forwarder ? target.origin : '') + (options.path ?? target.pathname + target.search),
+      headers: {
+        host: target.host,
+        'user-agent': 'shoal',
+        ...headers,
+        ...(forwarder && proxyAuthorization(forwarder)),
       },
-    )
-      .on('error', fail)
-      // Without a listener, Node.js ends the request with neither a response nor an error, and the timeout no longer applies.
-      .on('upgrade', (_, socket) => {
-        socket.destroy();
-        fail(new Error('the server switched protocols (status 101)'));
-      })
-      .end(body);
-  });
+    });
+    const response = await responseTo(request.end(body));
+    const status = response.statusCode ?? 0;
+    if (forwarder && status === 407) throw proxyRefusal(forwarder, status);
+    const texts = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+    return { status, headers: Object.fromEntries(texts), body: await limitedText(response, answer_bytes_max) };
+  } catch (cause) {
+    const timedOut = `no answer within ${timeout_ms / 1000} s${proxy ? ` through the proxy ${proxy.host}` : ''}`;
+    throw new Error(signal.aborted ? timedOut : messageOf(cause), { cause });
+  } finally {
+    socket?.destroy();
+  }
+}
 
-/** The failure of connections to several addresses has no message of its own. */
-const reasonOf = (error: unknown) => messageOf(error instanceof AggregateError ? error.errors[0] : error);
+function responseTo(request: ClientRequest): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    request.on('response', resolve).on('error', reject);
+    // Without a listener, Node.js ends the request with neither a response nor an error, and the timeout no longer applies.
+    request.on('upgrade', () => reject(new Error('the server switched protocols (status 101)')));
+  });
+}
 
 async function limitedText(answer: IncomingMessage, bytes_max: number): Promise<string> {
   const chunks: Buffer[] = [];

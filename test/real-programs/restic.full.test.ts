@@ -23,7 +23,9 @@ import { eventually } from '../helpers/eventually.js';
 import { docker } from '../helpers/lab.js';
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
 import { loadImage } from '../helpers/real-programs/images.js';
+import { tinyproxy, tinyproxyReady } from '../helpers/real-programs/tinyproxy.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
+import { withEnvironment } from '../helpers/with-environment.js';
 
 const image = 'restic/restic:0.18.1';
 const password = 'a $(long) "password"';
@@ -61,6 +63,7 @@ describe('restic in a container of the engine', function () {
       Passphrase: Buffer.alloc(0),
       IsReadOnly: false,
       UsesHostNetwork: false,
+      UsesProxy: false,
     };
     const { signal } = new AbortController();
     return { workID: id(), location, access, rate: 0, signal, onProgress() {}, onLockedOut() {} };
@@ -234,6 +237,16 @@ describe('restic in a container of the engine', function () {
         /unknown authority/,
       ),
     ]);
+
+    // Only the proxy knows the second name.
+    const { command, url } = tinyproxy(servers.at(''), lab().layout.clientAddress, 3128);
+    const proxyLog = await servers.serve(command, tinyproxyReady);
+    for (const proxied of [location, 's3:http://outside.test:3900/backups/shoal']) {
+      const use = useOf(proxied, { credentials });
+      const variables = { HTTP_PROXY: url, HTTPS_PROXY: url, NO_PROXY: 'other.test' };
+      await withEnvironment(variables, () => prepare({ ...use, access: { ...use.access, UsesProxy: true } }));
+    }
+    assert.match(proxyLog(), /CONNECT \S+:3943 /);
   });
 
   it("waits for another node's lock, and removes that of its own killed container", async () => {

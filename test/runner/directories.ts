@@ -27,6 +27,7 @@ const allPackages = [
   'man:man-db',
   'setcap:libcap2-bin',
   'setfacl:acl',
+  'tinyproxy:tinyproxy-bin',
   '/usr/lib/python3/dist-packages/docker:python3-docker',
   '/usr/share/bash-completion/bash_completion:bash-completion',
 ];

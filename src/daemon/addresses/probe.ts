@@ -1,7 +1,8 @@
 import { createSocket } from 'node:dgram';
-import { connect, createServer, isIPv6 } from 'node:net';
+import { createServer, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { dialTCP } from '../../model/network/dial.js';
 import { isLoopback, parseIP, unmappedIPv4 } from '../../model/network/ip.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
 import { type HostPort, isUnspecified, joinHostPort } from './node-addresses.js';
@@ -24,22 +25,15 @@ export function checkPortFree({ host, port }: HostPort): Promise<void> {
 }
 
 /** Connects to `host:port` once and resolves with the local address of that connection. Throws `unavailable`. */
-export function localAddressTowards({ host, port }: HostPort): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const socket = connect({ host, port });
-    const fail = (error: unknown) => {
-      socket.destroy();
-      const where = joinHostPort({ host, port });
-      reject(new ShoalError('unavailable', `${where} cannot be reached: ${messageOf(error)}`, { cause: error }));
-    };
-    socket.setTimeout(connectTimeout_ms, () => fail(new Error('no answer')));
-    socket.once('error', fail);
-    socket.once('connect', () => {
-      const own = unmappedIPv4(socket.localAddress ?? '');
-      socket.destroy();
-      resolve(own);
-    });
+export async function localAddressTowards({ host, port }: HostPort): Promise<string> {
+  const signal = AbortSignal.timeout(connectTimeout_ms);
+  const socket = await dialTCP(host, port, signal).catch((cause) => {
+    const reason = signal.aborted ? 'no answer' : messageOf(cause);
+    throw new ShoalError('unavailable', `${joinHostPort({ host, port })} cannot be reached: ${reason}`, { cause });
   });
+  const own = unmappedIPv4(socket.localAddress ?? '');
+  socket.destroy();
+  return own;
 }
 
 /** The address from which this machine would send to the IP address; undefined without a route. Sends nothing. */

@@ -1,3 +1,4 @@
+import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { Redis } from 'ioredis';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
@@ -41,6 +42,8 @@ export class RedisEventStore implements EventStore {
     private readonly log: Logger,
   ) {
     this.key = `shoal:${clusterID}:events`;
+    // ioredis has no option for it. The default of 250 ms for each address is too short for a distant server.
+    setDefaultAutoSelectFamilyAttemptTimeout(answerTimeout_ms / 2);
     this.redis = new Redis(url, {
       maxRetriesPerRequest: 0, // an answer or an error now: what is unwritten waits here
       enableOfflineQueue: false,

@@ -1,4 +1,5 @@
 import * as featureLabels from '../../features/labels.js';
+import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
 import { containerOptions } from '../service/container-options/container-options.js';
@@ -33,6 +34,7 @@ export const labelTable: readonly LabelRow[] = [
   allowPrivilegedLabel,
   acceptedLimitationLabel,
   tunnelSubnetLabel,
+  outboundProxyLabel,
   ownLabel('shoal.takeover', 'service', 'In a takeover that is not confirmed: what the way back needs'),
   ownLabel('shoal.spec.hash', 'container', "The specification that a task's container was created from"),
   ownLabel('shoal.routed-ports', 'container', "The ports for HTTP routes that a task's container was created with"),

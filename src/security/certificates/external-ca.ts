@@ -1,12 +1,10 @@
-import { once } from 'node:events';
 import 'reflect-metadata';
-import { isIP } from 'node:net';
-import { connect } from 'node:tls';
 import * as x509 from '@peculiar/x509';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { askWeb } from '../ask-web.js';
 import type { NodeKeyPair } from '../credentials.js';
 import { certificateRole, type Identity, indexAltName } from '../identity.js';
+import { connectOutbound } from '../outbound-connection.js';
 import type { Authority } from './authority.js';
 import { parseCertificates } from './chain.js';
 import { signingKey } from './keys.js';
@@ -65,7 +63,7 @@ async function post(url: string, body: object, caller: ClientIdentity | undefine
   const headers = { 'content-type': 'application/json' };
   const response = await askWeb(
     { method: 'POST', url, headers, body: JSON.stringify(body), ...responseLimits },
-    { ...tlsAs(caller, rootsPEM), agent: false },
+    { tls: tlsAs(caller, rootsPEM) },
   );
   if (response.status !== 200) throw new Error(`it responded with status ${response.status}`);
   return response.body;
@@ -102,18 +100,12 @@ export async function signWithExternalCA(
 
 /** Resolves if the server at `url` has a certificate from `rootPEM`. */
 async function tlsHandshake(url: string, caller: ClientIdentity, rootPEM: string): Promise<void> {
-  const { hostname, port } = new URL(url);
-  const host = hostname.replace(/^\[|\]$/g, ''); // of an IPv6 address
-  const name = isIP(host) === 0 ? { servername: host } : {};
-  const socket = connect({
-    host,
-    port: Number(port || 443),
-    ...name,
-    ...tlsAs(caller, rootPEM),
-    timeout: handshakeTimeout_ms,
+  const target = new URL(url);
+  if (target.protocol !== 'https:') throw new Error('it is not an https:// URL');
+  const signal = AbortSignal.timeout(handshakeTimeout_ms);
+  const socket = await connectOutbound(target, { tls: tlsAs(caller, rootPEM) }, signal).catch((error) => {
+    throw signal.aborted ? new Error(`no answer within ${handshakeTimeout_ms / 1000} s`) : error;
   });
-  socket.once('timeout', () => socket.destroy(new Error(`no answer within ${handshakeTimeout_ms / 1000} s`)));
-  await once(socket, 'secureConnect');
   socket.destroy();
 }
 

@@ -1,6 +1,8 @@
+import { once } from 'node:events';
 import type { Agent, ClientRequest, ClientRequestArgs, IncomingMessage } from 'node:http';
-import { connect, isIP } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { dialTCP, startTLS } from '../../../model/network/dial.js';
 import type { ClientTLS } from './client-tls.js';
 import type { HostAddress } from './host-address.js';
 import type { RemoteProgram, SSHDialer } from './ssh/ssh-dialer.js';
@@ -19,33 +21,61 @@ export interface ClientTransport {
   close(): void;
 }
 
+/** As in the connections that an `Agent` opens itself. */
+const keepAliveDelay_ms = 1_000;
+
 /** To a unix socket or a TCP port; `tls` applies to the latter only. */
 export function socketTransport(
   address: Exclude<HostAddress, { ssh: unknown }>,
   tls: ClientTLS | undefined,
 ): ClientTransport {
-  const isSecure = tls !== undefined && 'host' in address;
+  const dialling = new Set<AbortController>();
   let agent: Agent | undefined;
+
+  async function open(signal: AbortSignal): Promise<Socket> {
+    if ('socketPath' in address) {
+      const socket = connect({ path: address.socketPath, signal });
+      return once(socket, 'connect').then(() => socket);
+    }
+    const socket = await dialTCP(address.host, address.port, signal);
+    return tls === undefined ? socket : startTLS(socket, address.host, tls, signal);
+  }
+
+  async function dial(timeout_ms?: number): Promise<Socket> {
+    const abort = new AbortController();
+    const timer = timeout_ms && setTimeout(() => abort.abort(new Error('the connection timed out')), timeout_ms);
+    dialling.add(abort);
+    try {
+      return await open(abort.signal);
+    } catch (error) {
+      throw abort.signal.reason ?? error;
+    } finally {
+      clearTimeout(timer);
+      dialling.delete(abort);
+    }
+  }
+
+  function createConnection(
+    request: TransportRequest,
+    done: (error: Error | null, stream?: Duplex) => void,
+  ): undefined {
+    dial(request.timeout).then((socket) => done(null, socket.setKeepAlive(true, keepAliveDelay_ms)), done);
+  }
+
   return {
     request(options, onResponse) {
-      const http = isSecure ? process.getBuiltinModule('node:https') : process.getBuiltinModule('node:http');
-      agent ??= new http.Agent({ keepAlive: true, ...(isSecure && tls) });
-      return http.request({ ...address, agent, ...options }, onResponse);
+      const http = process.getBuiltinModule('node:http');
+      agent ??= Object.assign(new http.Agent({ keepAlive: true }), 'host' in address && { createConnection });
+      return http.request(
+        { ...address, defaultPort: tls && 'host' in address ? 443 : 80, agent, ...options },
+        onResponse,
+      );
     },
-    connect(timeout_ms = 0) {
-      const options = 'socketPath' in address ? { path: address.socketPath } : address;
-      const socket = isSecure
-        ? process
-            .getBuiltinModule('node:tls')
-            .connect({ ...options, ...(isIP(address.host) === 0 && { servername: address.host }), ...tls })
-        : connect(options);
-      return new Promise((resolve, reject) => {
-        socket.setTimeout(timeout_ms, () => socket.destroy(new Error('the connection timed out')));
-        socket.once('error', reject);
-        socket.once(isSecure ? 'secureConnect' : 'connect', () => resolve(socket.setTimeout(0).off('error', reject)));
-      });
+    connect: dial,
+    close() {
+      for (const abort of dialling) abort.abort();
+      agent?.destroy();
     },
-    close: () => agent?.destroy(),
   };
 }
 

@@ -1,9 +1,11 @@
 import { complete } from '../../../model/encoding/codec.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
+import { clusterAllowsProxy } from '../../../model/network/proxy-settings.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type { BackupAccess, BackupRepository, VolumeWork } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { repositoryURL } from '../restic/repository-proxy.js';
 import { clusterBackupSettings } from './cluster-labels.js';
 import { backupLabels } from './labels.js';
 import { stateName } from './state-snapshots.js';
@@ -29,11 +31,13 @@ export function accessTo(view: View, repository: BackupRepository): BackupAccess
   if (Password === undefined || Credentials === undefined) return null;
   const labels = view.cluster()?.Spec?.Labels;
   const UsesHostNetwork = backupLabels.network.read(labels) === 'host';
+  const url = repositoryURL(repository.Location);
   return complete('BackupAccess', {
     Image: backupLabels.image.read(labels),
     Password,
     Credentials,
     UsesHostNetwork,
+    UsesProxy: url !== undefined && clusterAllowsProxy(url, view.cluster(), view.list('Node')),
     IsReadOnly: isRehearsal(view.cluster()),
   });
 }

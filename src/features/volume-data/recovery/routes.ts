@@ -95,6 +95,7 @@ function readRequest(body: JSONBody, location: string, hostname: string): Recove
     Passphrase: bytesOf('Passphrase'),
     Image: fieldLike(backupLabels.image, body, 'Image') ?? backupLabels.image.read({}),
     UsesHostNetwork: fieldLike(backupLabels.network, body, 'Network') === 'host',
+    UsesProxy: true,
   });
   return { location, access, isRehearsal, isStateOnly, hostname, replacements, snapshotID: body.string('Snapshot') };
 }

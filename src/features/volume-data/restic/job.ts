@@ -30,6 +30,8 @@ export interface RepositoryAccess extends RepositoryCredentials {
   rate: number;
   isReadOnly?: boolean;
   isDamaged?: boolean;
+  /** `secrets`: the forms of its credentials, which a proxy's error page may repeat. */
+  proxy?: { variables: Record<string, string>; secrets: string[] } | undefined;
 }
 
 export interface RepositoryCredentials {

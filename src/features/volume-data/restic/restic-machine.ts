@@ -14,6 +14,7 @@ import { readCommandOutput } from './command-output.js';
 import { kindOf, readCredentials } from './credentials.js';
 import { folderInSnapshot, type JobTask, places, usesPersistentCache } from './job.js';
 import { type DumpSource, runJob } from './job-run.js';
+import { repositoryProxy } from './repository-proxy.js';
 import { ResticImages } from './restic-images.js';
 
 export interface ResticMachineParts extends Pick<Runtime, 'clock' | 'log'> {
@@ -133,8 +134,9 @@ export class ResticMachine implements BackupMachine {
     const { location: name, access, rate, isDamaged = false } = use;
     const { task, dump } = container;
     const credentials = readCredentials(kindOf(name), access.Credentials);
+    const proxy = repositoryProxy(name, access, process.env);
     const { running, location } = await this.#reach(use, container);
-    const repository = { name, location, password: Buffer.from(access.Password).toString('base64'), rate };
+    const repository = { name, location, password: Buffer.from(access.Password).toString('base64'), rate, proxy };
     try {
       const job = { repository: { ...repository, ...credentials, isReadOnly: access.IsReadOnly, isDamaged }, task };
       return await runJob(running.channel, job, { use, clock: this.parts.clock, dump });

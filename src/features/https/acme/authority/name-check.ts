@@ -1,5 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import { BlockList, isIPv6 } from 'node:net';
+import { isMissingRoute } from '../../../../model/network/dial.js';
 import type { HttpChallenge } from '../../../../model/types.js';
 import { askWeb } from '../../../../security/ask-web.js';
 
@@ -31,9 +32,6 @@ const isPrivate = subnets(
   ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'],
   ...['::1/128', 'fc00::/7'],
 );
-/** A machine without IPv6 says nothing about the name's IPv6 address. */
-const isOwnFault = (error: unknown) =>
-  ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT'].includes((error as NodeJS.ErrnoException).code ?? '');
 
 /**
  * See `AcmeAccess.checkPublicName`. Whoever may label a service chooses the name, and reads the finding. So no redirect is followed, and the finding has
@@ -54,7 +52,7 @@ export async function checkPublicName(
         const text = await path.fetch(address, name, `/.well-known/acme-challenge/${Token}`);
         return text.trim() === KeyAuthorization ? 'right' : 'wrong';
       } catch (error) {
-        return isOwnFault(error) ? 'unknown' : 'wrong';
+        return isMissingRoute(error) ? 'unknown' : 'wrong';
       }
     }),
   );
@@ -75,8 +73,8 @@ export function namePath(port: number): NamePath {
     async fetch(address, name, path) {
       const [url, headers] = [`http://${urlHost(address)}:${port}`, { host: urlHost(name) }];
       const request = { method: 'GET', url, headers, timeout_ms: fetch_ms_max, answer_bytes_max } as const;
-      // The cause has the code that `isOwnFault` needs.
-      const { status, body } = await askWeb(request, { path, agent: false }).catch((error) =>
+      // No proxy, which might resolve the name again and bypass `isNeverFetched`. The cause has the code for `isMissingRoute`.
+      const { status, body } = await askWeb(request, { path, proxy: null }).catch((error) =>
         Promise.reject(error.cause ?? error),
       );
       if (status !== 200) throw new Error(`status ${status}`);

@@ -6,7 +6,7 @@ import type { AskWeb, RegistryWay } from '../../../../model/web-request.js';
 import { askWeb } from '../../../../security/ask-web.js';
 import type { EngineAccess } from '../../../../worker/engine/engine-requests.js';
 import { engineCertificates, machineRootFiles } from './engine-certificates.js';
-import { engineProxyFor, throughProxy } from './engine-proxy.js';
+import { engineProxyFor } from './engine-proxy.js';
 import { type EngineRegistrySettings, isInsecureRegistry } from './engine-settings.js';
 
 const info_ms_max = 10_000;
@@ -61,10 +61,10 @@ export function registryReachOn(machine: RegistryMachine): (registry: string) =>
     const secureContext = await contextFor(registry);
     const trust = { secureContext, rejectUnauthorized: !isInsecure };
     const ask: AskWeb = async (request) => {
-      const proxy = engineProxyFor(new URL(request.url), settings, machine.environment);
-      // No agent: it would reuse connections and TLS sessions that were verified with other authorities.
-      const options = proxy ? throughProxy(proxy, request, trust, { secureContext }) : { ...trust, agent: false };
-      return askWeb(request, options).catch((error) => {
+      // The daemon's own proxy applies only if the engine has none.
+      const fallback = settings.HttpProxy || settings.HttpsProxy ? null : undefined;
+      const proxy = engineProxyFor(new URL(request.url), settings, machine.environment) ?? fallback;
+      return askWeb(request, { tls: trust, proxy, proxyTLS: { secureContext } }).catch((error) => {
         throw withRemedy(error, join(machine.certificateFolder, registry));
       });
     };

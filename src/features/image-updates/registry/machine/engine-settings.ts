@@ -1,5 +1,5 @@
 import { lookup } from 'node:dns/promises';
-import { BlockList, isIP } from 'node:net';
+import { bareHostOf, isInRange } from '../../../../model/network/proxy-settings.js';
 
 /** What an engine's `/info` says about its way to registries. */
 export interface EngineRegistrySettings {
@@ -11,20 +11,6 @@ export interface EngineRegistrySettings {
   HttpProxy?: string;
   HttpsProxy?: string;
   NoProxy?: string;
-}
-
-/** Without the brackets of an IPv6 address. */
-export const bareHostOf = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '');
-
-/** `range`: an address, or a subnet such as `10.0.0.0/8`. False if either is none. */
-export function isInRange(address: string, range: string): boolean {
-  const [network = '', length] = range.split('/');
-  if (isIP(address) === 0 || isIP(address) !== isIP(network)) return false;
-  const [family, bits] = isIP(address) === 4 ? (['ipv4', 32] as const) : (['ipv6', 128] as const);
-  if (length !== undefined && !(/^\d+$/.test(length) && Number(length) <= bits)) return false;
-  const list = new BlockList();
-  list.addSubnet(network, Number(length ?? bits), family);
-  return list.check(address, family);
 }
 
 /** By dockerd's --insecure-registry: the registry is named, or has an address in a subnet, as those on loopback always do. */

@@ -49,14 +49,19 @@ export class Restic {
     readonly stopping: AbortSignal,
     cacheDirectory: string,
   ) {
-    const { name, location, environment = {}, certificates, ssh, rate } = access;
+    const { name, location, environment = {}, certificates, ssh, rate, proxy } = access;
     const password = Buffer.from(access.password, 'base64');
     this.name = name;
     this.isDamaged = access.isDamaged ?? false;
     const secretValues = Object.entries(environment).filter(([key]) => /KEY|TOKEN|EXTERNAL_ID/.test(key));
-    this.#secrets = [password.toString().trim(), ...secretValues.map(([, value]) => value)].filter(Boolean);
+    this.#secrets = [
+      password.toString().trim(),
+      ...secretValues.map(([, value]) => value),
+      ...(proxy?.secrets ?? []),
+    ].filter(Boolean);
     this.#environment = {
       ...environment,
+      ...proxy?.variables,
       PATH: process.env.PATH,
       HOME: places.secrets,
       TZ: 'UTC',

@@ -1,0 +1,12 @@
+import { labelRow } from '../labels/label-row.js';
+import { oneOf } from '../labels/label-values.js';
+
+export const outboundProxyLabel = labelRow('shoal.outbound-proxy', oneOf('environment', 'off'), {
+  on: 'cluster',
+  flag: 'outbound-proxy',
+  help: 'Whether daemons obey their HTTP_PROXY, HTTPS_PROXY and NO_PROXY variables ("environment", "off")',
+  default: 'off',
+  inNewClusters: 'environment',
+  guide: 'outbound-proxy.md',
+  level: 5,
+});
