@@ -163,8 +163,10 @@ async function startCluster(lab: Lab, folder: string) {
   const servers = `haproxy -D -f ${join(folder, 'server.cfg')}; exec busybox httpd -f -p ${target.large} -h ${join(folder, 'files')}`;
   const program = ['chroot', '/host', 'sh', '-c', servers];
   const mount = ['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'];
-  await service('near', first, '-p', '7811:7801', '-p', '7812:7802', ...mount, ...program);
-  await service('far', second, '-p', '7821:7801', '-p', '7822:7802', ...mount, ...program);
+  // For the other balancers: the engine binds no port of its own for the mesh.
+  const onHost = kinds.flatMap((kind) => ['-p', `mode=host,published=${target[kind] + 100},target=${target[kind]}`]);
+  await service('near', first, '-p', '7811:7801', '-p', '7812:7802', ...onHost, ...mount, ...program);
+  await service('far', second, '-p', '7821:7801', '-p', '7822:7802', ...onHost, ...mount, ...program);
   await service('client', first, 'shoal/web:1');
   const task = async (name: string) => {
     await eventually(async () => ((await runningOf(first, name)).length === 1 ? undefined : `${name} does not run`));
@@ -176,7 +178,7 @@ async function startCluster(lab: Lab, folder: string) {
   const led: string[] = [];
   for (const hop of hops) {
     const on = placed[hop];
-    const { NetworksAttachments, Status } = await task(hop);
+    const { NetworksAttachments } = await task(hop);
     const own = NetworksAttachments![0]!.Addresses[0]!.replace(/\/.*/, '');
     const format = '{{(index .Endpoint.VirtualIPs 0).Addr}}';
     const virtual = (await must(first, 'cluster', 'service', 'inspect', '-f', format, hop)).replace(/\/.*/, '');
@@ -189,7 +191,7 @@ async function startCluster(lab: Lab, folder: string) {
       ways['user space'][hop][kind] = `${first.address}:${7831 + number}`;
       ways.HAProxy[hop][kind] = `${first.address}:${7851 + number}`;
       ways['docker-proxy'][hop][kind] = `${on.address}:${7871 + number}`;
-      const bound = await must(on, 'engine', 'port', Status.ContainerStatus!.ContainerID, `${target[kind]}/tcp`);
+      const bound = `${on.address}:${target[kind] + 100}`;
       ways['published by Docker'][hop][kind] = bound;
       const forwarded = { address: first.address, port: 7891 + number };
       ways.forwarded[hop][kind] = `${forwarded.address}:${forwarded.port}`;
@@ -238,6 +240,9 @@ async function startCluster(lab: Lab, folder: string) {
   const forget = async () => {
     for (const host of lab.hosts) await shell(host, 'conntrack -F 2>/dev/null');
   };
+  await eventually(async () =>
+    (await shell(first, 'ip route show root 246.198.0.0/16 proto 83')) ? undefined : 'no direct routing',
+  );
   for (const host of lab.hosts) await shell(host, noTimeWait);
   for (const hop of hops) {
     const { ContainerID } = (await task(hop)).Status.ContainerStatus!;

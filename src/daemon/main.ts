@@ -138,7 +138,11 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const runtime: Runtime = { clock, random: systemRandom, log, metrics, limitations };
   const kernel = await acquireKernelTools();
   const kernelTools = 'missing' in kernel ? undefined : kernel;
-  const { kernelPlane, requestCounting } = await selectKernelFeatures(options, kernel, runtime);
+  const { kernelPlane, tunnelUnsupportedReason, requestCounting } = await selectKernelFeatures(
+    options,
+    kernel,
+    runtime,
+  );
   const unreachablePeers = new Set<string>();
   const encryption = await detectEncryptionSupport(kernel, runtime);
   const apiSockets = hosts.flatMap((host) => ('path' in host ? host.path : []));
@@ -187,6 +191,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         sockets: { api: socket, engine: engineSocket, lostBy: lostSockets.tasks },
         kernelTools,
         kernelPlane,
+        tunnelUnsupportedReason,
         requestCounting,
         unreachablePeers,
         encryption,

@@ -74,6 +74,7 @@ export class NodeWorker {
         ...node,
         sockets: options.sockets,
         acceptsTunnelTraffic: options.acceptsTunnelTraffic,
+        balancesInKernel: options.balancesInKernel ?? false,
         publishAddress: options.publishAddress ?? '',
         publicPorts: options.publicPorts ?? '',
       },

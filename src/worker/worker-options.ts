@@ -71,6 +71,7 @@ export interface NodeWorkerOptions
   hostNetwork?: HostNetwork;
   /** See NodeReachability. */
   acceptsTunnelTraffic: boolean;
+  balancesInKernel?: boolean;
   /** See NodeReachability. */
   publishAddress?: string;
   publicPorts?: string;

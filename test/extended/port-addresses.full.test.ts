@@ -39,8 +39,7 @@ for (const plane of ['kernel', 'user-space'] as const) {
         [host(0), '127.0.0.1', 8081],
         [host(0), '192.168.50.1', 8080],
         [host(1), '192.168.50.1', 8080],
-        // Between nodes there is only the tunnel, which the kernel's plane has.
-        ...(plane === 'kernel' ? ([[host(1), '127.0.0.1', 5432]] as const) : []),
+        [host(1), '127.0.0.1', 5432],
       ] as const) {
         await eventually(async () => {
           const answer = await ask(on, address, port);
@@ -59,19 +58,17 @@ for (const plane of ['kernel', 'user-space'] as const) {
       }
     });
 
-    if (plane === 'kernel') {
-      it('do not lead a neighbour to the task by the address of its container', async () => {
-        const [task] = await runningOf(host(0), 'db');
-        const look = ['inspect', '-f', '{{.NetworkSettings.IPAddress}}', task!.Status.ContainerStatus!.ContainerID];
-        const container = (await docker(host(0), 'engine', ...look)).stdout.trim();
-        const client = async (...command: string[]) => {
-          const [program = '', ...args] = [...lab().clientPrefix(), ...command];
-          return (await tryRun(program, args)).code;
-        };
-        assert.equal(await client('ip', 'route', 'add', container, 'via', host(0).address), 0);
-        assert.equal(await getFromClient(lab(), container, 80), undefined);
-      });
-    }
+    it('do not lead a neighbour to the task by the address of its container', async () => {
+      const [task] = await runningOf(host(0), 'db');
+      const look = ['inspect', '-f', '{{.NetworkSettings.IPAddress}}', task!.Status.ContainerStatus!.ContainerID];
+      const container = (await docker(host(0), 'engine', ...look)).stdout.trim();
+      const client = async (...command: string[]) => {
+        const [program = '', ...args] = [...lab().clientPrefix(), ...command];
+        return (await tryRun(program, args)).code;
+      };
+      assert.equal(await client('ip', 'route', 'add', container, 'via', host(0).address), 0);
+      assert.equal(await getFromClient(lab(), container, 80), undefined);
+    });
 
     it('have nothing listen for them at an address that others reach', async () => {
       assert.equal(await onHost(host(0), openPorts), '192.168.50.1:8080');

@@ -23,7 +23,7 @@ describe('ports of the nodes', function () {
     await nodesReady(host(0), 3);
   });
 
-  it('lead to the service that publishes them, also where the engine has given one to a task before', async () => {
+  it('lead to the service that publishes them, also where a task had one before', async () => {
     await dockerOutput(
       host(0),
       ...create,
@@ -33,8 +33,7 @@ describe('ports of the nodes', function () {
       'shoal/web:1',
     );
     const [first] = await converged(host(0), 'first', 1);
-    const bound = await docker(host(1), 'engine', 'port', containerOf(first!), '80/tcp');
-    const port = Number(bound.stdout.trim().split(':')[1]);
+    const port = Number(/tcp \. (\d+) :/.exec(await onHost(host(1), 'nft list map ip shoal inside'))![1]);
     await dockerOutput(
       host(0),
       ...create,

@@ -38,6 +38,8 @@ export async function detectEncryptionSupport(
 export interface KernelFeatures {
   /** How the kernel balances published ports; undefined: they are balanced in user space. */
   kernelPlane: IngressSettings | undefined;
+  /** Why the kernel cannot lead other nodes to tasks here; undefined if it can. */
+  tunnelUnsupportedReason: string | undefined;
   requestCounting: RequestCounting;
 }
 
@@ -70,10 +72,12 @@ export async function selectKernelFeatures(
       limitations?.set('user-space-balancing', obstacle);
     }
   }
+  const tunnelUnsupportedReason = kernelPlane ? undefined : await probes.unsupportedReason('tunnel-unavailable');
   // Without tools no traffic passes any rule. With them, that of virtual IPs always does.
-  if ('missing' in tools) return { kernelPlane, requestCounting: { readsPayload: false, measuresPorts: false } };
+  if ('missing' in tools)
+    return { kernelPlane, tunnelUnsupportedReason, requestCounting: { readsPayload: false, measuresPorts: false } };
   const readsPayload = await probes.check('request-counting');
   const measuresPorts = kernelPlane !== undefined && (await probes.check('request-metrics'));
   await probes.check('half-closed-timeouts');
-  return { kernelPlane, requestCounting: { readsPayload, measuresPorts } };
+  return { kernelPlane, tunnelUnsupportedReason, requestCounting: { readsPayload, measuresPorts } };
 }

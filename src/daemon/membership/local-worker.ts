@@ -1,6 +1,8 @@
+import { isIPv4 } from 'node:net';
 import * as features from '../../features/daemon.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
+import { isLoopback } from '../../model/network/ip.js';
 import { defaultDiskReserve } from '../../model/node/disks.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
 import type { GenericResource } from '../../model/types.js';
@@ -92,6 +94,8 @@ export interface WorkerDependencies
   /** How the kernel balances published ports; undefined: it does not. */
   kernelPlane: IngressSettings | undefined;
   requestCounting?: RequestCounting;
+  /** Why the kernel cannot lead other nodes to tasks here; undefined if it can. */
+  tunnelUnsupportedReason?: string | undefined;
   encryption: EncryptionSupport;
   /** The same set for every worker of the process; see PeerWatchOptions. */
   unreachablePeers?: Set<string>;
@@ -122,9 +126,16 @@ export function startLocalWorker(
     'unsupportedReason' in parts.encryption
       ? parts.encryption
       : new Encryption({ ...parts.encryption, nodeID, random, log: networksLog });
+  const noTunnelReason = isIPv4(host) ? parts.tunnelUnsupportedReason : `it advertises the IPv6 address ${host}`;
+  // No other machine reaches a node at a loopback address.
+  if (noTunnelReason && !isLoopback(host)) {
+    networksLog.warn('this node has no VXLAN tunnel', { reason: noTunnelReason });
+    limitations?.set('tunnel-unavailable', noTunnelReason);
+  }
+  const hasTunnel = tools !== undefined && (kernelPlane !== undefined || (!noTunnelReason && !isLoopback(host)));
   const peers = new PeerWatch({
     nodeID,
-    balancesInKernel: kernelPlane !== undefined && tools !== undefined,
+    hasTunnel,
     send: sendTcpProbe,
     counters: readHostCounters,
     remembered: parts.unreachablePeers,
@@ -137,6 +148,7 @@ export function startLocalWorker(
       tools,
       ingress: kernelPlane,
       requestCounting: parts.requestCounting,
+      taskPorts: hasTunnel ? { localAddress: local.address } : undefined,
       ...('epoch' in encryption && { encryption }),
       directRouting: new DirectRouting({
         probePath: (from, to) => probePath(from, to, clock),
@@ -161,11 +173,16 @@ export function startLocalWorker(
   const loopbackAccess = {
     nodeID,
     ...(local.address !== host && { behindNat: { advertised: host, local: local.address } }),
-    ...(isInKernel && { tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other) }),
+    ...(hasTunnel &&
+      kernel && {
+        tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other),
+        hasTunnelTo: (other: string) => kernel.hasTunnelTo(other),
+      }),
   };
   const userSpace = ports.open({
     ...runtimeOf(parts, 'plane'),
     loopbackAccess,
+    isBehindKernel: isInKernel,
     ...(publishAddress === ''
       ? { separateAddresses: (port) => (port === dnsPort || port === gatewayDnsPort ? machineAddresses() : undefined) }
       : { addresses: [publishAddress] }),
@@ -233,7 +250,10 @@ export function startLocalWorker(
     engine,
     images,
     host: { ...parts, diskReserve, tmpfsDirectory, clusterPort, dialer: credentials },
-    dataPlane: isInKernel ? new KernelDataPlane({ userSpace, kernel, ownRoutes }) : userSpace,
+    dataPlane:
+      hasTunnel && kernel
+        ? new KernelDataPlane({ userSpace, kernel, ownRoutes, isReceiveOnly: !isInKernel })
+        : userSpace,
     httpEntrance,
     kernel,
     peers,
@@ -249,7 +269,8 @@ export function startLocalWorker(
       log: networksLog,
       limitations,
     }),
-    acceptsTunnelTraffic: isInKernel,
+    acceptsTunnelTraffic: hasTunnel,
+    balancesInKernel: isInKernel,
     publishAddress,
     publicPorts: publicPortRange(systemTools.sysctl('net/ipv4/ip_local_port_range')),
     sockets: parts.sockets,

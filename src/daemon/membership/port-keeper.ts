@@ -7,7 +7,7 @@ export class PortKeeper {
 
   /** The data plane for a worker, which closes it. */
   open(options: UserSpaceDataPlaneOptions): UserSpaceDataPlane {
-    this.#latest = this.#kept?.share(options.loopbackAccess) ?? new UserSpaceDataPlane(options);
+    this.#latest = this.#kept?.share(options.loopbackAccess, options.limitations) ?? new UserSpaceDataPlane(options);
     return this.#latest;
   }
 

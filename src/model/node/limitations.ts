@@ -20,6 +20,8 @@ export interface LimitationRow {
 const never = () => false;
 const publishesPorts = (service: Service) => ingressPortKeys(service).length > 0;
 const networksOf = ({ Spec }: Service) => (Spec?.TaskTemplate?.Networks ?? []).map(({ Target }) => Target);
+const usesMesh = (service: Service) => publishesPorts(service) || networksOf(service).some((id) => id !== 'host');
+const isNamedService: LimitationRow['affects'] = ({ ID }, ids) => ids.includes(ID);
 const usesNamedNetwork = (service: Service, ids: readonly string[]) =>
   networksOf(service).some((id) => ids.includes(id));
 const mountsVolumes = ({ Spec }: Service) =>
@@ -94,6 +96,42 @@ const rows = {
   },
 
   // Load balancing
+  'tunnel-unavailable': {
+    effect:
+      'has no VXLAN tunnel, so its tasks are open to anyone at ports from 32768 up, and traffic to and from other nodes needs those ports',
+    fix: "Run the daemon as root, with nftables, iproute2 and an IPv4 advertise address. Until then, allow TCP and UDP 32768-65535 only between nodes in your provider's firewall.",
+    affects: publishesPorts,
+  },
+  'task-ports-exposed': {
+    effect:
+      'has tasks that anyone can reach at a port from 32768 up, bypassing firewall rules for their published ports',
+    fix: 'Replace the tasks: run "shoal service update --force SERVICE" for each affected service.',
+    affects: isNamedService,
+    isLocal: true,
+  },
+  'published-port-unavailable': {
+    effect: 'cannot listen on a published port',
+    fix: 'If another program uses the port, stop it or publish another port: "ss -tulpn" shows the program. If the limit of open files is too low, raise LimitNOFILE and restart the daemon.',
+    affects: isNamedService,
+    isRetried: true,
+  },
+  'peers-unreachable': {
+    effect: 'cannot reach the tasks of some other nodes',
+    fix: 'Allow the data path port (4789/udp by default) between all nodes, also in the firewall of your provider.',
+    isRetried: true,
+  },
+  'network-rules-failed': {
+    effect: 'cannot set up its VXLAN tunnel or nftables rules, so other nodes may not reach its tasks',
+    fix: 'Run "shoal network verify" on the node to see what differs. The node keeps trying.',
+    isRetried: true,
+  },
+  'flush-isolation-unavailable': {
+    effect: 'does not isolate tasks and networks while a firewall reload has removed its nftables rules',
+    fix: 'Use a kernel with CONFIG_XFRM_USER, and check that "ip xfrm policy" works on the node.',
+    affects: usesMesh,
+    isLocal: true,
+    isRetried: true,
+  },
   'routes-outdated': {
     effect: 'cannot update its load balancer, and may send traffic to tasks that have stopped',
     fix: 'Run "shoal network verify" on the node to see what differs. The node keeps trying.',

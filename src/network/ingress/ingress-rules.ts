@@ -1,3 +1,4 @@
+import { portsNetwork } from '../../model/network/per-node-networks.js';
 import type { NetworkPeer, Route } from '../../model/types.js';
 import type { ShadowedPorts } from '../data-plane.js';
 import { encryptedPort } from '../encryption/encrypting-peers.js';
@@ -18,6 +19,7 @@ import { balancingElements } from './balancing-rules.js';
 import type { DirectRoutingRules } from './direct-routing/direct-routing-rules.js';
 import type { DirectPeers } from './direct-routing/layer2-peers.js';
 import type { PeerView } from './dnat-targets.js';
+import { taskPortRanges } from './task-port-ranges.js';
 import { keepAliveCloseElements } from './transitions/http-keepalive-close.js';
 import { startupGraceElements } from './transitions/startup-grace.js';
 
@@ -35,12 +37,13 @@ import { startupGraceElements } from './transitions/startup-grace.js';
 //     apart         gives connections of each peer a connection tracking zone of their own
 //     arriving      marks connections from the tunnel with the number of the node that they came through
 //     prerouting    marks those that bypass the tunnel; then map `inside` (or `inside_tunnel`) sets the destination to the container (local-dnat.ts)
-//                   So it does for nodes that balance in user space, if the engine has not bound the task's port (`unbound_ports`)
+//                   So it does at the node's own address (`unbound_ports`), but only for other nodes: some have no tunnel, or an older version
 //     arriving, answering   send replies back through the node with that number (reply-routing.ts)
 //   While endpoints change
 //     starting, ending      startup grace, and closing of kept HTTP connections (transitions/)
 //
 // What no rule takes (IPv6, 127.0.0.1, a port without tasks) reaches the daemon's listener on the same port (user-space/).
+// A node that balances in user space has these rules too, with no published port in them: other nodes reach its tasks in the same way.
 
 /** The published ports that this node's kernel balances, and what their rules depend on. */
 export interface IngressConfig {
@@ -51,8 +54,12 @@ export interface IngressConfig {
   localDnat: ReadonlyMap<string, string>;
   /** Map `inside_tunnel`: the same for ports published at certain addresses, which peers may reach only through the tunnel. */
   tunnelOnlyDnat?: ReadonlyMap<string, string>;
-  /** Set `unbound_ports`: the keys of `localDnat` that the engine has not bound at the node's address. */
-  unbound?: readonly string[];
+  /** The keys of `localDnat`, except those of tasks on the host's network. */
+  containerPorts?: readonly string[];
+  /** Routes that this kernel does not balance. */
+  otherRoutes?: readonly Route[];
+  /** The node balances in user space, perhaps because its nft is old: the rules only lead to its own tasks, in syntax that nft 0.9.8 knows. */
+  isReceiveOnly?: boolean;
   /** Set `shadowed`. */
   shadowed?: ShadowedPorts;
   /** Destinations that recently came into rotation, from `StartupGrace`. */
@@ -101,7 +108,11 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     ports: mapOf('type inet_proto . inet_service : verdict', ports),
     refused: mapOf('type inet_service : counter', refused),
     ports_at: mapOf('type ipv4_addr . inet_proto . inet_service : verdict', portsAt),
-    local_tasks: setOf('ipv4_addr . inet_proto . inet_service', localTasks(ingress)),
+    local_tasks: setOf('ipv4_addr . inet_proto . inet_service', taskTargets(ingress.tunnelOnlyDnat)),
+    public_tasks: setOf(
+      'ipv4_addr . inet_proto . inet_service',
+      taskTargets(ingress.localDnat, ingress.containerPorts ?? []),
+    ),
     loopback_ports: setOf('inet_proto . inet_service', loopbackPorts(ingress)),
     inside: mapOf(containerByPort, ingress.localDnat),
     inside_tunnel: mapOf(containerByPort, ingress.tunnelOnlyDnat ?? new Map<string, string>()),
@@ -119,6 +130,7 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     /** Pair addresses of peers on the link, those of them that are for probes, and the node that a packet to one came through. */
     pairs: setOf('ipv4_addr', new Map(pairs.map(([address]) => [address, '']))),
     asked: setOf('ipv4_addr', new Map(probeAddresses(nodes.direct).map((address) => [address, '']))),
+    link_macs: setOf('ether_addr', new Map([...(nodes.direct?.link.macs?.values() ?? [])].map((mac) => [mac, '']))),
     pair_marks: mapOf(
       'type ipv4_addr : mark',
       new Map(pairs.map(([address, number]) => [address, formatMark(directReplyTable(number))])),
@@ -136,7 +148,13 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     starting_ports: setOf('ipv4_addr . inet_service', starting.ports),
     starting_addresses: setOf('ipv4_addr', starting.addresses),
   };
-  return { counters, chains, sets };
+  if (!ingress.isReceiveOnly) return { counters, chains, sets };
+  // Old versions of nft swap the bytes of a zone in a map, so each zone gets a chain.
+  const { zones, pair_zones: _, ...portable } = sets;
+  for (const zone of zones.elements.values())
+    chains.set(`zone_${zone}`, { hook: '', rules: [`ct original zone set ${zone}`] });
+  const jumps = new Map([...zones.elements].map(([mac, zone]) => [mac, `jump zone_${zone}`]));
+  return { counters, chains, sets: { ...portable, zones: mapOf('type ether_addr : verdict', jumps) } };
 }
 
 /** Addresses to which peers on the link send their path probes. */
@@ -147,9 +165,10 @@ function probeAddresses(direct: DirectPeers | undefined): string[] {
 }
 
 /** A task that has moved to another port keeps its former one for a while, but not against a service that publishes it. */
-function unboundPorts({ routes, unbound = [] }: IngressConfig): Map<string, string> {
-  const ports = new Map(unbound.map((port) => [port, '']));
-  if (ports.size > 0) for (const { Protocol, PublishedPort } of routes) ports.delete(`${Protocol} . ${PublishedPort}`);
+function unboundPorts({ routes, otherRoutes = [], containerPorts = [] }: IngressConfig): Map<string, string> {
+  const ports = new Map(containerPorts.map((port) => [port, '']));
+  if (ports.size === 0) return ports;
+  for (const { Protocol, PublishedPort } of [...routes, ...otherRoutes]) ports.delete(`${Protocol} . ${PublishedPort}`);
   return ports;
 }
 
@@ -157,11 +176,14 @@ function shadowedPorts({ shadowed }: IngressConfig): Map<string, string> {
   return new Map([...(shadowed ?? [])].map(([id, address]) => [`${address} . ${id.replace('/', ' . ')}`, '']));
 }
 
-/** `<address> . <protocol> . <port>` of tasks here that may be reached only through their published port. */
-function localTasks({ tunnelOnlyDnat = new Map<string, string>() }: IngressConfig): Map<string, string> {
+/** `<address> . <protocol> . <port>` of the containers that these ports lead to. */
+function taskTargets(
+  dnat: ReadonlyMap<string, string> = new Map(),
+  ports: Iterable<string> = dnat.keys(),
+): Map<string, string> {
   return new Map(
-    [...tunnelOnlyDnat].map(([published, target]) => {
-      const [protocol, [address, port]] = [published.split(' ')[0], target.split(' . ')];
+    [...ports].map((key) => {
+      const [protocol, [address, port]] = [key.split(' ')[0], dnat.get(key)!.split(' . ')];
       return [`${address} . ${protocol} . ${port}`, ''];
     }),
   );
@@ -189,9 +211,23 @@ function pairAddressNumbers(direct: DirectPeers | undefined): [string, number][]
 /** Routes the reply back through the node that the client connected to: its number is in the connection's mark (reply-routing.ts). */
 const replyThroughPeer = `ct direction reply ${ourConnections(0, virtualIPFlag)} ct mark & ${formatMark(nodeNumberMask)} != 0 meta mark set ct mark`;
 
-/** Engines before 28 accept what a neighbour routes straight to a container's address, if any of its ports is published anywhere. */
-export const directAccessRule =
-  'iifname != @engine oifname @engine ct state new ct status ! dnat ip daddr . meta l4proto . th dport @local_tasks drop';
+const taskTarget = 'ip daddr . meta l4proto . th dport';
+const notRedirected = 'ct status & dnat == 0';
+
+/** Engines before 28 may accept what a neighbour routes straight to a container's address. */
+export const directAccessRules = ['local_tasks', 'public_tasks'].map(
+  (set) => `iifname != @engine oifname @engine ct state new ${notRedirected} ${taskTarget} @${set} drop`,
+);
+
+/** Tasks of public ports see the node's address when its user space connects to them: owners list that one among trusted proxies. */
+export function userSpaceSourceRules(self: NetworkPeer | undefined): string[] {
+  if (self === undefined || self.Address.startsWith('127.')) return [];
+  const { first, last } = taskPortRanges.public;
+  return [
+    `oifname "${tunnelDevice}" ip daddr @nodes meta l4proto { tcp, udp } th dport ${first}-${last}`,
+    `oifname != "${portsNetwork.device}" ${taskTarget} @public_tasks`,
+  ].map((toTask) => `${notRedirected} ${toTask} fib saddr type local snat to ${self.Address}`);
+}
 
 /** Ports that are published at certain addresses; only packets for addresses of this node count. */
 const publishedAt = 'fib daddr type local ip daddr . meta l4proto . th dport vmap @ports_at';
@@ -199,7 +235,7 @@ const publishedAt = 'fib daddr type local ip daddr . meta l4proto . th dport vma
 /** The chains that a packet for a published port passes, in this order; the start of this file says what each does. */
 export function ingressChains(
   self: NetworkPeer | undefined,
-  { publishAddress }: IngressConfig,
+  { publishAddress, isReceiveOnly }: IngressConfig,
   directRouting: DirectRoutingRules,
 ): Record<string, RuleChain> {
   const toTunnel = `ip daddr ${self === undefined ? '0.0.0.0' : oneOrSet(tunnelAddresses(self))}`;
@@ -208,14 +244,16 @@ export function ingressChains(
   const published = publishAddress === '' ? 'fib daddr type local' : `ip daddr ${publishAddress}`;
   // The engine has the port at that address, so the daemon's listener has it at the tunnel's.
   const unshadow = `ip daddr . meta l4proto . th dport @shadowed dnat to ${self === undefined ? '0.0.0.0' : tunnelAddress(self)}`;
+  const dnat = isReceiveOnly ? 'meta l4proto { tcp, udp } dnat ip addr . port' : 'dnat ip';
+  const toContainer = `${dnat} to meta l4proto . th dport map`;
   // With this node's own number, for which there is no reply table: another node has chosen the task, and has counted the connection.
-  const unbound = `fib daddr type local meta l4proto . th dport @unbound_ports ct mark set ${formatMark(acceptMark + (self?.Number ?? 0))} dnat ip to meta l4proto . th dport map @inside`;
+  const unbound = `fib daddr type local meta l4proto . th dport @unbound_ports ct mark set ${formatMark(acceptMark + (self?.Number ?? 0))} ${toContainer} @inside`;
   return {
     /** One client may reach one task through two nodes from the same port: a zone of connection tracking for each node keeps them apart. */
     apart: {
       hook: 'type filter hook prerouting priority -300; policy accept',
       rules: [
-        `${tunnelled} ct original zone set ether saddr map @zones`,
+        `${tunnelled} ${isReceiveOnly ? 'ether saddr vmap' : 'ct original zone set ether saddr map'} @zones`,
         // The kernel does this itself unless `route_localnet` is set.
         'iifname != "lo" ip daddr 127.0.0.0/8 meta l4proto . th dport @loopback_ports drop',
         ...directRouting.apart,
@@ -226,9 +264,11 @@ export function ingressChains(
     /** Counts refusals by tasks (RFC 9293, 3.10.7.1), except those that the client does not see (transitions/startup-grace.ts). */
     refusals: {
       hook: 'type filter hook prerouting priority -140; policy accept',
-      rules: [
-        `tcp flags & (rst | ack) == rst | ack tcp sequence 0 ct direction reply ${ourConnections(0, virtualIPFlag)} counter name ct original proto-dst map @refused`,
-      ],
+      rules: isReceiveOnly
+        ? []
+        : [
+            `tcp flags & (rst | ack) == rst | ack tcp sequence 0 ct direction reply ${ourConnections(0, virtualIPFlag)} counter name ct original proto-dst map @refused`,
+          ],
     },
     untracked: {
       hook: 'type filter hook output priority -300; policy accept',
@@ -255,8 +295,8 @@ export function ingressChains(
       rules: [
         virtualIPRule(4),
         ...directRouting.prerouting,
-        `${tunnelled} dnat ip to meta l4proto . th dport map @inside`,
-        `${tunnelled} dnat ip to meta l4proto . th dport map @inside_tunnel`,
+        `${tunnelled} ${toContainer} @inside`,
+        `${tunnelled} ${toContainer} @inside_tunnel`,
         `iifname ${anyTunnel} accept`,
         `iifname != @engine ${published} meta l4proto . th dport vmap @ports`,
         `iifname != @engine ${publishedAt}`,

@@ -17,6 +17,8 @@ export interface KernelDataPlaneOptions {
   kernel: KernelNetworks;
   /** Routes whose ports the node itself needs, such as `tcp/2377`: no service can replace what listens there. */
   ownRoutes: () => readonly string[];
+  /** User space balances all ports, and the kernel only leads other nodes to tasks here. */
+  isReceiveOnly?: boolean;
 }
 
 /**
@@ -38,16 +40,30 @@ export class KernelDataPlane implements DataPlane {
     shadowed: ShadowedPorts = new Map(),
     httpBackends: readonly Route[] = [],
   ): Promise<{ failed: readonly { routeID: string; reason: string }[] }> {
+    const isFirst = this.routes === undefined;
     this.routes = routes;
     this.shadowed = shadowed;
     this.httpBackends = httpBackends;
-    const { userSpace, kernel } = this.options;
+    const { userSpace, kernel, isReceiveOnly } = this.options;
+    if (isFirst && !isReceiveOnly && !kernel.isTunnelUp) await this.installRulesFirst(routes);
     const result = await userSpace.apply(routes, shadowed);
     await this.publish();
     // Callers rely on removed endpoints getting no new connections, which stale rules cannot guarantee.
-    if (!kernel.isCurrent)
+    if (!kernel.isCurrent && !isReceiveOnly)
       throw new ShoalError('unavailable', `the nftables rules could not be updated: ${kernel.error}`);
     return result;
+  }
+
+  /** After a boot the listeners would serve clients before there are rules, and so bypass the owner's filters in DOCKER-USER. */
+  private async installRulesFirst(routes: readonly Route[]): Promise<void> {
+    const { userSpace } = this.options;
+    if (routes.every(({ ID }) => userSpace.listensAt(ID) !== undefined)) return;
+    const refusing = (route: Route) => ({ ...route, Endpoints: [], StartsOnDemand: false });
+    await userSpace.apply(
+      routes.map((route) => (userSpace.listensAt(route.ID) ? route : refusing(route))),
+      this.shadowed,
+    );
+    await this.publish();
   }
 
   drainingTasks(): readonly string[] {
@@ -85,7 +101,8 @@ export class KernelDataPlane implements DataPlane {
     for (const route of this.routes ?? []) {
       const addresses = userSpace.listensAt(route.ID);
       const replacesOther = route.TakesBusyPort && route.Endpoints.length > 0 && !own.includes(route.ID);
-      if (this.shadowed.has(route.ID)) ours.push(route);
+      if (this.options.isReceiveOnly) others.push(route);
+      else if (this.shadowed.has(route.ID)) ours.push(route);
       else if (addresses === undefined) (replacesOther ? ours : others).push(route);
       else ours.push(addresses.length === 0 ? route : { ...route, HostIPs: [...addresses] });
     }

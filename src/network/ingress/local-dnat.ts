@@ -12,8 +12,6 @@ interface Entry {
   target: string;
   /** Peers may reach it only through the tunnel. */
   isLocalOnly: boolean;
-  /** The engine has not bound the port: only the kernel leads other nodes from this node's address to the container. */
-  isUnbound: boolean;
   /** Infinity while the task is in rotation. */
   until_ms: number;
   /** The worker has told of the task, and no route has yet: routes may still have a dead task at its port. */
@@ -28,6 +26,8 @@ export class LocalDnat {
   constructor(
     private readonly nodeID: string,
     private readonly clock: Clock,
+    /** The `ContainerAddress` of tasks on the host's network. */
+    private readonly hostAddress?: string,
   ) {}
 
   /** Whether there are entries of tasks that are not in rotation. */
@@ -35,25 +35,24 @@ export class LocalDnat {
     return [...this.entries.values()].some(({ until_ms }) => until_ms !== Number.POSITIVE_INFINITY);
   }
 
-  /** The maps `inside` and `inside_tunnel`, and the set `unbound_ports`. */
-  get current(): Pick<IngressConfig, 'localDnat' | 'tunnelOnlyDnat' | 'unbound'> {
+  /** The maps `inside` and `inside_tunnel`. */
+  get current(): Pick<IngressConfig, 'localDnat' | 'tunnelOnlyDnat' | 'containerPorts'> {
     const [localDnat, tunnelOnlyDnat] = [new Map<string, string>(), new Map<string, string>()];
-    const unbound: string[] = [];
-    for (const [port, { target, isLocalOnly, isUnbound }] of this.entries) {
+    const containerPorts: string[] = [];
+    for (const [port, { target, isLocalOnly }] of this.entries) {
       (isLocalOnly ? tunnelOnlyDnat : localDnat).set(port, target);
-      if (isUnbound && !isLocalOnly) unbound.push(port);
+      if (!isLocalOnly && !target.startsWith(`${this.hostAddress} `)) containerPorts.push(port);
     }
-    return { localDnat, tunnelOnlyDnat, unbound };
+    return { localDnat, tunnelOnlyDnat, containerPorts };
   }
 
-  /** Adds the ports of a task that is about to come into rotation; the engine has not bound `unbound` of them. Returns whether that changes the maps. */
-  add(addresses: readonly TaskAddress[], unbound: ReadonlySet<TaskAddress> = new Set()): boolean {
+  /** Adds the ports of a task that is about to come into rotation. Returns whether that changes the maps. */
+  add(addresses: readonly TaskAddress[]): boolean {
     const until_ms = this.clock.monotonic() + linger_ms;
     let isChanged = false;
     for (const address of addresses.filter(canForwardTo)) {
-      const isUnbound = unbound.has(address);
-      isChanged ||= !this.has(address) || this.entries.get(portOf(address))?.isUnbound !== isUnbound;
-      this.set(address, { until_ms, isAheadOfRoutes: true, isUnbound });
+      isChanged ||= !this.has(address);
+      this.set(address, { until_ms, isAheadOfRoutes: true });
     }
     return isChanged;
   }
@@ -75,7 +74,7 @@ export class LocalDnat {
           known.until_ms = Number.POSITIVE_INFINITY;
           known.isAheadOfRoutes = false;
         } else if (canForwardTo(address) && !known?.isAheadOfRoutes)
-          this.set(address, { until_ms: Number.POSITIVE_INFINITY, isAheadOfRoutes: false, isUnbound: false });
+          this.set(address, { until_ms: Number.POSITIVE_INFINITY, isAheadOfRoutes: false });
       }
     }
   }

@@ -77,6 +77,6 @@ export function computeDesiredState(
       ),
       ipv6: supportsIPv6 ? ipv6Ruleset(topology, nodeID, localNetworks, config) : undefined,
     },
-    balancesPorts: config !== undefined,
+    balancesPorts: config !== undefined && !config.isReceiveOnly,
   };
 }

@@ -1,11 +1,11 @@
-import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
 import { type AddressFamily, formatBlock } from '../../model/network/ip.js';
 import { segmentsOf } from '../../model/network/subnets.js';
+import type { Runtime } from '../../model/runtime.js';
 import { engineBindings_max } from '../../model/service/published-ports.js';
 import type { Network } from '../../model/types.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
-import { formatMark, type RuleSet } from '../tools/nft-ruleset.js';
+import { formatMark } from '../tools/nft-ruleset.js';
 import { acceptMark, markMask } from './identifiers.js';
 
 // What isolates networks while another program has deleted our nftables rules (`nft flush ruleset`), until they are restored: policies of the kernel's
@@ -25,10 +25,10 @@ export interface ForwardPolicy {
 
 const anyAddress = { 4: '0.0.0.0/0', 6: '::/0' } as const;
 
-/** The policies for the networks on this node. `localTasks` is the set of tasks whose ports are published at certain addresses. Pure. */
+/** The policies for the networks on this node. `taskTargets`: `<address> . <protocol> . <port>` of its tasks. Pure. */
 export function forwardPolicies(
   localNetworks: readonly Network[],
-  localTasks: RuleSet | undefined,
+  taskTargets: readonly string[],
   families: readonly AddressFamily[],
 ): ForwardPolicy[] {
   const policies: ForwardPolicy[] = [];
@@ -52,7 +52,7 @@ export function forwardPolicies(
       policies.push({ selector: `src ${any} dst ${any}`, mark, action: 'allow' });
     }
   }
-  const targets = [...(localTasks?.elements.keys() ?? [])].map((task) => task.split(' . '));
+  const targets = [...new Set(taskTargets)].map((task) => task.split(' . '));
   const counts = new Map<string | undefined, number>();
   for (const [address] of targets) counts.set(address, (counts.get(address) ?? 0) + 1);
   for (const [address, protocol, port] of targets) {
@@ -104,7 +104,7 @@ export class ForwardPolicies {
   private applied: readonly ForwardPolicy[] | undefined;
   private failure = '';
 
-  constructor(private readonly options: { tools: KernelTools; log: Logger }) {}
+  constructor(private readonly options: { tools: KernelTools } & Pick<Runtime, 'log' | 'limitations'>) {}
 
   /** With `isResync` also where another program changed them. Never rejects: the nftables rules isolate networks without them. */
   async apply(desired: readonly ForwardPolicy[], isResync: boolean): Promise<void> {
@@ -121,6 +121,7 @@ export class ForwardPolicies {
         log.warn('networks are not isolated while another program flushes nftables', { reason });
       this.failure = reason;
     }
+    this.options.limitations?.set('flush-isolation-unavailable', desired.length > 0 ? this.failure : undefined);
   }
 
   /** The differences from the desired policies, a line each; none where the kernel does not support them. */

@@ -160,7 +160,7 @@ export function peerPairSubnets(node: TunnelNode): string[] {
     formatBlock(blockWithPrefix(baseOf(subnet) + BigInt(pairOffset.traffic), 16)),
   );
 }
-/** Engines bind tasks to ports of this range (ip_local_port_range), so a firewall that accepts the probe accepts them, too. */
+/** Tasks have ports from this one up (ingress/task-port-ranges.ts), so a firewall that accepts the probe accepts them, too. */
 export const probePort = 32_768;
 /**
  * Closed ports at which a peer's kernel is asked for a sign of life (reachability/). In the tunnel it is the discard port (RFC 863). Outside it is the

@@ -82,11 +82,23 @@ export const ingressUnsupportedReason: KernelProbe = (tools) =>
   refusalOf(async () => {
     await checkRules(tools, renderRuleset(rulesWith({ starting: destinations, ending: new Set() })));
     await tools.run('conntrack', ['-C']);
-    const removeDevice = () => refusalOf(() => tools.run('ip', ['link', 'del', probeDevice]));
-    await removeDevice(); // left by a probe that did not finish
-    await tools.run('ip', ['link', 'add', probeDevice, 'type', 'vxlan', 'id', '4095', 'dstport', '4789']);
-    await removeDevice();
+    await checkVxlan(tools);
   });
+
+/** Whether other nodes can reach tasks through the tunnel, on a node that balances in user space. */
+const tunnelUnsupportedReason: KernelProbe = (tools) =>
+  refusalOf(async () => {
+    const receiving = { routes: [], direct: undefined, isReceiveOnly: true };
+    await checkRules(tools, renderRuleset(rulesWith({ ...receiving, starting: new Set(), ending: new Set() })));
+    await checkVxlan(tools);
+  });
+
+async function checkVxlan(tools: KernelTools): Promise<void> {
+  const removeDevice = () => refusalOf(() => tools.run('ip', ['link', 'del', probeDevice]));
+  await removeDevice(); // left by a probe that did not finish
+  await tools.run('ip', ['link', 'add', probeDevice, 'type', 'vxlan', 'id', '4095', 'dstport', '4789']);
+  await removeDevice();
+}
 
 const probeRules =
   (render: () => string): KernelProbe =>
@@ -102,6 +114,7 @@ function renderRequestRules(measuresPorts: boolean): string {
 /** By the limitation of a node that fails it. */
 export const kernelProbes = {
   'user-space-balancing': ingressUnsupportedReason,
+  'tunnel-unavailable': tunnelUnsupportedReason,
   'keep-alive-draining': probeRules(() => renderRuleset(rulesWith({ starting: new Set(), ending: destinations }))),
   'request-counting': probeRules(() => renderRequestRules(false)),
   'request-metrics': probeRules(() => renderRequestRules(true)),

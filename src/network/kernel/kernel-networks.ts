@@ -7,12 +7,14 @@ import { TunnelSubnetReport } from '../overlay/tunnel-subnet-report.js';
 import { isSameTopology, type NetworkTopology } from '../routes/network-table.js';
 import type { KernelTraffic } from '../traffic/kernel-traffic.js';
 import { ChangeMonitor } from './change-monitor.js';
-import { tunnelAddress } from './identifiers.js';
+import { tunnelAddress, tunnelDevice } from './identifiers.js';
 import { type KernelNetworksOptions, KernelState } from './kernel-state.js';
 import { type ObservedState, observeKernel } from './observed-state.js';
 import { SyncLoop, type SyncScope } from './sync-loop.js';
 
 const failures_max = 3;
+/** Connections to the tasks of a removed port go on while those stop. Without `ingress` nothing here watches them. */
+const tunnelKept_ms = 60_000;
 
 /**
  * Keeps this node's kernel in the state that overlay networks and published ports need: tunnels, routes and rules. It decides when to
@@ -36,6 +38,9 @@ export class KernelNetworks {
   private failures = 0;
   /** Whether the last synchronisation left the rules up to date, or none: then no connection goes to a removed endpoint. */
   isCurrent = false;
+  /** Whether the tunnel is set up, by this daemon or by a former one. */
+  isTunnelUp: boolean;
+  private cancelTunnelRemoval = () => {};
   /** Resolves when the first topology is given, where that is held back. Routes cannot be applied before. */
   firstTopology: Promise<void> | undefined;
   /** Called in every resync before the rules lead DNS queries to the gateways of these networks. */
@@ -47,7 +52,8 @@ export class KernelNetworks {
     this.state = new KernelState(options, (restore) => this.syncLoop.runExclusively(restore));
     this.traffic = this.state.traffic;
     this.tunnel = new TunnelSubnetReport(options.nodeID, options.tools);
-    this.hasRoutes = options.ingress === undefined;
+    this.hasRoutes = options.ingress === undefined && options.taskPorts === undefined;
+    this.isTunnelUp = options.tools.hasDevice(tunnelDevice);
     this.syncLoop = new SyncLoop({
       sync: (work) => this.sync(work),
       isNeeded: () => this.isNeeded || this.state.mayNeedCleanup,
@@ -94,6 +100,12 @@ export class KernelNetworks {
     return peer && tunnelAddress(peer);
   }
 
+  /** Whether connections of this node can take the tunnel to the other one now. */
+  hasTunnelTo(nodeID: string): boolean {
+    const peers = this.state.tunnelPeers ?? this.topology?.peers;
+    return this.isTunnelUp && peers?.has(nodeID) === true;
+  }
+
   /** A bridge of an overlay network on this node, as of the last synchronisation. */
   get bridge(): string | undefined {
     return this.state.lastState?.bridges[0];
@@ -133,6 +145,7 @@ export class KernelNetworks {
    */
   publish(routes: readonly Route[], others: readonly Route[] = [], shadowed: ShadowedPorts = new Map()): Promise<void> {
     const isFirst = this.state.routes.length + this.state.remoteRoutes.length === 0;
+    if (!isFirst && others.length === 0 && this.options.ingress === undefined) this.keepTunnel();
     this.state.routes = routes;
     this.state.remoteRoutes = others;
     this.state.shadowed = shadowed;
@@ -141,13 +154,24 @@ export class KernelNetworks {
     return this.topology === undefined && this.firstTopology ? this.firstTopology.then(request) : request();
   }
 
+  private keepTunnel(): void {
+    this.cancelTunnelRemoval();
+    this.state.isTunnelKept = true;
+    this.cancelTunnelRemoval = this.options.clock.after(tunnelKept_ms, () => {
+      this.state.isTunnelKept = false;
+      void this.syncLoop.request('all');
+    });
+  }
+
   /**
    * Forwards these ports of a task here, before any route has it. Other nodes may learn of the task sooner than this one, and connection tracking
    * keeps a client where its first packet went: to no container, or to a dead one whose port a restarted engine has given out again. Resolves as
-   * `apply` does. `unbound`: those of them that the engine has not bound.
+   * `apply` does.
    */
-  async forwardTo(addresses: readonly TaskAddress[], unbound?: ReadonlySet<TaskAddress>): Promise<void> {
-    if (this.state.localDnat.add(addresses, unbound)) await this.syncLoop.request('changes');
+  async forwardTo(addresses: readonly TaskAddress[]): Promise<void> {
+    if (!this.state.localDnat.add(addresses)) return;
+    if (this.topology === undefined) await this.firstTopology;
+    await this.syncLoop.request('changes');
   }
 
   /** See KernelState. */
@@ -190,6 +214,7 @@ export class KernelNetworks {
   }
 
   private async closeNow(finish: () => Promise<void>): Promise<void> {
+    this.cancelTunnelRemoval();
     await this.syncLoop.close();
     await this.state.transitions.close();
     // Not beside a running `verify`, which has a temporary table.
@@ -210,6 +235,7 @@ export class KernelNetworks {
       await this.handleFailure(messageOf(error));
     }
     this.isCurrent = this.state.firewall.isCurrent;
+    this.options.limitations?.set('network-rules-failed', this.failure);
   }
 
   private async handleFailure(reason: string): Promise<void> {
@@ -220,6 +246,7 @@ export class KernelNetworks {
     // Rules with stale endpoints are worse than none; but a machine that is only slow for a moment keeps them.
     if (this.failures < failures_max) return;
     await this.state.firewall.removeTables().catch(() => {});
+    this.isTunnelUp &&= this.options.tools.hasDevice(tunnelDevice);
     this.tunnel.setAbsent();
   }
 
@@ -271,6 +298,7 @@ export class KernelNetworks {
     await state.applyRules(planned, isResync);
     this.changeMonitor.start();
     await state.applyTunnels(planned, isResync);
+    this.isTunnelUp = true;
     if (isResync) await this.tunnel.update(topology);
     if (isResync) await this.onLocalNetworks(planned.localNetworks);
   }
@@ -279,6 +307,7 @@ export class KernelNetworks {
   private async removeAll(): Promise<void> {
     this.options.directRouting?.close();
     await this.changeMonitor.close();
+    this.isTunnelUp = false;
     await this.state.remove();
   }
 }

@@ -33,10 +33,12 @@ import { findDifferences } from './verify.js';
 export interface KernelNetworksOptions {
   nodeID: string;
   tools: KernelTools;
-  /** How the kernel balances published ports; undefined if it does not, and needs no rules for them. */
+  /** How the kernel balances published ports; undefined if it does not. */
   ingress: IngressSettings | undefined;
   /** Left out: the kernel supports all of it. */
   requestCounting?: RequestCounting | undefined;
+  /** The kernel leads other nodes to tasks here, even without `ingress`. `localAddress`: that of tasks on the host's network. */
+  taskPorts?: { localAddress: string } | undefined;
   /** Left out where the kernel does not support IPsec. */
   encryption?: Encryption | undefined;
   /** Finds out which nodes can be reached outside the tunnel; left out: none. */
@@ -54,6 +56,8 @@ export interface IngressSettings {
   /** Whether its rules reach payload beyond byte 255. */
   hasLongOffsets?: boolean;
 }
+
+const receiveOnly = { isReceiveOnly: true, starting: new Set<string>(), ending: new Set<string>() };
 
 type PlannedState = Awaited<ReturnType<KernelState['plan']>>;
 
@@ -74,6 +78,10 @@ export class KernelState {
   private localDnatMaps: LocalDnat['current'] = { localDnat: new Map() };
   /** The kernel's state, unless another program changed it since; undefined when unknown. */
   lastState: ObservedState | undefined;
+  /** Whether the tunnel stays after the last route, for connections through user space. */
+  isTunnelKept = false;
+  /** The peers that the tunnel has routes to, as of the last plan. */
+  tunnelPeers: NetworkTopology['peers'] | undefined;
   /** There may be state to remove. */
   mayNeedCleanup = false;
 
@@ -88,7 +96,7 @@ export class KernelState {
       runExclusively,
     });
     this.encrypted = new EncryptedOverlay(options);
-    this.localDnat = new LocalDnat(options.nodeID, options.clock);
+    this.localDnat = new LocalDnat(options.nodeID, options.clock, options.taskPorts?.localAddress);
     this.transitions = new EndpointTransitions({
       ...options,
       closesKeepAlive: options.ingress?.closesKeepAlive ?? false,
@@ -98,7 +106,9 @@ export class KernelState {
 
   /** Whether ports are published, or have connections left: these would break without the rules. */
   get hasPublishedPorts(): boolean {
-    return this.routes.length + this.remoteRoutes.length > 0 || this.transitions.mayHaveConnections;
+    return (
+      this.routes.length + this.remoteRoutes.length > 0 || this.transitions.mayHaveConnections || this.isTunnelKept
+    );
   }
 
   /**
@@ -136,10 +146,12 @@ export class KernelState {
     this.lastState = observed;
     this.localDnat.update([...this.routes, ...this.remoteRoutes]);
     this.localDnatMaps = this.localDnat.current;
-    directRouting?.plan(findSharedLink(topology, nodeID, observed), this.routes, observed.directRoutes);
+    const link = this.options.ingress && findSharedLink(topology, nodeID, observed, directRouting?.current?.link);
+    directRouting?.plan(link, this.routes, observed.directRoutes);
     const localNetworks = findLocalNetworks(topology, observed.bridges);
     const { networks, services } = topology;
     const reachable = { peers: withoutAddressConflicts(topology.peers, nodeID, observed), networks, services };
+    this.tunnelPeers = reachable.peers;
     const destinations = dnatDestinations(reachable, localNetworks, this.routes, nodeID, directRouting?.current);
     this.transitions.plan(destinations);
     const counting = this.traffic.plan(destinations, topology, localNetworks);
@@ -173,13 +185,15 @@ export class KernelState {
     const { nodeID, ingress, directRouting } = this.options;
     const { routes, hasPublishedPorts } = this;
     const { publishAddress = '' } = ingress ?? {};
-    const config = ingress && {
+    const config = (ingress ?? this.options.taskPorts) && {
       publishAddress,
+      otherRoutes: this.remoteRoutes,
       ...this.localDnatMaps,
       shadowed: this.shadowed,
       direct: directRouting?.current,
-      hasLongOffsets: ingress.hasLongOffsets,
+      hasLongOffsets: ingress?.hasLongOffsets,
       ...this.transitions.current,
+      ...(ingress === undefined && receiveOnly),
     };
     const desired = computeDesiredState(
       {
@@ -198,7 +212,10 @@ export class KernelState {
   }
 
   private desiredPolicies(localNetworks: readonly Network[], { ipv4 }: Rulesets): ForwardPolicy[] {
-    return forwardPolicies(localNetworks, ipv4.sets.get('local_tasks'), this.hostIPv6.isAvailable ? [4, 6] : [4]);
+    const targets = ['local_tasks', 'public_tasks'].flatMap((name) => [
+      ...(ipv4.sets.get(name)?.elements.keys() ?? []),
+    ]);
+    return forwardPolicies(localNetworks, targets, this.hostIPv6.isAvailable ? [4, 6] : [4]);
   }
 
   private overlayInputs(

@@ -3,7 +3,13 @@ import { hasIPv6 } from '../../model/network/subnets.js';
 import type { Network, NetworkPeer } from '../../model/types.js';
 import { encryptedPort } from '../encryption/encrypting-peers.js';
 import { directRoutingRules, noDirectRoutingRules } from '../ingress/direct-routing/direct-routing-rules.js';
-import { directAccessRule, type IngressConfig, ingressChains, ingressElements } from '../ingress/ingress-rules.js';
+import {
+  directAccessRules,
+  type IngressConfig,
+  ingressChains,
+  ingressElements,
+  userSpaceSourceRules,
+} from '../ingress/ingress-rules.js';
 import { keepAliveCloseElements } from '../ingress/transitions/http-keepalive-close.js';
 import { startupGraceElements } from '../ingress/transitions/startup-grace.js';
 import { overlayElements, sharedChains } from '../overlay/network-rules.js';
@@ -48,7 +54,7 @@ export function ipv4Ruleset(
     ...(usesEncryption && self !== undefined ? requireEncryption(encryptedPort(self)) : []),
     ...parts.chains,
   ]);
-  const nodes = new Map<string, string>();
+  const nodes = new Map(topology.nonPeerAddresses?.map((address) => [address, '']));
   for (const peer of topology.peers.values()) {
     const own = [plainTunnel, encryptedTunnel].flatMap((tunnel) => tunnelAddresses(peer, tunnel));
     for (const address of [peer.Address, ...peer.OtherAddresses, ...own]) nodes.set(address, '');
@@ -126,7 +132,7 @@ function baseChains(self: NetworkPeer | undefined, ingress: IngressConfig | unde
   return {
     ...(ingress === undefined ? chainsWithoutIngress : ingressChains(self, ingress, directRouting)),
     ...sharedChains(4, {
-      before: [...(ingress === undefined ? [] : [directAccessRule]), ...directRouting.forward.before],
+      before: [...(ingress === undefined ? [] : directAccessRules), ...directRouting.forward.before],
       after: directRouting.forward.after,
     }),
     ...directRouting.chains,
@@ -141,6 +147,7 @@ function baseChains(self: NetworkPeer | undefined, ingress: IngressConfig | unde
               `oifname "${portsNetwork.device}" ct status dnat masquerade`,
               `${ourConnections(snatFlag, snatFlag)} ${masquerade}`,
               `${ourConnections(0, virtualIPFlag)} ip daddr . th dport @plain masquerade`,
+              ...userSpaceSourceRules(self),
             ]),
         'ip saddr . ip daddr @itself masquerade',
         // A node that sends to a task of its own through another node would drop replies from its own address as forged.

@@ -21,6 +21,7 @@ interface Device {
     info_data?: {
       local?: string;
       port?: number;
+      mode?: string;
       udp_csum?: boolean;
       nf_call_iptables?: number;
       nf_call_ip6tables?: number;
@@ -101,7 +102,9 @@ export interface ObservedState extends ObservedTunnel {
    * The host's device that has the address; undefined when there is none, or it is down. It does not reach addresses of this machine: a node with
    * such an address is this one before it left the cluster.
    */
-  linkOf(address: string): { device: string; reaches(other: string): boolean } | undefined;
+  linkOf(
+    address: string,
+  ): { device: string; reaches(other: string): boolean; macOf?(other: string): string | undefined } | undefined;
   /** The bridge of another program in whose subnet the address is; undefined when there is none. */
   foreignBridgeOf(address: string): string | undefined;
 }
@@ -116,8 +119,11 @@ export interface ForeignDevice {
   hasIPv6: boolean;
 }
 
-/** Reads policy rules and direct routes in one process, since this runs every few seconds. */
-const policyRoutingQuery = `rule show\nroute show table all proto ${directRouteProtocol}\n`;
+/** Reads policy rules, direct routes and neighbours in one process, since this runs every few seconds. */
+const policyRoutingQuery = `rule show\nroute show table all proto ${directRouteProtocol}\nneigh show\n`;
+
+/** These bonds send from several MAC addresses, so a peer could accept the probes of direct routing and drop its traffic. */
+const variesSourceMAC = ({ linkinfo }: Device) => /^balance-[at]lb$/.test(linkinfo?.info_data?.mode ?? '');
 
 /** Reads the kernel's state. Throws what the tools throw. */
 export async function observeKernel(tools: KernelTools): Promise<ObservedState> {
@@ -129,7 +135,7 @@ export async function observeKernel(tools: KernelTools): Promise<ObservedState> 
   const bridges = ourBridges.map(({ ifname }) => ifname);
   const others = devices.filter((one) => one !== tunnel && one !== encrypted && !ourBridges.includes(one));
   const foreignBridges = others.filter(isBridge);
-  const [plain, [rules = '', direct = ''], encryptedWays, proxies] = await Promise.all([
+  const [plain, [rules = '', direct = '', neighbours = ''], encryptedWays, proxies] = await Promise.all([
     observeTunnel(tunnel, tools),
     // A line of JSON for each.
     tools.run('ip', ['-j', '-4', '-batch', '-'], policyRoutingQuery).then((text) => text.split('\n')),
@@ -137,6 +143,11 @@ export async function observeKernel(tools: KernelTools): Promise<ObservedState> 
     ourBridges.some(hasGlobalIPv6) ? tools.run('ip', ['-j', '-6', 'neigh', 'show', 'proxy']) : '',
   ]);
   const own = new Set(others.flatMap(({ addr_info }) => addr_info.map(({ local }) => local)));
+  const macs = new Map(
+    parse<{ dst: string; dev: string; lladdr?: string }>(neighbours)
+      .filter(({ lladdr = '' }) => /^(?:\w\w:){5}\w\w$/.test(lladdr))
+      .map(({ dst, dev, lladdr }) => [`${dst} ${dev}`, lladdr]),
+  );
   return {
     ...plain,
     encrypted: { ...noTunnel, ...encryptedWays },
@@ -163,8 +174,12 @@ export async function observeKernel(tools: KernelTools): Promise<ObservedState> 
     linkOf: (address) => {
       const device = others.find(({ addr_info }) => addr_info.some(({ local }) => local === address));
       if (device === undefined || !device.flags.includes('UP')) return undefined;
-      const subnets = subnetsOf(device);
-      return { device: device.ifname, reaches: (other) => !own.has(other) && isIn(subnets, other) };
+      const subnets = others.some(variesSourceMAC) ? [] : subnetsOf(device);
+      return {
+        device: device.ifname,
+        reaches: (other) => !own.has(other) && isIn(subnets, other),
+        macOf: (other) => macs.get(`${other} ${device.ifname}`),
+      };
     },
     foreignBridgeOf: (address) => foreignBridges.find((device) => isIn(subnetsOf(device), address))?.ifname,
   };

@@ -1,4 +1,5 @@
 import type { UnreachablePeer } from '../../model/network/network-check.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { Route } from '../../model/types.js';
 import type { NetworkTopology } from '../routes/network-table.js';
@@ -43,6 +44,8 @@ interface WatchedPeer {
  */
 export class PeerWatch {
   private readonly peers = new Map<string, WatchedPeer>();
+  /** The addresses of peers that are unreachable, or whose tunnel has never worked, by id. */
+  private readonly failing = new Map<string, string>();
   /** What the next round is to derive the peers from: routes may change far more often. */
   private pending: { routes: readonly Route[]; topology: NetworkTopology } | undefined;
   private round = 0;
@@ -137,6 +140,7 @@ export class PeerWatch {
 
   private forget(id: string, peer: WatchedPeer): void {
     this.peers.delete(id);
+    this.setFailing(id, peer, false);
     if (peer.isUnreachable) this.changed(-1);
   }
 
@@ -168,11 +172,24 @@ export class PeerWatch {
     this.options.metrics?.child('peers').count('checks_total');
     peer.cancel = checkPeer(path, this.options, (result) => {
       peer.cancel = undefined;
+      const isTunnelBlocked = passesFirewall && !isInside && result === 'witnessed' && peer.result === result;
       peer.result = result;
       peer.hasAnswered ||= result === 'answered';
       if (result === 'answered' || result === 'witnessed') this.setUnreachable(id, peer, false);
       else if (result === 'silent' && (isInside || witness !== undefined)) this.setUnreachable(id, peer, true);
+      this.setFailing(id, peer, peer.isUnreachable || isTunnelBlocked);
     });
+  }
+
+  private setFailing(id: string, { path }: WatchedPeer, isFailing: boolean): void {
+    if (this.failing.has(id) === isFailing) return;
+    if (isFailing) this.failing.set(id, path.address);
+    else this.failing.delete(id);
+    const addresses = [...this.failing.values()].sort();
+    this.options.limitations?.set(
+      'peers-unreachable',
+      addresses[0] && `no response to probes from ${abbreviatedList(addresses)}`,
+    );
   }
 
   private setUnreachable(node: string, peer: WatchedPeer, isUnreachable: boolean): void {

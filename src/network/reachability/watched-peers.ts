@@ -30,7 +30,7 @@ export interface PeerPath {
 export interface SendingNode {
   nodeID: string;
   /** Whether its published ports lead through the tunnel. */
-  balancesInKernel: boolean;
+  hasTunnel: boolean;
 }
 
 /**
@@ -55,7 +55,7 @@ export function watchedPeers(
   for (const route of routes) {
     const endpoints = route.Endpoints.filter((one) => isUsable(one, local));
     for (const { NodeID, Host, ContainerAddress } of isSpread(endpoints) ? endpoints : []) {
-      if (local.balancesInKernel && ContainerAddress !== '') watchTunnel(NodeID);
+      if (local.hasTunnel && ContainerAddress !== '') watchTunnel(NodeID);
       if (NodeID === local.nodeID || paths.has(NodeID) || !isOtherMachine(Host)) continue;
       const probe = { host: Host, port: peerProbePort.plain };
       paths.set(NodeID, {
@@ -77,7 +77,7 @@ export function watchedPeers(
 
 /** A task that its node has bound to loopback is reached only from there, or through the tunnel. */
 export function isUsable({ NodeID, LocalOnly, ContainerAddress }: RouteEndpoint, local: SendingNode): boolean {
-  return !LocalOnly || NodeID === local.nodeID || (local.balancesInKernel && ContainerAddress !== '');
+  return !LocalOnly || NodeID === local.nodeID || (local.hasTunnel && ContainerAddress !== '');
 }
 
 const isSpread = (endpoints: readonly { NodeID: string }[]) =>

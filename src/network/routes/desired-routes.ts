@@ -15,10 +15,12 @@ export class DesiredRoutes {
   private peers: ReadonlyMap<string, NetworkPeer> = new Map();
   private networks: ReadonlyMap<string, Network> = new Map();
   private services: ReadonlyMap<string, NetworkService> = new Map();
+  private nonPeerAddresses: readonly string[] | undefined;
 
   /** The current networks. What has not changed is the same object as before. */
   topology(): NetworkTopology {
-    return { peers: this.peers, networks: this.networks, services: this.services };
+    const { peers, networks, services, nonPeerAddresses } = this;
+    return { peers, networks, services, ...(nonPeerAddresses && { nonPeerAddresses }) };
   }
 
   applyMessage(message: Routes): void {
@@ -33,6 +35,7 @@ export class DesiredRoutes {
     updateItems(this.backends, { isFull, changed: Routes, removed: RemovedRouteIDs, endpointChanges: RouteChanges });
     if (message.Http) this.http = updatedHttp(this.http, message.Http);
     else if (isFull) this.http = undefined;
+    if (isFull || message.NonPeers) this.nonPeerAddresses = message.NonPeers?.Addresses;
     this.peers = updatedItems(this.peers, { isFull, changed: message.Peers, removed: message.RemovedPeerIDs });
     this.networks = updatedItems(this.networks, {
       isFull,

@@ -29,6 +29,8 @@ export interface NetworkTopology {
   peers: ReadonlyMap<string, NetworkPeer>;
   networks: ReadonlyMap<string, Network>;
   services: ReadonlyMap<string, NetworkService>;
+  /** See NonPeerAddresses. Replaced, never changed. */
+  nonPeerAddresses?: readonly string[] | undefined;
   /** Added by each node: its machine's own address behind that of its peer, which differs behind NAT. */
   localAddress?: string | undefined;
 }
@@ -62,6 +64,8 @@ interface Owner {
 export class NetworkTable implements NetworkTopology {
   readonly peers = new Map<string, NetworkPeer>();
   readonly networks = new Map<string, Network>();
+  nonPeerAddresses: readonly string[] | undefined;
+  private readonly nonPeers = new Map<string, string[]>();
   private readonly serviceTable = new NetworkServiceTable();
   private readonly owners = new Map<string, Owner>();
 
@@ -107,6 +111,12 @@ export class NetworkTable implements NetworkTopology {
 
   private setPeer(id: string, node: Node | undefined, changes: NetworkChanges): void {
     put(this.peers, id, node && peerOf(node, this.view.cluster()), changes.peers);
+    const reported = this.peers.has(id) ? [] : (node?.Description?.HostNetwork?.Addresses ?? []);
+    const addresses = reported.filter((address) => parseIPv4(address) !== undefined);
+    if (isDeepStrictEqual(addresses, this.nonPeers.get(id) ?? [])) return;
+    if (addresses.length > 0) this.nonPeers.set(id, addresses);
+    else this.nonPeers.delete(id);
+    this.nonPeerAddresses = [...this.nonPeers.values()].flat();
   }
 
   /** New tunnel subnets change every peer. */
@@ -296,7 +306,10 @@ export function isSameTopology(before: NetworkTopology, after: NetworkTopology):
   const same = <T>(a: ReadonlyMap<string, T>, b: ReadonlyMap<string, T>) =>
     a === b || (a.size === b.size && [...b].every(([id, item]) => a.get(id) === item));
   return (
-    same(before.peers, after.peers) && same(before.networks, after.networks) && same(before.services, after.services)
+    before.nonPeerAddresses === after.nonPeerAddresses &&
+    same(before.peers, after.peers) &&
+    same(before.networks, after.networks) &&
+    same(before.services, after.services)
   );
 }
 

@@ -27,7 +27,7 @@ export class BalancedEndpoint {
   private unreachableUntil_ms = 0;
 
   constructor(
-    readonly address: EndpointAddress,
+    public address: EndpointAddress,
     private readonly onDrained: (target: BalancedEndpoint) => void,
   ) {}
 
@@ -87,6 +87,7 @@ export class EndpointSelector {
         target = new BalancedEndpoint(address, this.onDrained);
         added.push(target);
       }
+      target.address = address; // the path to it may have changed
       kept.set(address.key, target);
     }
     const retired = this.endpoints.filter((target) => !kept.has(target.address.key));

@@ -43,6 +43,7 @@ export class PublishedRoute {
   shadowedAt: string | undefined;
   /** Listeners that count in the budget of descriptors. */
   private counted: Set<PublishedPort> | undefined;
+  private isLeftToKernel = false;
 
   constructor(
     private readonly host: PublishedRouteHost,
@@ -50,6 +51,12 @@ export class PublishedRoute {
     public validated: ValidatedRoute,
     readonly selector: EndpointSelector,
   ) {}
+
+  /** Why some of its clients are not served, or ''. */
+  get limitation(): string {
+    if (this.isLeftToKernel) return 'the limit of open files is too low, so clients on IPv6 and loopback are refused';
+    return this.route.TakesBusyPort && this.host.isBehindKernel ? '' : this.failureReason;
+  }
 
   /** Whether it is listened on at each of its addresses. */
   get isListeningEverywhere(): boolean {
@@ -125,6 +132,7 @@ export class PublishedRoute {
     if (isCounted) this.counted = (this.counted ?? new Set<PublishedPort>()).add(port);
     if (isKept) return host.listening(this, place);
     await host.stopListening(port);
+    this.isLeftToKernel = true;
     host.leftToKernel(this);
   }
 

@@ -4,6 +4,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Metrics } from '../../model/metrics/metrics.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import { type Random, systemRandom } from '../../model/random.js';
 import type { Route } from '../../model/types.js';
 import type { DataPlane, ShadowedPorts } from '../data-plane.js';
@@ -23,8 +24,11 @@ export interface UserSpaceDataPlaneOptions {
   clock: Clock;
   random?: Random;
   metrics?: Metrics | undefined;
+  limitations?: NodeLimitations | undefined;
   /** How to reach tasks that are bound to their node's loopback; if left out, they are not reachable. */
   loopbackAccess?: LoopbackAccess;
+  /** Whether the kernel balances in front of the listeners. */
+  isBehindKernel?: boolean;
   /** Addresses to listen on for ports that are not published at certain addresses; by default all addresses of the machine. */
   addresses?: readonly string[];
   /** The machine's present addresses, where a port must be bound at each of them because others have the port elsewhere; undefined for most ports. */
@@ -60,6 +64,7 @@ export class UserSpaceDataPlane implements DataPlane {
   private readonly random: Random;
   private readonly host: PublishedRouteHost;
   private loopbackAccess: LoopbackAccess;
+  private limitations: NodeLimitations | undefined;
   private readonly settings: PortSettings;
   private readonly draining: EndpointDraining;
   /** Routes of the last `apply`, by protocol and port. */
@@ -77,6 +82,7 @@ export class UserSpaceDataPlane implements DataPlane {
   constructor(options: UserSpaceDataPlaneOptions) {
     this.log = new PortLog(options.log, options.clock);
     this.clock = options.clock;
+    this.limitations = options.limitations;
     this.random = options.random ?? systemRandom;
     this.loopbackAccess = options.loopbackAccess ?? { nodeID: '' };
     this.draining = new EndpointDraining(() => this.scheduleTick());
@@ -99,7 +105,7 @@ export class UserSpaceDataPlane implements DataPlane {
       settings: this.settings,
       addresses: options.addresses,
       tunnelAddress: () => this.loopbackAccess.tunnelAddressOf?.(this.loopbackAccess.nodeID),
-      isBehindKernel: this.loopbackAccess.tunnelAddressOf !== undefined,
+      isBehindKernel: options.isBehindKernel ?? false,
       separateAddresses: options.separateAddresses ?? (() => undefined),
       stopListening: (port) => this.stopListening(port),
       listening: (route, address) => this.log.listening(route, address),
@@ -124,9 +130,10 @@ export class UserSpaceDataPlane implements DataPlane {
   }
 
   /** Adds an owner, with its way to reach the tasks of later routes: only the last `close` counts. Undefined after that. */
-  share(loopbackAccess = this.loopbackAccess): this | undefined {
+  share(loopbackAccess = this.loopbackAccess, limitations = this.limitations): this | undefined {
     if (this.owners <= 0) return undefined;
     this.owners++;
+    this.limitations = limitations;
     this.loopbackAccess = loopbackAccess;
     return this;
   }
@@ -243,6 +250,10 @@ export class UserSpaceDataPlane implements DataPlane {
   private async listen(routes: readonly PublishedRoute[]): Promise<void> {
     await inBatches(routes, (route) => route.listen());
     this.log.flushRanges();
+    const limited = [...this.published.values()].filter(({ limitation }) => limitation !== '');
+    const reasons = limited.slice(0, 3).map(({ route, limitation }) => `${route.ID}: ${limitation}`);
+    const serviceIDs = new Set(limited.map(({ route }) => route.ServiceID));
+    this.limitations?.set('published-port-unavailable', reasons.join('; '), [...serviceIDs]);
   }
 
   private machineAddresses(): readonly string[] {

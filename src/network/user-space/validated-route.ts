@@ -1,4 +1,4 @@
-import { isIP } from 'node:net';
+import { isIP, isIPv4 } from 'node:net';
 import type { Route, RouteEndpoint } from '../../model/types.js';
 
 /** An endpoint that can be connected to. */
@@ -11,13 +11,15 @@ export interface EndpointAddress {
   port: number;
 }
 
-/** How to reach tasks that are bound to their node's loopback. */
+/** How this node reaches tasks. */
 export interface LoopbackAccess {
   nodeID: string;
   /** The node's advertised address, which it may not reach itself, and its own behind that. Left out without NAT. */
   behindNat?: { advertised: string; local: string };
   /** Another node's tunnel address; undefined if it has none, or not yet. Left out if there is no tunnel. */
   tunnelAddressOf?: ((nodeID: string) => string | undefined) | undefined;
+  /** Whether the tunnel to a node is set up. Otherwise tasks of public ports are reached at that node's own address. */
+  hasTunnelTo?: ((nodeID: string) => boolean) | undefined;
 }
 
 /** A route that can be served: everything in it has been checked. */
@@ -84,22 +86,24 @@ export function validateEndpoints(
 }
 
 /**
- * A task on this node that is not public is reached at its container: the engine may not have bound its port, and at a loopback port the engine's
+ * A task on this node is reached at its container: the engine may not have bound its port, and at a loopback port the engine's
  * proxy accepts a connection before the task listens, and closes it.
  */
 function withoutEngineProxy(endpoint: RouteEndpoint, route: Route, { nodeID }: LoopbackAccess): RouteEndpoint {
-  const { LocalOnly, NodeID, ContainerAddress, TargetPort = route.TargetPort } = endpoint;
-  if (!LocalOnly || NodeID !== nodeID || isIP(ContainerAddress) === 0 || !isPort(TargetPort)) return endpoint;
+  const { NodeID, ContainerAddress, TargetPort = route.TargetPort } = endpoint;
+  if (NodeID !== nodeID || isIP(ContainerAddress) === 0 || !isPort(TargetPort)) return endpoint;
   return { ...endpoint, LocalOnly: false, Host: ContainerAddress, Port: TargetPort };
 }
 
 /** The address to connect to; undefined for a task that only its own node can reach. */
 function hostOf(
   { NodeID, Host, ContainerAddress, LocalOnly }: RouteEndpoint,
-  { nodeID, behindNat, tunnelAddressOf }: LoopbackAccess,
+  { nodeID, behindNat, tunnelAddressOf, hasTunnelTo }: LoopbackAccess,
 ): EndpointAddress['host'] | undefined {
-  if (!LocalOnly) return () => (NodeID === nodeID && Host === behindNat?.advertised ? behindNat.local : Host);
-  if (NodeID === nodeID) return () => '127.0.0.1';
+  if (NodeID === nodeID)
+    return () => (LocalOnly ? '127.0.0.1' : Host === behindNat?.advertised ? behindNat.local : Host);
+  const isForwarded = ContainerAddress !== '' && isIPv4(Host);
+  if (!LocalOnly) return () => (isForwarded && hasTunnelTo?.(NodeID) && tunnelAddressOf?.(NodeID)) || Host;
   return tunnelAddressOf === undefined || ContainerAddress === '' ? undefined : () => tunnelAddressOf(NodeID);
 }
 

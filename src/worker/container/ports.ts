@@ -2,10 +2,12 @@ import { isIPv4 } from 'node:net';
 import { groupBy } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
+import { isLoopback } from '../../model/network/ip.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
 import { httpTargetsOf } from '../../model/service/http-backends.js';
-import { engineBindings_max, isIngressPort } from '../../model/service/published-ports.js';
+import { engineBindings_max, isIngressPort, publishedPortKey } from '../../model/service/published-ports.js';
 import type { PortConfig, Task, TaskAddress } from '../../model/types.js';
+import { taskPortRanges } from '../../network/ingress/task-port-ranges.js';
 import { directTaskAddress } from '../../network/routes/network-table.js';
 import type { Container, HostConfig } from '../engine/container.js';
 import { engineOptions } from './engine-options.js';
@@ -18,14 +20,7 @@ export function usesHostNetwork(task: Task): boolean {
 }
 
 const loopback = '127.0.0.1';
-/**
- * Host ports that load balancers connect to: on loopback, and on the node's address. Traffic through the tunnel distinguishes them by port
- * number only, so the ranges must not overlap. The second one is Linux's default range of ephemeral ports.
- */
-const loopbackPortRange = { first: 61_000, last: 65_535 };
-const defaultPublicPortRange = { first: 32_768, last: 60_999 };
-/** For when services publish all of the second. */
-const lowPortRange = { first: 1_024, last: 32_767 };
+const { localOnly: loopbackPortRange, public: defaultPublicPortRange, low: lowPortRange } = taskPortRanges;
 const rangeOf = ({ first, last }: PortRange) => `${first}-${last}`;
 
 export interface PortRange {
@@ -34,10 +29,14 @@ export interface PortRange {
 }
 
 /**
- * The engine starts a process for each port that it binds. It binds those of a task with at most this many, which are then reachable without Shoal's
- * rules too. Those of other tasks are forwarded by the kernel alone, where it can.
+ * The engine binds the ingress ports of a task with at most this many. The kernel alone forwards those of others, so that they are closed whenever
+ * Shoal's rules are missing.
  */
-const boundTargets_max = 8;
+function boundTargetsLimit(task: Task, node: NodeReachability): number {
+  if (node.admitsBoundOnly) return engineBindings_max;
+  // No rule applies to 127.0.0.1, where other daemons of this machine connect. Each binding is a process.
+  return isLoopback(node.address) && !isOnPerNodeNetwork(task) ? 8 : 0;
+}
 
 /** Ports of the node that the kernel forwards to a task without the engine, by `<target port>/<protocol>`. */
 export type ForwardedPorts = ReadonlyMap<string, number>;
@@ -53,14 +52,14 @@ export function publicPortRange(systemPorts: string | undefined): string {
 }
 
 /**
- * Whether any client of the node may use the port that load balancers use for this target. Not if every published port of the target has
+ * Whether other nodes may reach this target outside the tunnel. Not if every published port of the target has
  * host IPs, or if `--publish-addr` binds published ports to another address than the node's.
  */
-function isPublic(
+export function isPublic(
   ports: readonly PortConfig[],
-  { address, localAddress = address, acceptsTunnelTraffic, publishAddress = '' }: NodeReachability,
+  { address, localAddress = address, balancesInKernel, publishAddress = '' }: NodeReachability,
 ): boolean {
-  const isPublishedElsewhere = acceptsTunnelTraffic && !['', '0.0.0.0', '::', localAddress].includes(publishAddress);
+  const isPublishedElsewhere = balancesInKernel && !['', '0.0.0.0', '::', localAddress].includes(publishAddress);
   return ports.some(({ HostIPs }) => (HostIPs.length === 0 ? !isPublishedElsewhere : HostIPs.some(isUnspecified)));
 }
 
@@ -109,19 +108,17 @@ const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeRea
 
 /**
  * The engine's port bindings for a task. Host-mode ports are bound as published (PublishedPort 0: any free port). Ingress ports are bound
- * to a free port of the node's address, where the load balancers of all nodes connect, or of loopback if the port is not public; see also
- * `boundTargets_max`. Throws `not-supported` if there are too many for a node without the kernel's data path.
+ * only as `boundTargetsLimit` says, or on a node without the tunnel. Throws `not-supported` if there are too many for such a node.
  */
 export function portBindings(task: Task, node: NodeReachability): NonNullable<HostConfig['PortBindings']> {
   const bindings: NonNullable<HostConfig['PortBindings']> = {};
   const all = portsOf(task);
   const targets = groupBy(all.filter(isIngressPort), targetOf);
-  const bound_max = node.admitsBoundOnly ? engineBindings_max : isOnPerNodeNetwork(task) ? 0 : boundTargets_max;
-  const isForwarded = targets.size > bound_max && kernelForwards(node);
+  const isForwarded = targets.size > boundTargetsLimit(task, node) && kernelForwards(node);
   if (!isForwarded && targets.size > engineBindings_max) {
     throw new ShoalError(
       'not-supported',
-      `EndpointSpec.Ports: ${targets.size} target ports need a node that balances published ports in the kernel; this one allows ${engineBindings_max}`,
+      `EndpointSpec.Ports: ${targets.size} target ports need a node with the VXLAN tunnel; this one allows ${engineBindings_max}`,
     );
   }
   for (const port of all) {
@@ -150,7 +147,7 @@ function unpublishedRange(protocol: string, { freeRange }: NodeReachability, usu
 function ingressBinding(ports: readonly PortConfig[], node: NodeReachability): { HostIp: string; HostPort: string }[] {
   const { freeRange = (_, within) => within, publicPorts = '' } = node;
   const protocol = protocolOf(ports[0]!);
-  const isOpen = isPublic(ports, node);
+  const isOpen = isPublic(ports, node) && (!kernelForwards(node) || isLoopback(node.address));
   const usual = isOpen ? defaultPublicPortRange : loopbackPortRange;
   const free = freeRange(protocol, usual);
   if (free === undefined && kernelForwards(node)) return [];
@@ -167,6 +164,7 @@ export interface NodeReachability {
   /** The machine's own address behind `address`, which differs behind NAT. */
   localAddress?: string;
   acceptsTunnelTraffic?: boolean;
+  balancesInKernel?: boolean;
   /** Default address of published ports; '' is every address. */
   publishAddress?: string;
   publicPorts?: string;
@@ -189,7 +187,9 @@ export function ingressBindings(task: Task, container: Container, node: NodeReac
   const address = node.localAddress ?? node.address;
   const [targets, published] = [ingressTargets(task), publishedTargets(task)];
   const found = new Map<string, Binding>();
-  for (const [target, bound] of bindingsByTarget(container)) {
+  const inHostMode = new Set(task.Spec?.EndpointPorts.filter((port) => !isIngressPort(port)).map(publishedPortKey));
+  for (const [target, all] of bindingsByTarget(container)) {
+    const bound = all.filter(({ protocol, hostPort }) => !inHostMode.has(`${protocol}/${hostPort}`));
     const isOpen = (one: Binding) => published.has(target) && one.hostAddress === address && !isLoopbackBinding(one);
     const binding = bound.find(isOpen) ?? bound.find(isLoopbackBinding);
     if (binding !== undefined && targets.has(target)) found.set(target, binding);
@@ -221,7 +221,7 @@ export function reportedPorts(
       Host: nodeAddress,
       Port,
       ContainerAddress: acceptsTunnelTraffic ? containerAddress : '',
-      LocalOnly: !onHostNetwork && (binding === undefined ? !isPublic(ports, node) : isLoopbackBinding(binding)),
+      LocalOnly: !onHostNetwork && isLocalOnly(ports, binding, node),
     });
   }
   const bound = bindingsByTarget(container);
@@ -232,6 +232,11 @@ export function reportedPorts(
     return hostModePorts(port, others, hostAddresses(port, node));
   });
   return { addresses, published };
+}
+
+function isLocalOnly(ports: readonly PortConfig[], binding: Binding | undefined, node: NodeReachability): boolean {
+  if (binding !== undefined && !isLoopbackBinding(binding)) return false;
+  return !kernelForwards(node) || !isPublic(ports, node);
 }
 
 /** Whether load balancers cannot reach a port, because the engine bound it to an address that the node had before. */

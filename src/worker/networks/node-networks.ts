@@ -144,6 +144,7 @@ export class NodeNetworks {
       peers,
       networks: withoutPerNode(networks),
       services,
+      nonPeerAddresses: items.nonPeerAddresses,
       localAddress: this.options.localAddress,
     });
     this.removeUnusedLater();
@@ -228,8 +229,8 @@ export class NodeNetworks {
   }
 
   /** Lets other nodes reach a task's ports. Call before they can learn of it. */
-  async forwardTo(addresses: readonly TaskAddress[], unbound: ReadonlySet<TaskAddress>): Promise<void> {
-    await this.kernel?.forwardTo(addresses, unbound);
+  async forwardTo(addresses: readonly TaskAddress[]): Promise<void> {
+    await this.kernel?.forwardTo(addresses);
   }
 
   releaseTask(taskID: string): void {

@@ -131,7 +131,12 @@ class NodeAgent implements Agent {
     );
     this.closeable = closeableEngine(options.engine);
     const { engine } = this.closeable;
-    this.ports = new NodePorts({ node, listeningPorts, onConflict: (id) => this.controllers.get(id)?.reviewPorts() });
+    this.ports = new NodePorts({
+      node,
+      listeningPorts,
+      limitations: options.limitations,
+      onConflict: (id) => this.controllers.get(id)?.reviewPorts(),
+    });
     this.context = {
       engine,
       node,

@@ -1,5 +1,9 @@
+import { groupBy } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
+import { isLoopback } from '../../model/network/ip.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
+import type { Runtime } from '../../model/runtime.js';
 import { isIngressPort, publishedPortKey } from '../../model/service/published-ports.js';
 import type { PortConfig, Route, Task } from '../../model/types.js';
 import type { ShadowedPorts } from '../../network/data-plane.js';
@@ -8,6 +12,7 @@ import {
   ingressBindings,
   ingressTargets,
   isForwardable,
+  isPublic,
   type NodeReachability,
   type PortRange,
   targetOf,
@@ -16,7 +21,7 @@ import {
 import type { Container } from '../engine/container.js';
 import { longestGap, PortNumbers } from './port-numbers.js';
 
-export interface NodePortsOptions {
+export interface NodePortsOptions extends Pick<Runtime, 'limitations'> {
   node: NodeReachability;
   /** See listening-ports.ts. */
   listeningPorts: () => Promise<readonly string[]>;
@@ -44,12 +49,14 @@ const keyOf = (target: string, port: number) => `${target.slice(target.indexOf('
  * The ports of this node at which load balancers reach its tasks. Nobody has asked for their numbers, so they give way to every port that a service
  * publishes, whichever was there first.
  *
- * The engine binds them for a task with few; it is offered only ports that are not published. For others the kernel forwards a port that is chosen
- * here. When a service publishes a port that a task has, the task moves to a forwarded one. Where that is not possible, because the node balances in
- * user space or the port is wanted in host mode, the task fails and is replaced.
+ * The kernel forwards a port that is chosen here. Where the engine must bind one instead, it is offered only ports that are not published. When a
+ * service publishes a port that a task has, the task moves to a forwarded one. Where that is not possible, because the node has no tunnel or a bound
+ * port is wanted in host mode, the task fails and is replaced.
  */
 export class NodePorts {
   private readonly tasks = new Map<string, TaskPorts>();
+  /** Tasks with a port that anyone can reach, though their replacements would have none. */
+  private readonly exposed = new Map<string, Task>();
   private readonly numbers = new PortNumbers();
   private published: WantedPorts = new Map();
   private shadowed: ShadowedPorts = new Map();
@@ -87,6 +94,7 @@ export class NodePorts {
   release(taskID: string): void {
     const hadBindings = (this.tasks.get(taskID)?.bound.size ?? 0) > 0;
     this.tasks.delete(taskID);
+    if (this.exposed.delete(taskID)) this.reportExposed();
     if (hadBindings && this.shadowed.size > 0) this.updateShadowed();
   }
 
@@ -106,11 +114,23 @@ export class NodePorts {
     if (own === undefined || usesHostNetwork(task)) return new Map();
     if (this.keepUsable(task, container, own).length > 0) {
       const listening = await this.options.listeningPorts();
-      this.allocate(own, this.keepUsable(task, container, own), listening);
+      this.allocate(task, own, this.keepUsable(task, container, own), listening);
     }
     if ([...own.bound.keys()].some((key) => this.published.has(key))) this.updateShadowed();
     if (own.chosen.length > 0) this.reportConflicts();
+    const isOpen = this.tasks.has(task.ID) && [...own.bound.values()].some((address) => !isLoopback(address));
+    if (isOpen && isForwardable(task, container, this.options.node)) {
+      this.exposed.set(task.ID, task);
+      this.reportExposed();
+    }
     return own.forwarded;
+  }
+
+  private reportExposed(): void {
+    const services = new Map([...this.exposed.values()].map(({ ServiceID, ServiceName }) => [ServiceID, ServiceName]));
+    const names = abbreviatedList([...services.values()].sort());
+    const why = `tasks of ${names} were started by Shoal 0.3.0 or older, or while the node had no VXLAN tunnel`;
+    this.options.limitations?.set('task-ports-exposed', services.size > 0 ? why : undefined, [...services.keys()]);
   }
 
   /** Takes the engine's bindings, and drops forwarded ports that are wanted by now. Returns the targets that need a port. */
@@ -146,7 +166,7 @@ export class NodePorts {
     return missing;
   }
 
-  private allocate(own: TaskPorts, targets: readonly string[], listening: readonly string[]): void {
+  private allocate(task: Task, own: TaskPorts, targets: readonly string[], listening: readonly string[]): void {
     const bound = [...this.tasks.values()].flatMap((one) => [...one.bound.keys()]);
     const taken = new Set([
       ...this.wantedKeys(),
@@ -156,14 +176,18 @@ export class NodePorts {
       ...listening,
     ]);
     const forwarded = new Map(own.forwarded);
-    for (const protocol of ['tcp', 'udp']) {
-      const needy = targets.filter((target) => target.endsWith(protocol));
-      const ports = this.numbers.take((port) => !taken.has(`${protocol}/${port}`), needy.length);
+    const all = ingressTargets(task);
+    const kindOf = (target: string) =>
+      `${target.split('/')[1]} ${isPublic(all.get(target)!, this.options.node) ? 'public' : 'local'}`;
+    for (const [kind, needy] of groupBy(targets, kindOf)) {
+      const [protocol, scope] = kind.split(' ');
+      const ports = this.numbers.take((port) => !taken.has(`${protocol}/${port}`), needy.length, scope === 'local');
       if (ports === undefined) {
         const text = `task: its node has fewer than ${needy.length} free ${protocol} ports, one for each target port`;
         throw new ShoalError('failed-precondition', text);
       }
       for (const [at, target] of needy.entries()) forwarded.set(target, ports[at]!);
+      for (const port of ports) taken.add(`${protocol}/${port}`);
     }
     own.forwarded = forwarded;
   }

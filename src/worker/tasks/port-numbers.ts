@@ -1,3 +1,4 @@
+import { taskPortRanges } from '../../network/ingress/task-port-ranges.js';
 import type { PortRange } from '../container/ports.js';
 
 /** An engine must have some choice: other programs use ports of the same range. */
@@ -14,23 +15,19 @@ export function longestGap({ first, last }: PortRange, taken: readonly number[])
   return longest.last - longest.first + 1 >= rangeSize_min ? longest : undefined;
 }
 
-/** Firewalls between nodes are open from 32768 up; lower ports are used only when those are all taken. */
-const ranges: readonly PortRange[] = [
-  { first: 32_768, last: 65_535 },
-  { first: 1_024, last: 32_767 },
-];
-
 /** Chooses ports downwards, away from those that engines choose, and in turn: other nodes may send to a port for a moment after its task has died. */
 export class PortNumbers {
-  private readonly next = ranges.map(({ last }) => last);
+  private readonly next = new Map<PortRange, number>();
 
   /** Undefined if none is free. */
-  take(isFree: (port: number) => boolean, count: number): number[] | undefined {
+  take(isFree: (port: number) => boolean, count: number, isLocalOnly = false): number[] | undefined {
+    const { public: usual, localOnly, low } = taskPortRanges;
     const ports: number[] = [];
-    for (const [at, { first, last }] of ranges.entries()) {
+    for (const range of isLocalOnly ? [localOnly, usual, low] : [usual, localOnly, low]) {
+      const { first, last } = range;
       for (let tried = first; tried <= last && ports.length < count; tried++) {
-        const port = this.next[at]!;
-        this.next[at] = port === first ? last : port - 1;
+        const port = this.next.get(range) ?? last;
+        this.next.set(range, port === first ? last : port - 1);
         if (isFree(port)) ports.push(port);
       }
     }

@@ -10,13 +10,7 @@ import { containerConfig } from '../container/container-config.js';
 import { endpointOptions } from '../container/engine-options.js';
 import { lackingHttpPorts, withoutHttpPorts } from '../container/http-ports.js';
 import { labelNames, specHash } from '../container/labels.js';
-import {
-  type ForwardedPorts,
-  hasLostIngressAddress,
-  type PortRange,
-  reportedPorts,
-  targetOf,
-} from '../container/ports.js';
+import { type ForwardedPorts, hasLostIngressAddress, type PortRange, reportedPorts } from '../container/ports.js';
 import type { Container, ContainerConfig } from '../engine/container.js';
 import { withMountedImages } from './mounted-images.js';
 import type { TaskContext } from './task-context.js';
@@ -171,16 +165,15 @@ export class TaskContainer {
   }
 
   /**
-   * Chooses the ports that the engine has not bound, and resolves once the kernel leads all to the container. `isInRoutes`: these tell the kernel of
-   * the others. Throws what `NodePorts.assign` throws.
+   * Chooses the ports that the engine has not bound, and resolves once the kernel leads all to the container.
+   * Throws what `NodePorts.assign` throws.
    */
-  async forwardPorts(container: Container, isInRoutes: boolean): Promise<void> {
+  async forwardPorts(container: Container): Promise<void> {
     const { ports, node, networks } = this.context;
     const { task } = this.portsAt(container);
     this.forwarded = await ports.assign(task, container);
-    if (isInRoutes && this.forwarded.size === 0) return;
     const { addresses } = reportedPorts(task, container, node, this.forwarded);
-    await networks.forwardTo(addresses, new Set(addresses.filter((one) => this.forwarded.has(targetOf(one)))));
+    await networks.forwardTo(addresses);
   }
 
   async stop(container: Container): Promise<void> {

@@ -330,7 +330,7 @@ export class TaskController {
   private async forwardPorts(): Promise<boolean> {
     this.eventsDuringInspect = [];
     try {
-      await this.taskContainer.forwardPorts(this.existingContainer(), this.status.State === 'running');
+      await this.taskContainer.forwardPorts(this.existingContainer());
     } catch (error) {
       if (shouldRun(this.goal)) this.failure = explainError(error, reason('ports-unavailable', {}));
       return false;

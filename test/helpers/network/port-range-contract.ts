@@ -37,7 +37,13 @@ export function portRangeContract({ asked, servers }: { asked: string; servers: 
   async function inKernel() {
     const kernel = await singleNodeKernel('node', asked, log);
     const loopbackAccess = { nodeID: 'node', tunnelAddressOf: (id: string) => kernel.tunnelAddressOf(id) };
-    const userSpace = new UserSpaceDataPlane({ log, clock: systemClock, descriptors, loopbackAccess });
+    const userSpace = new UserSpaceDataPlane({
+      log,
+      clock: systemClock,
+      descriptors,
+      loopbackAccess,
+      isBehindKernel: true,
+    });
     plane = new KernelDataPlane({ userSpace, kernel, ownRoutes: () => [] });
     return kernel;
   }

@@ -1,4 +1,5 @@
 import { complete } from '../../../src/model/encoding/codec.js';
+import { NodeLimitations } from '../../../src/model/node/node-limitations.js';
 import type { NetworkService, Route, Routes } from '../../../src/model/types.js';
 import { DataPlaneSync } from '../../../src/network/data-plane-sync.js';
 import { PeerWatch } from '../../../src/network/reachability/peer-watch.js';
@@ -56,6 +57,7 @@ export const serviceOn = (name: string, subnet: number, nodes: readonly number[]
 /** Node 1 between its manager's messages and its data planes, on a network that sends no packets. */
 export class ProbingNode {
   readonly clock = new ManualClock();
+  readonly limitations = new NodeLimitations(this.clock);
   readonly logged = logLines();
   readonly watch: PeerWatch;
   readonly sync: DataPlaneSync;
@@ -72,14 +74,15 @@ export class ProbingNode {
   names: NetworkTopology | undefined;
   private revision = 0;
 
-  constructor({ balancesInKernel = true, remembered = new Set<string>() } = {}) {
+  constructor({ hasTunnel = true, remembered = new Set<string>() } = {}) {
     const { clock } = this;
     const { log } = this.logged;
     const counters = { forwarded: 0, retransmitted: 0 };
     this.watch = new PeerWatch({
       nodeID: 'n1',
-      balancesInKernel,
+      hasTunnel,
       remembered,
+      limitations: this.limitations,
       send: (target, done) => {
         this.probes.push(target);
         this.openProbes += 1;

@@ -28,7 +28,7 @@ export function refusedRouteProblems(routes: readonly HttpRoute[]): Problem[] {
   });
 }
 
-/** The ports of tasks are bound to the loopback address of their nodes, so a proxy reaches those of another node only if both have the tunnel. */
+/** The ports of tasks are local-only, so a proxy reaches those of another node only if both have the tunnel. */
 export function unreachableTaskProblems(view: View, routes: readonly HttpRoute[]): Problem[] {
   const proxies = [...view.list('Node')].filter(
     (node) => node.Status?.State === 'ready' && httpRoleOf(node) === 'proxy',
@@ -58,8 +58,7 @@ export function unreachableTaskProblems(view: View, routes: readonly HttpRoute[]
       Severity: isCutOff ? 'error' : 'warning',
       Message: `Not all proxies reach ${countOf(count, 'task')} of ${abbreviatedList(names.sort())}`,
       Details: `Requests go to other nodes through the kernel's tunnel, which is missing on ${abbreviatedNodeList([...lacking])}. ${effect}`,
-      Remedy:
-        "The daemon's log there says why it does not use the kernel. Mend that, or run a task of these services on every proxy.",
+      Remedy: "The daemon's log there says why. Fix that, or run a task of these services on every proxy.",
       Command: 'journalctl -u shoal',
       Facts: { services: names.join(','), tasks: String(count) },
     }),

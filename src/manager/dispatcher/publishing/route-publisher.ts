@@ -15,6 +15,7 @@ export class RoutePublisher {
   } as const;
   /** Whether the nodes were sent each other's addresses. */
   private peersPublished: boolean;
+  private nonPeersTaken: readonly string[] | undefined;
 
   constructor(store: View) {
     this.routes = new RouteTable(store, routedPortsOf);
@@ -35,10 +36,16 @@ export class RoutePublisher {
     return this.routes.size + this.networks.serviceCount;
   }
 
+  private get nonPeers(): RoutesInit {
+    const addresses = this.networks.nonPeerAddresses;
+    return addresses ? { NonPeers: { Addresses: [...addresses] } } : {};
+  }
+
   all(): RoutesInit {
     return {
       ...withBackendsApart({ Routes: this.routes.routes() }),
       Peers: this.peersPublished ? [...this.networks.peers.values()] : [],
+      ...this.nonPeers,
       Networks: [...this.networks.networks.values()],
       NetworkServices: [...this.networks.services.values()],
     };
@@ -62,12 +69,16 @@ export class RoutePublisher {
     const services = this.networks.takeServiceChanges();
     const { peers, networks } = this.changed;
     const lists = [changed, endpointChanges, removed, services.changed, services.endpointChanges, services.removed];
-    if (lists.every(({ length }) => length === 0) && peers.size + networks.size === 0) return undefined;
+    const hasNewNonPeers = this.peersPublished && this.nonPeersTaken !== this.networks.nonPeerAddresses;
+    if (hasNewNonPeers) this.nonPeersTaken = this.networks.nonPeerAddresses;
+    if (!hasNewNonPeers && lists.every(({ length }) => length === 0) && peers.size + networks.size === 0)
+      return undefined;
     const [p, n] = [peers.take(), networks.take()];
     return {
       ...withBackendsApart({ Routes: changed, RouteChanges: endpointChanges, RemovedRouteIDs: removed }),
       Peers: p.changed,
       RemovedPeerIDs: p.removed,
+      ...(hasNewNonPeers && this.nonPeers),
       Networks: n.changed,
       RemovedNetworkIDs: n.removed,
       NetworkServices: services.changed,

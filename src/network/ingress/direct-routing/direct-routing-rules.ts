@@ -52,6 +52,8 @@ export function directRoutingRules(self: NetworkPeer, { link }: DirectPeers): Di
       'ip saddr @asked drop',
     ],
     prerouting: [
+      // The source address is the client's, so only the MAC address tells a node from another machine on the link.
+      `iifname ${quoted(link.device)} ip daddr @pairs ether saddr != @link_macs drop`,
       `iifname ${quoted(link.device)} ip daddr @pairs ct mark set ip daddr map @pair_marks`,
       // Packets without a mark here are not for a pair address of this node.
       `ip daddr ${localNetworks} ${ourConnections(0, 0)} dnat ip to meta l4proto . th dport map @inside`,

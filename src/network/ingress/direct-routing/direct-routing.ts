@@ -1,7 +1,7 @@
 import { exponentialDelay } from '../../../model/async/backoff.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { NetworkPeer, Route } from '../../../model/types.js';
-import { peerPairAddress, tunnelAddress } from '../../kernel/identifiers.js';
+import { peerPairAddress, probePort, tunnelAddress } from '../../kernel/identifiers.js';
 import { type DirectPeers, directRouteTo, type SharedLink } from './layer2-peers.js';
 
 export interface DirectRoutingOptions extends Runtime {
@@ -52,7 +52,9 @@ export class DirectRouting {
    */
   plan(link: SharedLink | undefined, routes: readonly Route[], existing: ReadonlySet<string> = new Set()): void {
     const desired = new Map<string, { peer: NetworkPeer; route: string }>();
-    for (const { Endpoints } of link === undefined ? [] : routes) {
+    // A firewall that is open for published ports alone would then pass the probes, and drop the traffic.
+    const isProbePublished = routes.some(({ ID }) => ID === `tcp/${probePort}`);
+    for (const { Endpoints } of link === undefined || isProbePublished ? [] : routes) {
       for (const { NodeID, ContainerAddress } of Endpoints) {
         const peer = link?.peers.get(NodeID);
         if (peer === undefined || ContainerAddress === '' || desired.has(NodeID)) continue;

@@ -19,6 +19,8 @@ export interface SharedLink {
   device: string;
   /** The other nodes on it, by id. */
   peers: ReadonlyMap<string, NetworkPeer>;
+  /** Their MAC addresses, by id. A peer without one gets no response to its probes, and uses the tunnel. */
+  macs?: ReadonlyMap<string, string>;
 }
 
 /** Peers on the same link, which published ports may reach outside the tunnel. */
@@ -36,6 +38,7 @@ export function findSharedLink(
   topology: Pick<NetworkTopology, 'peers' | 'networks'>,
   nodeID: string,
   observed: LinkSeen,
+  before?: SharedLink,
 ): SharedLink | undefined {
   const self = topology.peers.get(nodeID);
   const link = self && observed.linkOf(self.Address);
@@ -48,7 +51,12 @@ export function findSharedLink(
     return pair.length > 0 && pair.every(isFree);
   });
   if (others.length === 0) return undefined;
-  return { self: self!, device: link.device, peers: new Map(others.map((peer) => [peer.ID, peer])) };
+  const macs = new Map<string, string>();
+  for (const { ID, Address } of others) {
+    const mac = link.macOf?.(Address) ?? before?.macs?.get(ID); // the kernel forgets neighbours, as when the link goes down
+    if (mac !== undefined) macs.set(ID, mac);
+  }
+  return { self: self!, macs, device: link.device, peers: new Map(others.map((peer) => [peer.ID, peer])) };
 }
 
 type LinkSeen = Pick<ObservedState, 'linkOf' | 'subnets'>;

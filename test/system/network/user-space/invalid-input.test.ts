@@ -5,6 +5,7 @@ import { Worker } from 'node:worker_threads';
 import fc from 'fast-check';
 import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
+import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import type { Route } from '../../../../src/model/types.js';
 import { descriptorLimit, limitsFor } from '../../../../src/network/user-space/connection-limit.js';
 import {
@@ -59,6 +60,20 @@ describe('the user-space data plane with invalid input or overload', () => {
   afterEach(async () => {
     await plane.close();
     server.end();
+  });
+
+  it('reports a port that another program has as a limitation, until it is free', async () => {
+    const clock = new ManualClock();
+    const limitations = new NodeLimitations(clock);
+    start({ limitations });
+    await plane.apply([route(server.port, [], { ServiceID: 'web' })]);
+    await clock.advance(15_000);
+    assert.deepEqual(
+      limitations.list().map(({ Code, Subjects }) => [Code, Subjects]),
+      [['published-port-unavailable', ['web']]],
+    );
+    server.end();
+    await eventually(() => limitations.list().length === 0, 'the port is bound');
   });
 
   it('reports each route that it cannot serve, naming the field, and serves the others', async () => {

@@ -47,13 +47,30 @@ describe('the ports that lead to tasks', () => {
   });
   afterEach(() => node.stop());
 
-  describe('on a node that balances in the kernel', () => {
+  describe('on a node with the tunnel', () => {
     beforeEach(() => start({ hasKernel: true }));
 
-    it('are bound by the engine for eight targets, and not for more', async () => {
-      await run(1, range(100, 8));
-      const id = await run(2, range(200, 9));
-      assert.deepEqual([bindings().length, portsOf(id).length], [8, 9]);
+    /** As 0.3.0 left it. */
+    async function runBound() {
+      await start({ hasKernel: false });
+      const id = await run(1, web);
+      await start({ hasKernel: true });
+      return id;
+    }
+
+    it('are not bound by the engine, and local-only ones have a range of their own', async () => {
+      const id = await run(1, [...web, { TargetPort: 81, PublishedPort: 8081, HostIPs: ['127.0.0.1'] }]);
+      const kinds = node.status(id).Addresses.map(({ Port, LocalOnly }) => [Port > 60_999, LocalOnly]);
+      assert.deepEqual(
+        [bindings(), kinds],
+        [
+          [],
+          [
+            [false, false],
+            [true, true],
+          ],
+        ],
+      );
     });
 
     it('are chosen again when the engine’s choice is in use, unlike a port that is asked for', async () => {
@@ -94,9 +111,9 @@ describe('the ports that lead to tasks', () => {
       await run(3, range(1, 40_000));
     });
 
-    for (const [kind, ports] of Object.entries({ bound: web, forwarded: range(100, 9) })) {
+    for (const kind of ['bound', 'forwarded']) {
       it(`give way to a service that publishes one that is ${kind}, and the task goes on`, async () => {
-        const id = await run(1, ports);
+        const id = await (kind === 'bound' ? runBound() : run(1, range(100, 9)));
         const [taken, ...others] = portsOf(id);
         const shadowed = kind === 'bound' ? [[`tcp/${taken}`, node.address]] : [];
         assert.deepEqual([...publish([taken!])], shadowed);
@@ -108,8 +125,8 @@ describe('the ports that lead to tasks', () => {
       });
     }
 
-    it('stay for a service that publishes the same port at another address', async () => {
-      const id = await run(1, web);
+    it('stay bound for a service that publishes the same port at another address', async () => {
+      const id = await runBound();
       const before = portsOf(id);
       assert.equal(publish(before, { HostIPs: ['127.0.0.1'] }).size, 0);
       await clock.advance(2_000);
@@ -123,7 +140,7 @@ describe('the ports that lead to tasks', () => {
     });
 
     it('end their task if the engine holds one that another task wants in host mode', async () => {
-      const id = await run(1, web);
+      const id = await runBound();
       const [taken] = portsOf(id);
       const EndpointPorts = [{ TargetPort: 80, PublishedPort: taken, PublishMode: 'host' }];
       node.assign(assignedTask(2, node.id, {}, { DesiredState: 'ready', Spec: { EndpointPorts } }));
@@ -143,7 +160,8 @@ describe('the ports that lead to tasks', () => {
     it('are bound by an engine that filters by nftables for a task on its own bridge, up to 512', async () => {
       engine.info = async () => parseEngineInfo({ FirewallBackend: { Driver: 'nftables+firewalld' } });
       await start({ hasKernel: true });
-      await run(1, range(100, 40));
+      const id = await run(1, range(100, 40));
+      assert.deepEqual([bindings()[0]?.hostAddress, node.status(id).Addresses[0]?.LocalOnly], ['127.0.0.1', false]);
       await run(2, range(1_000, 513));
       assert.equal(bindings().length, 40);
     });
@@ -156,7 +174,7 @@ describe('the ports that lead to tasks', () => {
     });
   });
 
-  describe('on a node that balances in user space', () => {
+  describe('on a node without the tunnel', () => {
     beforeEach(() => start({ hasKernel: false }));
 
     it('are bound by the engine, beside those that are published', async () => {
@@ -174,7 +192,7 @@ describe('the ports that lead to tasks', () => {
 
     it('are refused by the thousand, since each would be a process', async () => {
       const id = await run(1, range(100, 1_000), 'rejected');
-      assert.match(node.status(id).Err, /1000 target ports need a node that balances published ports in the kernel/);
+      assert.match(node.status(id).Err, /1000 target ports need a node with the VXLAN tunnel/);
     });
 
     it('stay those of the engine when the daemon comes back with the kernel, however many they are', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { setImmediate } from 'node:timers/promises';
 import { createLogger } from 'winston';
 import { ShoalError } from '../../../../src/model/errors.js';
+import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import type { Route } from '../../../../src/model/types.js';
 import { KernelDataPlane, type ListeningPlane } from '../../../../src/network/ingress/kernel-data-plane.js';
 import { KernelNetworks } from '../../../../src/network/kernel/kernel-networks.js';
@@ -60,12 +61,15 @@ describe('the kernel data plane', () => {
   let plane: KernelDataPlane;
   const web = (port: number) => route(port, [{ task: 'a', port: 9 }]);
   const counted = (port: number, task: string) => route(port, [{ task, port }], { CountsTraffic: true });
+  let limitations: NodeLimitations;
   beforeEach(async () => {
     machine = new Machine();
     base = new Listeners();
     clock = new ManualClock();
     const log = createLogger({ silent: true });
+    limitations = new NodeLimitations(clock);
     kernel = new KernelNetworks({
+      limitations,
       nodeID: 'node',
       tools: machine,
       ingress: { publishAddress: '', closesKeepAlive: true },
@@ -97,6 +101,36 @@ describe('the kernel data plane', () => {
       late.publish([web(80)]).then(() => assert.ok(late.isCurrent)),
     ]);
     await late.close();
+  });
+
+  it('reports rules and policies that it cannot apply, until it can', async () => {
+    const codes = () => clock.advance(70_000).then(() => limitations.list().map(({ Code }) => Code));
+    const run = machine.run.bind(machine);
+    machine.run = (command, args, input) =>
+      args.includes('xfrm') ? Promise.reject(new Error('not supported')) : run(command, args, input);
+    machine.refuses = true;
+    const Endpoints = [{ ...web(80).Endpoints[0]!, NodeID: 'node', ContainerAddress: '172.17.0.2' }];
+    await kernel.publish([{ ...web(80), Endpoints }]);
+    assert.deepEqual(await codes(), ['network-rules-failed']);
+    machine.refuses = false;
+    assert.deepEqual(await codes(), ['flush-isolation-unavailable']);
+    machine.run = run;
+    assert.deepEqual(await codes(), []);
+  });
+
+  it('gives its listeners no tasks before the first rules exist', async () => {
+    const steps: [number, boolean][] = [];
+    base.missing.add('tcp/80');
+    base.apply = async (routes) => {
+      base.missing.clear();
+      steps.push([routes[0]!.Endpoints.length, machine.told.join().includes('pub_tcp_80')]);
+      return { failed: [] };
+    };
+    await plane.apply([web(80)]);
+    assert.deepEqual(steps, [
+      [0, false],
+      [1, true],
+    ]);
   });
 
   it('makes its rules from the routes that it counts, whatever is published meanwhile', async () => {

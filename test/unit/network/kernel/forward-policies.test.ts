@@ -13,11 +13,7 @@ const network = (number: number, Spec: object, ...subnets: string[]) =>
     Spec,
     IPAMOptions: { Configs: subnets.map((Subnet) => ({ Subnet, Gateway: Subnet.replace(/0\/\d+$/, '1') })) },
   });
-const localTasks = {
-  kind: 'set',
-  type: 'type ipv4_addr . inet_proto . inet_service',
-  elements: new Map([['172.17.0.3 . tcp . 80', '']]),
-} as const;
+const localTasks = ['172.17.0.3 . tcp . 80'];
 const marked = 'mark 0x53000000 mask 0xff000000';
 
 /** As `ip xfrm policy list` shows them, among one of another program and one of an encrypted network. */
@@ -38,7 +34,7 @@ describe('policies that isolate networks while nftables rules are missing', () =
   it('let nothing into a network but its own packets, and nothing out of an internal one', () => {
     const policies = forwardPolicies(
       [network(1, {}, '10.0.0.0/24', '10.1.0.0/24'), network(2, { Internal: true }, '10.0.1.0/24')],
-      undefined,
+      [],
       [4, 6],
     );
     const of = (kind: string) => policies.filter(({ action }) => action === kind).map(({ selector }) => selector);
@@ -58,11 +54,11 @@ describe('policies that isolate networks while nftables rules are missing', () =
     ]);
   });
 
-  it('protect tasks of ports that are published at one address, and are none without either', () => {
+  it('protect the ports of tasks, and are none without either', () => {
     assert.deepEqual(forwardPolicies([], localTasks, [4]), [
       { selector: 'src 0.0.0.0/0 dst 172.17.0.3/32 proto tcp dport 80', mark: '', action: 'block' },
     ]);
-    assert.deepEqual(forwardPolicies([], undefined, [4, 6]), []);
+    assert.deepEqual(forwardPolicies([], [], [4, 6]), []);
   });
 
   it('are found in the listing of the kernel, without those of others', () => {
@@ -75,7 +71,7 @@ describe('policies that isolate networks while nftables rules are missing', () =
 
   it('are changed so that nothing is dropped meanwhile that is allowed before and after', () => {
     const actual = parseForwardPolicies(listing);
-    const desired = forwardPolicies([network(1, {}, '10.0.0.0/24')], undefined, [4]);
+    const desired = forwardPolicies([network(1, {}, '10.0.0.0/24')], [], [4]);
     assert.deepEqual(forwardPolicyCommands(actual, actual), []);
     assert.deepEqual(forwardPolicyCommands(desired, actual), [
       'xfrm policy update src 10.0.0.0/24 dst 10.0.0.0/24 dir fwd priority 1392508944 action allow',

@@ -104,6 +104,17 @@ describe('a node that cannot reach a peer', () => {
     assert.deepEqual(node.nodesOf(80), ['n1', 'n2']);
   });
 
+  it('reports a silent peer, and one whose tunnel has never worked, until they respond', async () => {
+    const node = new ProbingNode();
+    node.fate = ({ host }) => (host === '192.0.2.2' ? 'answered' : 'lost');
+    await node.receive({ Routes: [web] });
+    await node.clock.advance(30_000);
+    assert.match(node.limitations.list()[0]!.Reason, /192\.0\.2\.2.*192\.0\.2\.3/);
+    node.silence();
+    await node.clock.advance(10_000);
+    assert.deepEqual(node.limitations.list(), []);
+  });
+
   it('notices that only the tunnel has broken', async () => {
     const node = await busy();
     node.fate = ({ host }) => (host === '246.196.0.2' ? 'lost' : 'answered');
@@ -123,13 +134,13 @@ describe('a node that cannot reach a peer', () => {
     }
   });
 
-  it('probes outside the tunnel where either end balances in user space', async () => {
-    for (const [balancesInKernel, ContainerAddress] of [
+  it('probes outside the tunnel where either end has none', async () => {
+    for (const [hasTunnel, ContainerAddress] of [
       [false, '172.17.0.2'],
       [true, ''],
     ] as const) {
       const Routes = [portOn(80, [1, 2], { ContainerAddress })];
-      const node = await busy({ Routes }, new ProbingNode({ balancesInKernel }));
+      const node = await busy({ Routes }, new ProbingNode({ hasTunnel }));
       assert.deepEqual(node.probes[0], { host: '192.0.2.2', port: 61_000 });
       node.silence(2);
       await node.clock.advance(2_500);

@@ -463,9 +463,9 @@ describe('the container of a task', () => {
     const [ingress, host] = [port(1, 'ingress', []), port(2, 'host', [])];
     const publishAddress = '192.168.0.1'; // --publish-addr
     assert.deepEqual(bindings({ publishAddress, acceptsTunnelTraffic: true }, ingress, host), {
-      '1/tcp': [local],
       '2/tcp': [{ HostIp: publishAddress, HostPort: '2' }],
     });
+    assert.deepEqual(bindings({ acceptsTunnelTraffic: true, admitsBoundOnly: true }, ingress), { '1/tcp': [local] });
     assert.deepEqual(bindings({ publishAddress }, ingress), { '1/tcp': [open] }, 'there is no other way to it');
   });
 

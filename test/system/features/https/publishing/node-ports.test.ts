@@ -110,7 +110,7 @@ describe("the ports of HTTP routes on a task's node", () => {
         ['tcp . 61000', '172.17.0.2 . 81'],
         ['tcp . 61001', '172.17.0.2 . 80'],
       ]),
-      unbound: [],
+      containerPorts: [],
     });
   });
 });

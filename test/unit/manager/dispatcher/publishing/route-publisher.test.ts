@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { RoutePublisher } from '../../../../../src/manager/dispatcher/publishing/route-publisher.js';
+import { complete } from '../../../../../src/model/encoding/codec.js';
 import type { OperationInit, ServiceInit } from '../../../../../src/model/types.js';
+import { ipv4Ruleset } from '../../../../../src/network/kernel/nft-rules.js';
+import { DesiredRoutes } from '../../../../../src/network/routes/desired-routes.js';
 import { Store } from '../../../../../src/store/store.js';
 import { encodeTransaction } from '../../../../../src/store/transaction-codec.js';
 
@@ -32,6 +35,26 @@ describe('addresses of other nodes', () => {
       assert.equal(news.takeChanges(), undefined);
     }
     assert.deepEqual(news.all().Peers, []);
+  });
+
+  it('include the IPv4 addresses of a node that advertises IPv6, until it is removed', () => {
+    const desired = new DesiredRoutes();
+    const isAdmitted = (message = news.takeChanges()) => {
+      desired.applyMessage(complete('Routes', message!));
+      return ipv4Ruleset(desired.topology(), 'n1', [], undefined).sets.get('nodes')!.elements.has('10.0.0.6');
+    };
+    const Description = { HostNetwork: { Addresses: ['10.0.0.6'] } };
+    commit(node(1), {
+      Action: 'create',
+      Node: { ID: 'n6', Spec: { Role: 'worker' }, Status: { Addr: 'fd00::6' }, Description },
+    });
+    commit({ Action: 'create', Service: web });
+    assert.ok(isAdmitted());
+    assert.ok(isAdmitted({ ...news.all(), Full: true }));
+    commit(node(2));
+    assert.ok(isAdmitted());
+    commit({ Action: 'remove', Kind: 'Node', ID: 'n6' });
+    assert.ok(!isAdmitted());
   });
 
   it('are sent once a port is published or a network created', () => {

@@ -123,6 +123,20 @@ describe('the link of a node', () => {
     assert.deepEqual([...link!.peers.keys()], ['node2']);
   });
 
+  it("keeps a peer's MAC address when the kernel forgets it, and is not used with a bond that varies its own", async () => {
+    const linkAfter = async (neighbours: object[], mode: string, before?: SharedLink) => {
+      const addr_info = [{ family: 'inet', local: '192.168.0.1', prefixlen: 24 }];
+      const bond = { ifname: 'bond0', flags: ['UP'], addr_info, linkinfo: { info_data: { mode } } };
+      const run = async (_: string, words: readonly string[]) =>
+        words.includes('addr') ? JSON.stringify([bond]) : `[]\n[]\n${JSON.stringify(neighbours)}`;
+      return findSharedLink(items, 'node1', await observeKernel({ run } as never), before);
+    };
+    const neighbours = [2, 9].map((at) => ({ dst: `192.168.0.${at}`, dev: 'bond0', lladdr: `02:00:00:00:00:0${at}` }));
+    const link = await linkAfter([], '802.3ad', await linkAfter(neighbours, '802.3ad'));
+    assert.deepEqual([...link!.macs!], [['node2', '02:00:00:00:00:02']]);
+    assert.equal(await linkAfter(neighbours, 'balance-alb'), undefined);
+  });
+
   it('has none whose pair with this node has an address that means something else to it', () => {
     const others = (all: NetworkTopology, ...subnets: string[]) => [
       ...(findSharedLink(all, 'node1', seen('eth0', '192.168.0.0/24', ...subnets))?.peers.keys() ?? []),
