@@ -6,6 +6,7 @@ import { issueServerCertificate } from '../manager/ca/signer.js';
 import { initialisedCluster } from '../manager/ca/trust.js';
 import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
+import type { NodeLimitations } from '../model/node/node-limitations.js';
 import type { Change } from '../store/view.js';
 
 const lifetime_ms = 90 * 24 * 3_600_000;
@@ -16,6 +17,7 @@ interface CertificateOptions {
   backend: Backend;
   clock: Clock;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
   /** The name of this node; '' is the machine's. */
   hostname: string;
   /** Where the dashboard is served; '' is every address. */
@@ -27,11 +29,12 @@ export function clusterCertificate({ backend, clock, log, host, ...options }: Ce
   let install: (renewed: { cert: string; key: string }) => void = () => {};
   let unwatch = () => {};
   let cancel = () => {};
+  const report = (reason?: string) => options.limitations?.set('dashboard-certificate-missing', reason);
 
   async function renew(): Promise<void> {
     cancel();
     const view = backend.manager()?.view;
-    if (view?.cluster() === undefined) return; // the change to a manager, and the first state, call again
+    if (view?.cluster() === undefined) return report(); // the change to a manager, and the first state, call again
     let delay_ms = renewal_ms;
     try {
       const names = [options.hostname || hostname(), 'localhost', backend.local().nodeAddress, host, '127.0.0.1'];
@@ -42,11 +45,13 @@ export function clusterCertificate({ backend, clock, log, host, ...options }: Ce
         log.error(
           'the dashboard has no certificate, since the root key is with an external CA: set --tlscert and --tlskey',
         );
-        return;
+        return report('the root key is with an external CA');
       }
       install({ cert: issued.certificatePEM, key: issued.keyPEM });
+      report();
     } catch (error) {
       log.error('could not issue the certificate of the dashboard; retrying', { reason: messageOf(error) });
+      report(messageOf(error));
       delay_ms = retry_ms;
     }
     cancel();

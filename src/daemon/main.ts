@@ -230,7 +230,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
       await serveAt(`--metrics-addr ${options.metricsAddress}`, () => api.listenForMonitoring(monitoringAddress));
     }
     if (dashboard !== undefined) {
-      const certificate = { backend: daemon, clock, log, hostname: options.hostname, host: dashboard.host };
+      const certificate = { backend: daemon, ...runtime, hostname: options.hostname, host: dashboard.host };
       const tls = dashboardTLS ?? clusterCertificate(certificate);
       await serveAt(`--dashboard-addr ${options.dashboardAddress}`, () => api.listen({ ...dashboard, tls }));
     }

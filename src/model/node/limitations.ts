@@ -169,6 +169,11 @@ const rows = {
     isLocal: true,
     isRetried: true,
   },
+  'resolv-conf-unwritable': {
+    effect: 'could not make service names resolve in a container that was connected to an overlay network later',
+    fix: 'If the daemon runs in a container, mount /var/lib/docker/containers into it at the same path.',
+    affects: never,
+  },
   'subnet-overlap': {
     effect: 'has a route that overlaps an overlay network, so some addresses are unreachable',
     fix: 'Remove the route, or move the services to a network with another --subnet.',
@@ -227,6 +232,11 @@ const rows = {
   'certificate-or-role-stuck': {
     effect: 'cannot renew its certificate, or cannot change its role',
     fix: 'Check that the node and all managers reach each other at the cluster port, and that any external CA works.',
+    isRetried: true,
+  },
+  'dashboard-certificate-missing': {
+    effect: 'cannot get a certificate for its dashboard',
+    fix: 'Start its daemon with --tlscert and --tlskey.',
     isRetried: true,
   },
   'disk-not-monitored': {

@@ -5,6 +5,7 @@ import { messageOf } from '../../model/errors.js';
 import { contains, formatIP, isLoopback, parseIP } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { segmentsOf, subnetsOf } from '../../model/network/subnets.js';
+import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import type { Diversion, LocalClient, LocalClients } from '../../network/dns/local-clients.js';
 import { noResolverSettings, type ResolverSettings } from '../../network/dns/resolv-conf.js';
 import type { NetworkTopology } from '../../network/routes/network-table.js';
@@ -27,6 +28,7 @@ export interface ContainerResolversOptions {
   /** Called with all diversions when they change; resolves once the kernel has them. */
   divert(diversions: readonly Diversion[]): Promise<void>;
   log: Logger;
+  limitations?: NodeLimitations | undefined;
 }
 
 /** A container's address on an overlay network, and the gateway there. */
@@ -191,9 +193,11 @@ export class ContainerResolvers {
     try {
       await setFirstNameserver(path, gateway);
       this.changedFiles.set(id, path);
+      this.options.limitations?.set('resolv-conf-unwritable', undefined);
     } catch (error) {
       const facts = { container: name, reason: messageOf(error) };
       this.options.log.warn('could not change the resolv.conf of a container that was connected later', facts);
+      this.options.limitations?.set('resolv-conf-unwritable', `${name}: ${facts.reason}`);
     }
   }
 

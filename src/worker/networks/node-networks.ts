@@ -100,6 +100,7 @@ export class NodeNetworks {
     this.containerResolvers = new ContainerResolvers({
       engine: options.engine,
       clients: this.resolver.clients,
+      limitations: options.limitations,
       topology: () => this.topology,
       defaults: options.hostNetwork?.dnsDefaults,
       divert: async (diversions) => this.kernel?.divertQueries(diversions),
