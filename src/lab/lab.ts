@@ -86,6 +86,8 @@ export class Lab {
       }
       await Promise.all(lab.hosts.map((host) => host.start()));
       await lab.loadImages();
+      if (options.disks)
+        await Promise.all(lab.hosts.map((host) => host.exec(['sync', '-f', layout.host(host.index).dataDirectory])));
     } catch (error) {
       await lab.down().catch(() => {}); // report the original error
       throw error;
@@ -198,6 +200,9 @@ function checkOptions(options: LabOptions): void {
     (options.installation !== undefined || options.installations !== undefined)
   ) {
     throw new ShoalError('invalid-argument', '--shared-engine cannot be combined with --installation');
+  }
+  if (options.sharedEngine !== undefined && options.disks) {
+    throw new ShoalError('invalid-argument', '--shared-engine cannot be combined with --disks');
   }
   if (!Number.isInteger(options.hosts) || options.hosts < 1 || options.hosts > hostsMax) {
     throw new ShoalError('invalid-argument', `a test cluster has 1 to ${hostsMax} hosts, not ${options.hosts}`);

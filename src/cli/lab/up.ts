@@ -66,6 +66,7 @@ const uplinkFlag = textFlag('uplink', 'Name of a bridge that holds the address o
 const legacyFlag = booleanFlag('legacy-firewall', 'Run the engines with iptables-legacy');
 const usersFlag = booleanFlag('userns', 'Run the engines with user namespace remapping');
 const clockFlag = textFlag('clock', 'Clock offset of the daemons (e.g. "+400d")');
+const disksFlag = booleanFlag('disks', 'Give each host its own file system, so that a crash loses unflushed writes');
 
 export const labUp: CommandSpec = {
   usage: '[OPTIONS] [HOSTS]',
@@ -86,6 +87,7 @@ export const labUp: CommandSpec = {
     legacyFlag,
     usersFlag,
     clockFlag,
+    disksFlag,
   ],
   async run(context, values, [hosts]) {
     const name = labName(values);
@@ -119,6 +121,7 @@ export const labUp: CommandSpec = {
       legacyFirewall: values.get(legacyFlag),
       userNamespaces: values.get(usersFlag),
       clock: values.get(clockFlag),
+      disks: values.get(disksFlag),
     });
     if (isInit) await formCluster(lab.hosts);
     await writeStatus(context, lab);

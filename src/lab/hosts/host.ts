@@ -13,7 +13,7 @@ export interface Host {
 
   /** Starts the host and waits until engine and daemon respond. Does nothing when it is up. */
   start(): Promise<void>;
-  /** Kills all processes of the host at once, as in a power failure. Its disk stays. */
+  /** Kills all processes of the host at once, as in a power failure. Its disk stays; with `disks`, without the unflushed writes. */
   crash(): Promise<void>;
   /** Stops the daemon and the host, and releases their resources. */
   stop(): Promise<void>;
@@ -55,6 +55,8 @@ export interface HostOptions extends HostConditions {
   engine?: string;
   /** Folder of the installed Shoal; undefined for the one that this program belongs to. */
   installation?: string;
+  /** Each host has a file system of its own for its engine's data and its state directory, which only the host sees. */
+  disks?: boolean;
   /** Additional flags for `dockerd`. */
   engineFlags: readonly string[];
   /** Additional flags for `shoal daemon`; undefined to start only the engine. */

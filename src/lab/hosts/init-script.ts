@@ -26,7 +26,7 @@ export function engineCommand(host: HostLayout, options: HostOptions, engine: st
     `unix://${host.engineSocket}`,
     '--cgroup-parent',
     `/${host.cgroupParent}`,
-    ...(usesContainerdStore && !hasOverlay2Images(host)
+    ...(usesContainerdStore && !hasOverlay2Images(host, options)
       ? ['--feature', 'containerd-snapshotter=true']
       : ['--storage-driver', 'overlay2']),
     '--log-level',
@@ -36,8 +36,9 @@ export function engineCommand(host: HostLayout, options: HostOptions, engine: st
   ];
 }
 
-/** With user namespace remapping the engine's data is in a folder of its own. */
-const hasOverlay2Images = ({ dataDirectory }: HostLayout) =>
+/** With user namespace remapping the engine's data is in a folder of its own. A host's own disk cannot be seen from here, so its first engine tells. */
+const hasOverlay2Images = ({ dataDirectory }: HostLayout, { disks, engine }: HostOptions) =>
+  (disks && !engineRelease(engine).usesContainerdStore) ||
   ['', `${remappedID}.${remappedID}`].some((folder) => existsSync(join(dataDirectory, folder, 'image', 'overlay2')));
 
 /** The user for user namespace remapping; dockerd requires subordinate IDs in /etc/subuid. */

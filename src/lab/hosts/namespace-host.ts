@@ -13,6 +13,7 @@ import { type CommandOutput, run, runInteractive, startDetached, tryRun, waitFor
 import { BaseHost } from './base-host.js';
 import { daemonCommand } from './daemon-command.js';
 import type { Host } from './host.js';
+import { HostDisk } from './host-disk.js';
 import { cgroupCleanScript, engineCommand, initScript, thawScript } from './init-script.js';
 import { keeperScript, usesKeeper } from './keeper-script.js';
 
@@ -25,6 +26,8 @@ const runWithOwnMounts = (script: string) => tryRun('unshare', ['--mount', '/bin
 
 /** A host made of Linux namespaces, with its own Docker Engine. */
 export class NamespaceHost extends BaseHost implements Host {
+  private readonly disk = this.options.disks ? new HostDisk(this.layout) : undefined;
+
   get address() {
     return this.layout.address;
   }
@@ -36,9 +39,11 @@ export class NamespaceHost extends BaseHost implements Host {
     if (!this.isUp()) {
       mkdirSync(this.layout.dataDirectory, { recursive: true });
       rmSync(this.engineSocket, { force: true });
+      await this.disk?.prepare();
       await createHostNetwork(this.layout, this.options);
       const script = join(this.layout.directory, 'init.sh');
-      writeFileSync(script, initScript(this.layout, this.options, this.engine, this.keeperScript));
+      const beforeEngine = `${this.disk?.mountScript ?? ''}\n${this.keeperScript}`;
+      writeFileSync(script, initScript(this.layout, this.options, this.engine, beforeEngine));
       const pid = startDetached(
         'nsenter',
         [
@@ -89,11 +94,16 @@ export class NamespaceHost extends BaseHost implements Host {
     );
   }
 
-  async crash(): Promise<void> {
+  crash(): Promise<void> {
+    return this.powerOff({ losesWrites: true });
+  }
+
+  private async powerOff({ losesWrites }: { losesWrites: boolean }): Promise<void> {
     const unshareProcess = this.savedProcess();
     const initProcess = unshareProcess && identifyProcess(this.initPid() ?? -1);
     // A machine without power closes no connections, which the kernel does for killed processes.
     if (this.isUp()) await setHostLink(this.layout, false).catch(() => {});
+    if (losesWrites && initProcess) await this.disk?.dropUnflushedWrites(`/proc/${initProcess.pid}/root`);
     signalProcess(initProcess, 'SIGKILL');
     signalProcess(unshareProcess, 'SIGKILL');
     const hasExited = await waitFor(async () => {
@@ -110,8 +120,8 @@ export class NamespaceHost extends BaseHost implements Host {
   }
 
   async stop(): Promise<void> {
-    if (this.isUp()) await this.signalDaemon('SIGTERM').catch(() => {}); // crash() ends what remains
-    await this.crash().finally(() => this.setDelay(0));
+    if (this.isUp()) await this.signalDaemon('SIGTERM').catch(() => {}); // powerOff() ends what remains
+    await this.powerOff({ losesWrites: false }).finally(() => this.setDelay(0));
   }
 
   async startDaemon(): Promise<void> {
