@@ -34,7 +34,7 @@ const pointTo = (target: string, link: string) =>
 function editEarlierDropIn({ docker, dropIn }: DockerSocketPaths, target: string): boolean {
   const text = dropIn !== undefined && exists(dropIn) ? readFileSync(dropIn, 'utf8') : '';
   if (dropIn === undefined || !/^ListenStream=/m.test(text)) return false;
-  writeFileSync(dropIn, withLinkTarget(text, relative(dirname(docker), target)));
+  writeFileSync(dropIn, withLinkTarget(text, relative(dirname(docker), target)), { flush: true });
   return true;
 }
 
@@ -57,7 +57,7 @@ export function takeDockerSocket(paths: DockerSocketPaths): void {
   if (dropIn === undefined || editEarlierDropIn(paths, api)) return;
   const text = readFileSync(join(packageRoot(), 'deploy', 'docker-socket.conf'), 'utf8');
   mkdirSync(dirname(dropIn), { recursive: true });
-  writeFileSync(dropIn, withLinkTarget(text, relative(dirname(docker), api)));
+  writeFileSync(dropIn, withLinkTarget(text, relative(dirname(docker), api)), { flush: true });
 }
 
 /** Gives Docker's socket back to the engine. Does nothing if the engine has it. */

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
@@ -5,7 +6,7 @@ import { newestLevel, oldestLevel, versionOfLevel } from '../../model/feature-le
 import { isID } from '../../model/ids.js';
 import { shoalVersion } from '../../model/version.js';
 import type { NodeRole } from '../../security/identity.js';
-import { lostFileAdvice, writeFileAtomically } from '../../security/storage/atomic-file.js';
+import { lostFileAdvice, syncDirectory, writeFileAtomically } from '../../security/storage/atomic-file.js';
 
 /** What a node needs to rejoin its cluster: the content of node.json. */
 export interface NodeState {
@@ -107,6 +108,7 @@ export class StateDirectory {
 
   async clearRaft(): Promise<void> {
     await rm(this.raft, { recursive: true, force: true });
+    if (existsSync(this.path)) await syncDirectory(this.path); // or a power cut would undo a leave
   }
 }
 

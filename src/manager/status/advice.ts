@@ -45,6 +45,9 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'address-in-use': 'Another task has the address that it asks for.',
   'addresses-exhausted': 'The network has no address left.',
   'image-unavailable': 'Check the name of the image, and that the nodes may pull it.',
+  'image-damaged':
+    'On that node, remove the image, other images that share its damaged layers, and the build cache. Then build, load or pull it again.',
+  'container-damaged': 'A power cut or a disk error may have damaged its files. The next task gets a new container.',
 };
 
 const adviceByExitCode: Readonly<Record<number, string>> = {

@@ -7,6 +7,7 @@ import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
 import { explainFailure } from './advice.js';
 import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
+import { retriedStepProblem } from './retried-steps.js';
 import {
   isNodeUp,
   isTaskWanted,
@@ -77,6 +78,7 @@ function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgeme
   const problems = [
     pausedUpdateProblem(service, health.Update),
     finalFailure ? finalProblem(slots, finalFailure) : failureProblem(slots, health),
+    retriedStepProblem(slots, health.IsUp),
   ].filter((problem) => problem !== undefined);
   const isUnexplained = !health.IsUp && problems.length + waiting.length === 0;
   const found: Judgement = {

@@ -62,7 +62,8 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
     return { State: 'starting', Message: `on ${node}, which is down`, Remedy: 'It is replaced on another node.' };
   const before = slot[1]?.NodeID ?? '';
   const why = before === '' || isNodeUp(slots.view, before) ? '' : `, after ${slots.nodeName(before)} went down`;
-  return { State: 'starting', Message: `${stepWords[State] ?? State}${node && ` on ${node}`}${why}`, Remedy: '' };
+  const Message = `${stepWords[State] ?? State}${node && ` on ${node}`}${why}${Err && `: ${Err}`}`;
+  return { State: 'starting', Message, Remedy: '' };
 }
 
 /** Undefined unless the slot's task has failed, or takes the place of one with its spec that has. */

@@ -1,4 +1,4 @@
-import { factsOf } from '../../model/reasons/reasons.js';
+import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Task, Volume } from '../../model/types.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
@@ -40,10 +40,13 @@ export function isEmptied(view: View, volume: Volume): boolean {
   return [...view.tasksOfNode(volume.NodeID)].some((task) => emptiedVolumesOf(view, task).includes(volume));
 }
 
-/** For `--start-empty`: the emptied volumes of the service begin a new history, and all tasks that wait for them start. */
+/** For `--start-empty`: the emptied volumes of the service begin a new history, and all tasks that wait for them start. So do its tasks whose check fails. */
 export function acceptEmptiedVolumes(view: View, service: Service, now_ms: number): OperationInit[] {
   const volumes = new Set([...view.tasksOfService(service.ID)].flatMap((task) => emptiedVolumesOf(view, task)));
   const waiting = [...view.list('Task')].filter((task) => emptiedVolumesOf(view, task).some((one) => volumes.has(one)));
+  const unchecked = [...view.tasksOfService(service.ID)].filter(
+    (task) => task.VolumesWithData && isDesiredUp(task) && hasReason(task.Status, 'volume-unchecked'),
+  );
   const accept = (volume: Volume) => {
     // This manager's clock may be behind.
     const HistoryStartedAt = new Date(Math.max(now_ms, dataSeenAt_ms(view, volume) + 1)).toISOString();
@@ -51,6 +54,6 @@ export function acceptEmptiedVolumes(view: View, service: Service, now_ms: numbe
   };
   return [
     ...[...volumes].map(accept),
-    ...waiting.map((task) => updateIfUnchanged('Task', { ...task, VolumesWithData: undefined })),
+    ...[...waiting, ...unchecked].map((task) => updateIfUnchanged('Task', { ...task, VolumesWithData: undefined })),
   ];
 }

@@ -196,6 +196,19 @@ const rows = {
   },
 
   // Tasks and volumes
+  'container-cleanup': {
+    effect: 'cannot stop or remove the container of a former task',
+    fix: "Look for the cause in the log of the node's Docker Engine. The node keeps trying.",
+  },
+  'images-unflushed': {
+    effect: 'cannot make sure that new images survive a power cut',
+    fix: 'Check that its disks are writable and not full, and that the program sync is installed. The node keeps trying.',
+    isRetried: true,
+  },
+  'images-unverified': {
+    effect: 'uses an image that a power cut may have damaged, and cannot verify it',
+    fix: "Make room for a copy of the image on the engine's disk, and restart the daemon. Or deploy another image, and remove this one.",
+  },
   'limits-not-enforced': {
     effect: 'does not enforce some resource limits',
     fix: 'Enable the cgroup controller and reboot. For memory, add cgroup_enable=memory to the kernel command line.',

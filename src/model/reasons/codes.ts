@@ -84,6 +84,14 @@ export interface ReasonFacts {
   'image-awaited': 'image';
   /** The node cannot get the image. */
   'image-unavailable': 'image';
+  /** The node's image has damaged files, and could not be replaced. */
+  'image-damaged': 'image';
+  /** The engine cannot inspect the container. */
+  'container-damaged': never;
+  /** The step `create`, `start`, `post-start`, `inspect`, `stop` or `remove` keeps failing, and the node retries it. */
+  'step-retried': 'step';
+  /** The node cannot check that the task's volumes have data. The task waits. */
+  'volume-unchecked': never;
   /** The task starts once this container has stopped. */
   'volume-in-use': 'volume' | 'container';
   /** These volumes are empty, although a backup or copy has data. The task waits on their node. */

@@ -6,7 +6,7 @@ import { messageOf, ShoalError } from '../../model/errors.js';
 export const lostFileAdvice =
   'Restore it from a backup, or remove this node from the cluster ("docker swarm leave --force" here, "docker node rm --force" on a manager) and join again.';
 
-async function syncDirectory(directory: string): Promise<void> {
+export async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, 'r');
   try {
     await handle.sync();

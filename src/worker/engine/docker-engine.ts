@@ -45,10 +45,6 @@ interface UntypedCalls {
   getEvents(options: { filters: string; abortSignal: AbortSignal }): Promise<NodeJS.ReadableStream>;
 }
 
-interface UntypedImage {
-  inspect(options: { abortSignal: AbortSignal }): Promise<{ Metadata?: { LastTagTime?: string } }>;
-}
-
 /** The real engine, through dockerode. Shoal changes the engine only through this class. */
 export class DockerEngine implements Engine {
   private readonly docker: Omit<Docker, keyof UntypedCalls> & UntypedCalls;
@@ -75,7 +71,7 @@ export class DockerEngine implements Engine {
     this.newcomer = new Docker(connectionOptions(currentPath(), new EngineHTTPAgent(currentPath, false)));
     this.images = new DockerImages(docker, this.requests);
     this.volumes = new DockerVolumes(docker, this.requests);
-    this.access = { modem: docker.modem, requests: this.requests, socketPath: currentPath };
+    this.access = { modem: docker.modem, requests: this.requests, images: this.images, socketPath: currentPath };
   }
 
   /** The returned function records a container action that has succeeded. */
@@ -108,13 +104,7 @@ export class DockerEngine implements Engine {
   }
 
   async imageTaggedAt(image: string): Promise<number | undefined> {
-    return this.requests
-      .run('an image', readTimeout_ms, async (abortSignal) => {
-        const inspect = this.docker.getImage(image) as unknown as UntypedImage;
-        const { Metadata } = await inspect.inspect({ abortSignal });
-        return Math.max(0, Date.parse(Metadata?.LastTagTime ?? '') || 0);
-      })
-      .catch(ignoreStatuses(404));
+    return (await this.images.find(image))?.taggedAt_ms;
   }
 
   async create(name: string, config: ContainerConfig, onWarning?: (warning: string) => void): Promise<string> {

@@ -1,12 +1,17 @@
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
+import { finished } from 'node:stream/promises';
 import type Docker from 'dockerode';
 import { Limiter } from '../../model/async/limiter.js';
-import { ShoalError } from '../../model/errors.js';
-import { buildLabel } from '../../model/service/image-name.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import { buildLabel, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { digestOf, type OriginFields, originOf, taggedAt_ms } from '../../model/service/image-origin.js';
+import { labelNames } from '../container/labels.js';
 import type { ImageStore, StoredImage } from '../images/image-store.js';
+import { LayerContents } from '../images/layer-contents.js';
 import { type EngineRequests, ignoreStatuses } from './engine-requests.js';
+import { flushEngineDisk } from './flush-disk.js';
+import { suggestsDamage } from './image-damage.js';
 import { type ImageContent, imageKey } from './image-key.js';
 import { jsonLines, pullErrorIn } from './json-lines.js';
 
@@ -20,6 +25,8 @@ const concurrentInspects_max = 8;
 interface Inspected extends OriginFields, ImageContent {
   Id?: string;
   Created?: string;
+  /** Not the engine's: see StoredImage. */
+  isUnreadable?: true;
   Config?: { Labels?: Record<string, string> | null } | null;
   /** Of the containerd image store, since API 1.48. */
   Manifests?: { Kind?: string; Available?: boolean }[] | null;
@@ -34,13 +41,16 @@ interface ImageEvent {
 interface UntypedImage {
   inspect(options: { abortSignal: AbortSignal }): Promise<Inspected>;
   tag(options: { repo: string; tag: string; abortSignal: AbortSignal }): Promise<unknown>;
-  remove(options: { abortSignal: AbortSignal }): Promise<unknown>;
+  remove(options: { force?: boolean; abortSignal: AbortSignal }): Promise<unknown>;
 }
 
 /** The images of a Docker Engine. */
 export class DockerImages implements ImageStore {
   constructor(
-    private readonly docker: Pick<Docker, 'getImage' | 'listImages' | 'loadImage' | 'modem'>,
+    private readonly docker: Pick<
+      Docker,
+      'createContainer' | 'getContainer' | 'listContainers' | 'getImage' | 'listImages' | 'loadImage' | 'modem'
+    >,
     private readonly requests: EngineRequests,
   ) {}
 
@@ -58,6 +68,7 @@ export class DockerImages implements ImageStore {
       origin,
       digest: digestOf(reference, inspected),
       isLocal: origin === 'local' || Config?.Labels?.[buildLabel] !== undefined,
+      ...(inspected.isUnreadable && { isUnreadable: true, key: '', platform: '' }),
     };
   }
 
@@ -83,10 +94,7 @@ export class DockerImages implements ImageStore {
   }
 
   async export(id: string, signal: AbortSignal, read: (archive: Readable) => Promise<void>): Promise<void> {
-    await this.requests.runWithProgress('an export', silenceTimeout_ms, signal, async (abortSignal, alive) => {
-      const stream = await this.get<NodeJS.ReadableStream>(`/images/${id}/get`, abortSignal, true);
-      await read(Readable.from(reporting(stream, alive)));
-    });
+    await this.download(`/images/${id}/get`, signal, read);
   }
 
   async load(archive: Readable, signal: AbortSignal): Promise<void> {
@@ -128,11 +136,98 @@ export class DockerImages implements ImageStore {
   }
 
   async listLayers(): Promise<readonly (readonly string[])[]> {
-    const images = await this.requests.run('a list of images', readTimeout_ms, (abortSignal) =>
-      this.docker.listImages({ all: true, abortSignal }),
-    );
+    const images = await this.listAll();
     const limiter = new Limiter(concurrentInspects_max);
     return Promise.all(images.map(({ Id }) => limiter.run(async () => (await this.inspect(Id))?.RootFS?.Layers ?? [])));
+  }
+
+  async list(): Promise<{ id: string; names: string[] }[]> {
+    const images = await this.listAll();
+    return images.map(({ Id, RepoTags }) => ({ id: Id, names: (RepoTags ?? []).filter((name) => !/[<@]/.test(name)) }));
+  }
+
+  async flush(): Promise<void> {
+    const { directory, usesContainerd } = await this.storage();
+    await flushEngineDisk(directory, usesContainerd);
+  }
+
+  async findDamage(id: string, signal = new AbortController().signal): Promise<string | undefined> {
+    const { usesContainerd } = await this.storage();
+    const name = `shoal-image-check-${id.slice(-12)}`; // it is never started
+    await this.removeContainer(name, { v: true });
+    try {
+      await this.requests.run('a create', changeTimeout_ms, async (abortSignal) => {
+        await this.docker.createContainer({
+          name,
+          Image: id,
+          Entrypoint: ['none'],
+          NetworkDisabled: true,
+          abortSignal,
+        });
+        await this.get(`/containers/${name}/json`, abortSignal);
+      });
+      if (usesContainerd) return await this.compareWithLayers(id, name, signal);
+      await this.export(id, signal, (archive) => finished(archive.resume())); // the engine checks each file's checksum
+      return undefined;
+    } catch (error) {
+      if (suggestsDamage(error)) return messageOf(error);
+      throw error;
+    } finally {
+      await this.removeContainer(name, { v: true });
+    }
+  }
+
+  async discard(id: string): Promise<void> {
+    const containers = await this.requests.run('a list', readTimeout_ms, (abortSignal) =>
+      this.docker.listContainers({ all: true, abortSignal }),
+    );
+    const users = containers.filter(({ ImageID }) => ImageID === id);
+    const kept = users.find(
+      ({ Labels, State }) => !Labels?.[labelNames.taskID] || !['created', 'exited', 'dead'].includes(State),
+    );
+    if (kept) throw new ShoalError('failed-precondition', `the container ${kept.Names[0]?.slice(1)} uses it`);
+    for (const { Id } of users) await this.removeContainer(Id, { v: false });
+    await this.requests.run('a removal of an image', changeTimeout_ms, (abortSignal) =>
+      (this.docker.getImage(id) as unknown as UntypedImage).remove({ force: true, abortSignal }),
+    );
+  }
+
+  private async compareWithLayers(id: string, container: string, signal: AbortSignal): Promise<string | undefined> {
+    const layers = new LayerContents();
+    await this.export(id, signal, (archive) => layers.addImage(archive));
+    const path = await this.download(`/containers/${container}/export`, signal, (files) =>
+      layers.findDamagedFile(files),
+    );
+    return path && `${path} differs from its layer`;
+  }
+
+  /** `v`: with its anonymous volumes. */
+  private async removeContainer(id: string, query: { v: boolean }): Promise<void> {
+    await this.requests
+      .run('a removal', changeTimeout_ms, (abortSignal) =>
+        this.docker.getContainer(id).remove({ ...query, abortSignal } as Docker.ContainerRemoveOptions),
+      )
+      .catch(ignoreStatuses(404));
+  }
+
+  private async storage(): Promise<{ directory: string; usesContainerd: boolean }> {
+    const { DockerRootDir = '', DriverStatus } = await this.requests.run('info', readTimeout_ms, (abortSignal) =>
+      this.get<{ DockerRootDir?: string; DriverStatus?: string[][] }>('/info', abortSignal),
+    );
+    return { directory: DockerRootDir, usesContainerd: String(DriverStatus).includes('io.containerd.snapshotter') };
+  }
+
+  private listAll(): Promise<Docker.ImageInfo[]> {
+    return this.requests.run('a list of images', readTimeout_ms, (abortSignal) =>
+      this.docker.listImages({ all: true, abortSignal }),
+    );
+  }
+
+  private download<T>(path: string, signal: AbortSignal, read: (archive: Readable) => Promise<T>): Promise<T> {
+    return this.requests.runWithProgress('an export', silenceTimeout_ms, signal, async (abortSignal, alive) => {
+      const stream = await this.get<NodeJS.ReadableStream>(path, abortSignal, true);
+      return read(Readable.from(reporting(stream, alive)));
+    });
   }
 
   /** The newest one, in which the engine answers calls that name none. */
@@ -148,7 +243,16 @@ export class DockerImages implements ImageStore {
       .run('an image', readTimeout_ms, (abortSignal) =>
         (this.docker.getImage(reference) as unknown as UntypedImage).inspect({ abortSignal }),
       )
-      .catch(ignoreStatuses(404));
+      .catch((error) => (suggestsDamage(error) ? this.findUnreadable(reference) : ignoreStatuses(404)(error)));
+  }
+
+  private async findUnreadable(reference: string): Promise<Inspected | undefined> {
+    const digest = reference.split('@')[1];
+    const name = digest === undefined ? normaliseImageName(reference) : `${repositoryOf(reference)}@${digest}`;
+    const listed = (await this.listAll()).find(({ Id, RepoTags, RepoDigests }) =>
+      [Id, RepoTags, RepoDigests].flat().includes(name),
+    );
+    return listed && { Id: listed.Id, RepoDigests: listed.RepoDigests, isUnreadable: true };
   }
 
   /** For what dockerode's own calls lack: options of the request, and a way to abort it. */

@@ -2,12 +2,14 @@ import type Docker from 'dockerode';
 import type { Clock } from '../../model/async/clock.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { type ErrorCode, messageOf, ShoalError } from '../../model/errors.js';
+import type { ImageStore } from '../images/image-store.js';
 import type { EventStream } from './engine.js';
 
 /** For a feature that makes calls of its own to the real engine. */
 export interface EngineAccess {
   modem: Docker['modem'];
   requests: EngineRequests;
+  images: ImageStore;
   /** Where the engine listens at present. */
   socketPath(): string;
 }

@@ -8,6 +8,7 @@ import { copyName } from '../../model/service/image-name.js';
 import type { FindImageRequestInit, FindImageResponse } from '../../model/types.js';
 import type { Dialer } from '../../security/identity.js';
 import { ImageArchive } from './archive.js';
+import type { FlushedImages } from './flushed-images.js';
 import { requireSpace, StorageError } from './free-space.js';
 import type { GrowingFile } from './growing-file.js';
 import type { ArchiveLease, ImageArchives } from './image-archives.js';
@@ -21,6 +22,7 @@ export interface ImageReceiverOptions {
   archives: ImageArchives;
   diskReserve: DiskReserve;
   copies: ImageCopies;
+  flushed: FlushedImages;
   dialer: Dialer;
   /** Asks the managers which nodes have an image. */
   find: (request: FindImageRequestInit) => Promise<FindImageResponse>;
@@ -43,6 +45,8 @@ export interface FetchOptions {
   registryFailed: boolean;
   /** The image is named by a `keyReference`. */
   isPinned?: boolean;
+  /** The node has a damaged image, to discard once all of its replacement is here. `originID`: the only one that will do, where a name does not tell. */
+  replaces?: { originID: string | undefined; discard(): Promise<void> };
   signal: AbortSignal;
   /** For the status of tasks that wait. */
   onProgress: (text: string) => void;
@@ -67,12 +71,14 @@ export class ImageReceiver {
   }
 
   private async start(image: string, options: FetchOptions): Promise<Transfer | undefined> {
-    const { registryFailed, isPinned, signal, onProgress } = options;
+    const { registryFailed, isPinned, replaces, signal, onProgress } = options;
     const { clock, find, log } = this.options;
     for (let failures = 1; ; failures += 1) {
       if (signal.aborted) throw cancelled(image);
       const started = find({ Image: image, RegistryFailed: registryFailed, IsPinned: isPinned }).then((found) =>
-        found.ImageID === '' ? undefined : new Transfer(this.options, image, found, options),
+        found.ImageID === '' || (replaces?.originID ?? found.ImageID) !== found.ImageID
+          ? undefined
+          : new Transfer(this.options, image, found, options),
       );
       this.searches.add(started);
       try {
@@ -115,7 +121,7 @@ class Transfer {
   /** Starts at once, so that nodes that read from this one find it. */
   private receiving: Promise<ArchiveLease>;
   /** Whether layers that the node has already are left out. */
-  private leavesOut = true;
+  private leavesOut: boolean;
   /** Aborted when no task waits any more, and when the node stops. */
   private readonly signal: AbortSignal;
 
@@ -128,6 +134,7 @@ class Transfer {
     this.started_ms = options.clock.monotonic();
     this.shown_ms = this.started_ms;
     this.signal = AbortSignal.any([request.signal, options.archives.closed]);
+    this.leavesOut = request.replaces === undefined;
     this.usePeers(found);
     this.receiving = this.receive();
   }
@@ -163,12 +170,16 @@ class Transfer {
 
   /** Returns false if layers were left out that the engine needs. */
   private async load(name: string): Promise<boolean> {
-    const { store, archives } = this.options;
+    const { store, archives, flushed } = this.options;
     const { archive, release } = await this.receiving;
-    const packed = archive.pack(name);
+    const packed = archive.pack(name).on('error', () => {}); // the download throws it too
     try {
       this.expected_bytes += archive.size_bytes;
-      const loaded = store.load(packed, this.signal); // the engine unpacks what has arrived
+      if (this.request.replaces) {
+        for (const [file, target] of archive.largeFiles) await this.download(file, target);
+        await this.request.replaces.discard();
+      }
+      const loaded = flushed.whileArriving(name, () => store.load(packed, this.signal)); // the engine unpacks what has arrived
       loaded.catch(() => {});
       for (const [file, target] of archive.largeFiles) await this.download(file, target);
       try {

@@ -16,6 +16,7 @@ import type {
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { IdentityOf } from '../../security/identity.js';
 import { ImageArchive } from './archive.js';
+import type { FlushedImages } from './flushed-images.js';
 import type { ArchiveLease, ImageArchives } from './image-archives.js';
 import type { ImageCopies } from './image-copies.js';
 import type { ImageNames } from './image-names.js';
@@ -31,6 +32,7 @@ export interface ImageSourceOptions {
   diskReserve: DiskReserve;
   copies: ImageCopies;
   names: ImageNames;
+  flushed: FlushedImages;
   pinned: PinnedImages;
   identityOf: IdentityOf;
   clock: Clock;
@@ -72,6 +74,7 @@ export class ImageSource {
     const { copies, clock } = this.options;
     const [name, found] = await this.findNamed(image);
     if (found === undefined) return {};
+    this.options.flushed.flushIfNew(found.id).catch(() => {}); // a build is being deployed, perhaps to other nodes only
     const copy = (await copies.all()).find((one) => normaliseImageName(one.name) === name && one.localID === found.id);
     return {
       ImageID: copy?.originID ?? found.id,

@@ -17,6 +17,8 @@ export interface StoredImage {
   digest: string;
   /** Built or loaded: as far as the engine knows, no registry has it. */
   isLocal: boolean;
+  /** The engine lists it, but fails to inspect it. Its key and platform are '' then. */
+  isUnreadable?: true;
 }
 
 /** The images of the node's engine. Calls throw what those of `Engine` throw. */
@@ -37,6 +39,14 @@ export interface ImageStore {
   listBuilt(): Promise<string[]>;
   /** Takes a name from an image, and deletes the image with its last name. Returns false when a container uses it. */
   remove(name: string): Promise<boolean>;
+  /** All images, with their tags. */
+  list(): Promise<{ id: string; names: string[] }[]>;
+  /** Resolves once everything that the engine has written so far is on disk. */
+  flush(): Promise<void>;
+  /** Reads all files of the image. Resolves with what is wrong with them, if anything; throws if that cannot be found out. */
+  findDamage(id: string, signal?: AbortSignal): Promise<string | undefined>;
+  /** Deletes the image with all its names, and the stopped containers of tasks on it, but no volume. Throws if another container uses it. */
+  discard(id: string): Promise<void>;
   /** Of each image of the node the digests of its unpacked layers, from the lowest on. */
   listLayers(): Promise<readonly (readonly string[])[]>;
 }

@@ -6,6 +6,7 @@
 //   image-archives.ts  the archives on disk that both use: archive.ts, growing-file.ts
 //   image-copies.ts    remembers which images the cluster brought; unused-images.ts removes them
 //   pinned-images.ts   finds and keeps the images that services are pinned to; image-names.ts tells when an image got its name
+//   flushed-images.ts  knows which images a power cut may have damaged; image-repairs.ts verifies and replaces them
 //
 // A manager decides who reads from whom: src/manager/images/.
 
@@ -15,10 +16,12 @@ import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
 import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } from '../../model/types.js';
 import type { Dialer, IdentityOf } from '../../security/identity.js';
+import { FlushedImages } from './flushed-images.js';
 import { ImageArchives } from './image-archives.js';
 import { ImageCopies } from './image-copies.js';
 import { ImageNames } from './image-names.js';
 import { type FetchOptions, ImageReceiver } from './image-receiver.js';
+import { ImageRepairs } from './image-repairs.js';
 import { ImageSource } from './image-source.js';
 import type { ImageStore } from './image-store.js';
 import { PinnedImages } from './pinned-images.js';
@@ -41,6 +44,8 @@ export interface NodeImagesOptions extends Runtime {
 
 /** Where a task's image may be, besides the registry. */
 export interface ClusterImages {
+  readonly flushed?: FlushedImages;
+  readonly repairs?: ImageRepairs;
   /** See ImageReceiver. */
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
@@ -53,6 +58,8 @@ export interface ClusterImages {
 
 /** This node's part in the distribution of images. */
 export class NodeImages implements ClusterImages {
+  readonly flushed: FlushedImages;
+  readonly repairs: ImageRepairs;
   private readonly archives: ImageArchives;
   private readonly receiver: ImageReceiver;
   private readonly source: ImageSource;
@@ -66,11 +73,22 @@ export class NodeImages implements ClusterImages {
     const copies = new ImageCopies(join(directory, 'copies.json'), log);
     this.names = new ImageNames(join(directory, 'names.json'), options);
     this.pinned = new PinnedImages({ store: options.store, copies, names: this.names });
-    this.receiver = new ImageReceiver({ ...options, archives: this.archives, copies });
+    const flushed = new FlushedImages(join(directory, 'flushed.json'), options);
+    flushed.start();
+    this.flushed = flushed;
+    this.receiver = new ImageReceiver({ ...options, archives: this.archives, copies, flushed });
+    this.repairs = new ImageRepairs({
+      ...options,
+      flushed,
+      copies,
+      receiver: this.receiver,
+      closed: this.archives.closed,
+    });
     this.source = new ImageSource({
       ...options,
       archives: this.archives,
       copies,
+      flushed,
       names: this.names,
       pinned: this.pinned,
       whenRequested: () => this.receiver.whenRequested(),
@@ -105,6 +123,6 @@ export class NodeImages implements ClusterImages {
   /** Ends transfers to other nodes, and deletes the archives. */
   async close(): Promise<void> {
     this.unused.stop();
-    await Promise.all([this.archives.close(), this.names.close()]);
+    await Promise.all([this.archives.close(), this.names.close(), this.flushed.close()]);
   }
 }

@@ -23,6 +23,7 @@ import { UnmanagedContainers } from '../networks/unmanaged-containers.js';
 import { nodeDescription } from '../node-description.js';
 import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
+import { CleanupFailures } from './cleanup-failures.js';
 import { ImagePulls } from './image-pulls.js';
 import { listeningPorts } from './listening-ports.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from './node-feature.js';
@@ -156,6 +157,7 @@ class NodeAgent implements Agent {
         (start) => start({ ...options, nodeID: node.id, engine }) ?? [],
       ),
       ports: this.ports,
+      cleanupFailures: new CleanupFailures(options.limitations),
       reportStatus: (taskID, status, isAwaited) => {
         for (const feature of this.features) feature.recordStatus?.(taskID, status);
         this.reports.add(taskID, status, isAwaited);
@@ -176,7 +178,7 @@ class NodeAgent implements Agent {
     });
     this.unmanagedContainers = new UnmanagedContainers({ engine, networks, attached: this.attached, log });
     this.concurrency = new AdaptiveConcurrency(this.context.changeLimiter, concurrentChanges_min, clock);
-    this.orphans = new OrphanedContainers(engine, log);
+    this.orphans = new OrphanedContainers(engine, log, this.context.cleanupFailures);
     this.monitor = new EngineMonitor({
       engine,
       labels: { [labelNames.nodeID]: node.id },
@@ -269,6 +271,7 @@ class NodeAgent implements Agent {
     this.closeable.close();
     await Promise.all(stopped);
     this.context.files.close();
+    this.context.cleanupFailures.clear();
   }
 
   // ---------------------------------------------------------------- tasks

@@ -1,6 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
-import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
+import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import type { Engine } from '../engine/engine.js';
 import type { ClusterImages } from '../images/node-images.js';
 
@@ -97,13 +97,34 @@ export class ImagePulls {
     });
   }
 
+  /** See ImageRepairs. `auth`: undefined if the task must not pull. */
+  async prepare(
+    { name, reference, auth }: { name: string; reference: string; auth: string | undefined },
+    signal: AbortSignal,
+    onWait: OnImageWait,
+  ): Promise<string> {
+    const repairs = this.cluster?.repairs;
+    if (repairs === undefined) return name;
+    const pull =
+      auth === undefined ? undefined : (image: string, closed: AbortSignal) => this.pullNow(image, auth, closed);
+    return this.share(`prepare ${name} ${reference} ${auth}`, name, signal, onWait, (_aborted, onProgress) =>
+      repairs.prepare({ name, reference, pull, onProgress }),
+    );
+  }
+
+  /** See ImageRepairs. */
+  suspect(name: string): void {
+    this.cluster?.repairs?.suspect(name);
+  }
+
   /** See ClusterImages. */
   async identify(image: string): Promise<{ platform: string; key: string } | undefined> {
     return this.cluster?.identify(image);
   }
 
   private async pullNow(image: string, auth: string, signal: AbortSignal): Promise<string> {
-    await this.engine.pull(image, { ...(auth === '' ? {} : { auth }), signal });
+    const pull = () => this.engine.pull(image, { ...(auth === '' ? {} : { auth }), signal });
+    await (this.cluster?.flushed?.whileArriving(image, pull) ?? pull());
     this.pulledAt_ms.set(image, this.clock.now());
     return image;
   }
@@ -127,7 +148,8 @@ export class ImagePulls {
     try {
       return await Promise.race([pull.done, cancelled]);
     } catch (error) {
-      throw imageUnavailable(image, error);
+      const isDamaged = error instanceof ShoalError && hasReason({ Reasons: error.reasons }, 'image-damaged');
+      throw isDamaged ? error : imageUnavailable(image, error);
     } finally {
       signal.removeEventListener('abort', cancel);
       if (onProgress) pull.progressListeners.delete(onProgress);

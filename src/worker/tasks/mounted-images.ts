@@ -18,12 +18,14 @@ export async function withMountedImages(
   const found: MountConfig[] = [];
   for (const mount of mounts) {
     const { Type, Source: image = '' } = mount;
-    if (Type !== 'image' || (await engine.imageTaggedAt(image)) !== undefined) {
+    if (Type !== 'image') {
       found.push(mount);
       continue;
     }
     const auth = registryOf(image) === registryOf(Spec?.ContainerSpec?.Image ?? '') ? RegistryAuth : '';
-    const Source = (await images.findCopy(image)) ?? (await images.obtain(image, auth, signal, onProgress));
+    const present = (await engine.imageTaggedAt(image)) === undefined ? await images.findCopy(image) : image;
+    const name = present ?? (await images.obtain(image, auth, signal, onProgress));
+    const Source = await images.prepare({ name, reference: image, auth }, signal, onProgress);
     found.push({ ...mount, Source });
   }
   return found;

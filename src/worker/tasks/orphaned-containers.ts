@@ -1,8 +1,10 @@
 import type { Logger } from 'winston';
-import { messageOf } from '../../model/errors.js';
+import { codeOf, messageOf } from '../../model/errors.js';
+import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { labelNames } from '../container/labels.js';
 import type { ContainerEvent, ContainerSummary } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
+import type { CleanupFailures } from './cleanup-failures.js';
 
 /** Containers of tasks that are not assigned to this node. They are kept until the full assignments are known, then removed. */
 export class OrphanedContainers {
@@ -13,23 +15,25 @@ export class OrphanedContainers {
   constructor(
     private readonly engine: Engine,
     private readonly log: Logger,
+    private readonly failures: CleanupFailures,
   ) {}
 
   /** Replaces the set with the result of a full container list. */
   replace(containers: readonly ContainerSummary[]): void {
-    this.found.clear();
+    const listed = new Set(containers.map(({ id }) => id));
+    for (const id of this.found.keys()) if (!listed.has(id)) this.forget(id);
     for (const container of containers) this.found.set(container.id, container);
   }
 
   handleEvent(event: ContainerEvent): void {
-    if (event.kind === 'destroy') this.found.delete(event.id);
+    if (event.kind === 'destroy') this.forget(event.id);
   }
 
   /** Returns the container of a task that turns out to be assigned, and takes it out of the set. */
   claim(taskID: string): ContainerSummary | undefined {
     for (const container of this.found.values()) {
       if (container.labels[labelNames.taskID] !== taskID) continue;
-      this.found.delete(container.id);
+      this.forget(container.id);
       return container;
     }
     return undefined;
@@ -43,11 +47,12 @@ export class OrphanedContainers {
         container: container.id,
         name: container.name,
       });
-      const removal = this.remove(container.id)
-        .then(() => this.found.delete(container.id))
-        .catch((error) =>
-          this.log.warn('could not remove a container', { container: container.id, error: messageOf(error) }),
-        )
+      const removal = this.remove(container)
+        .then(() => this.forget(container.id))
+        .catch((error) => {
+          this.log.warn('could not remove a container', { container: container.id, error: messageOf(error) });
+          if (this.found.has(container.id)) this.failures.set(container.name, messageOf(error));
+        })
         .then(() => {
           this.removing.delete(container.id);
         });
@@ -60,8 +65,16 @@ export class OrphanedContainers {
     await Promise.all(this.removing.values());
   }
 
-  private async remove(id: string): Promise<void> {
-    const container = await this.engine.inspect(id);
+  private forget(id: string): void {
+    this.failures.set(this.found.get(id)?.name ?? '', undefined);
+    this.found.delete(id);
+  }
+
+  private async remove({ id, phase }: ContainerSummary): Promise<void> {
+    const container = await this.engine.inspect(id).catch((error) => {
+      if (codeOf(error) === 'unavailable') throw error;
+      return { phase, stopGrace_ms: stopGracePeriod_ms(null) }; // its files are damaged
+    });
     if (container?.phase === 'running' && !this.stopped) await this.engine.stop(id, container.stopGrace_ms);
     if (container !== undefined && !this.stopped) await this.engine.remove(id);
   }

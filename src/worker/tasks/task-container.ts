@@ -12,6 +12,7 @@ import { lackingHttpPorts, withoutHttpPorts } from '../container/http-ports.js';
 import { labelNames, specHash } from '../container/labels.js';
 import { type ForwardedPorts, hasLostIngressAddress, type PortRange, reportedPorts } from '../container/ports.js';
 import type { Container, ContainerConfig } from '../engine/container.js';
+import { suggestsDamage } from '../engine/image-damage.js';
 import { withMountedImages } from './mounted-images.js';
 import type { TaskContext } from './task-context.js';
 import { interruption } from './task-end.js';
@@ -27,6 +28,8 @@ export class TaskContainer {
   /** Of the latest container; '' before there is one. */
   id: string;
   private readonly specHash: string;
+  /** The node's name of the image of the last `create`. */
+  private imageName: string | undefined;
   /** What the engine said of options that it ignores. */
   readonly warnings: string[] = [];
   /** As of the last `forwardPorts`. */
@@ -62,6 +65,19 @@ export class TaskContainer {
       return byID ?? this.context.engine.inspect(containerName(this.task));
     });
     return this.adopt(found);
+  }
+
+  /** The container as far as the engine's list describes it. */
+  async findInList(): Promise<Container | undefined> {
+    const [listed] = await this.context.engine.list({ [labelNames.taskID]: this.task.ID });
+    if (listed === undefined) return undefined;
+    const unstarted = createdContainer(listed.id, listed.name, { Labels: listed.labels });
+    return this.adopt({ ...unstarted, ...listed, started: listed.phase !== 'created' });
+  }
+
+  /** Has the image verified before its next use, if the error may come from its files. */
+  recordError(error: unknown): void {
+    if (this.imageName !== undefined && suggestsDamage(error)) this.context.images.suspect(this.imageName);
   }
 
   /** Why the container cannot serve as this task's any longer; undefined when it can. */
@@ -103,6 +119,7 @@ export class TaskContainer {
         if (this.task.ExpectedVolumes.length > 0)
           await this.context.volumes?.require(this.task.ExpectedVolumes, this.task.MustNotStartEmpty);
         if (signal.aborted) return undefined;
+        this.imageName = Image;
         const container = await this.createOrAdopt({ ...config, Image, Labels: { ...config.Labels, ...labels } });
         for (const endpoint of attached.slice(1)) {
           await this.context.engine.connectNetwork(endpoint.network, container.id, endpoint);
@@ -237,7 +254,11 @@ export class TaskContainer {
 const isUnavailable = (error: unknown) => error instanceof ShoalError && error.code === 'unavailable';
 
 /** A container that was just created, described without asking the engine. */
-function createdContainer(id: string, name: string, config: ContainerConfig): Container {
+function createdContainer(
+  id: string,
+  name: string,
+  config: Pick<ContainerConfig, 'Labels' | 'Hostname' | 'StopTimeout'>,
+): Container {
   return {
     id,
     name,

@@ -7,6 +7,7 @@ import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
 import type { NodeVolumes } from '../volumes/node-volumes.js';
+import type { CleanupFailures } from './cleanup-failures.js';
 import type { ImagePulls } from './image-pulls.js';
 import type { NodeFeature } from './node-feature.js';
 import type { NodePorts } from './node-ports.js';
@@ -31,6 +32,7 @@ export interface TaskContext extends Runtime {
   volumes?: Pick<NodeVolumes, 'require'> | undefined;
   features: readonly NodeFeature[];
   ports: NodePorts;
+  cleanupFailures: CleanupFailures;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;
   /** Called when a task that is no longer assigned has been cleaned up. */

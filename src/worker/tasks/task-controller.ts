@@ -1,14 +1,16 @@
 import { Backoff } from '../../model/async/backoff.js';
 import { timestamp } from '../../model/async/clock.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
-import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
+import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import { discoveryTimeByLabels_ms } from '../../model/service/proxy-discovery.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
+import { containerName } from '../../model/task/task-names.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskStatus } from '../../model/types.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
 import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { OutsideChanges } from './outside-changes.js';
+import { StepFailures } from './step-failures.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
 import { endByError, explainError, explainFailedStart, type TaskEnd } from './task-end.js';
@@ -49,6 +51,7 @@ export class TaskController {
   private cancelRetry: (() => void) | undefined;
   private readonly startAborted = new AbortController();
   private readonly backoff: Backoff;
+  private readonly stepFailures = new StepFailures();
 
   /** `known`: undefined if the task cannot have a container yet. `paused`: the engine is unavailable. */
   constructor(
@@ -178,12 +181,13 @@ export class TaskController {
     try {
       while (!this.ended && !this.paused) {
         const step = this.chooseStep();
-        if (step === 'wait') return;
+        if (step === 'wait') return this.clearStepFailures();
+        const began_ms = this.context.clock.monotonic();
         try {
           await this.runStep(step);
-          if (step !== 'inspect') this.backoff.reset(); // an inspect follows every failure
+          if (step !== 'inspect') this.clearStepFailures(); // an inspect follows every failure
         } catch (error) {
-          if (!this.handleStepError(step, error)) return;
+          if (!this.handleStepError(step, error, began_ms)) return;
         }
       }
     } finally {
@@ -291,8 +295,9 @@ export class TaskController {
   }
 
   /** Returns whether to continue immediately; otherwise the step is retried after a delay. */
-  private handleStepError(step: TaskStep, error: unknown): boolean {
+  private handleStepError(step: TaskStep, error: unknown, began_ms: number): boolean {
     if (this.ended) return false;
+    this.taskContainer.recordError(error);
     const refused = !(error instanceof ShoalError && error.code === 'unavailable');
     if (refused && (step === 'create' || step === 'start')) {
       if (!this.outside.forgives(step, error))
@@ -307,23 +312,60 @@ export class TaskController {
     const pause_ms = this.backoff.next_ms();
     const what = { task: this.task.ID, step, error: messageOf(error), pause_ms: Math.round(pause_ms) };
     this.context.log.warn('task step failed; retrying', what);
+    this.stepFailures.record(step, error, this.context.clock.monotonic() - began_ms);
+    this.showStepFailures();
     this.cancelRetry = this.context.clock.after(pause_ms, () => this.retry());
     return false;
   }
 
+  private showStepFailures(): void {
+    const { lasting } = this.stepFailures;
+    if (lasting === undefined) return;
+    this.reportError(lasting);
+    if (isFinal(this.status.State) || this.goal === 'removed' || this.goal === 'unassigned')
+      this.context.cleanupFailures.set(containerName(this.task), lasting.text);
+  }
+
+  private clearStepFailures(): void {
+    this.backoff.reset();
+    if (this.stepFailures.lasting) this.context.cleanupFailures.set(containerName(this.task), undefined);
+    this.stepFailures.reset();
+    if (hasReason(this.status, 'step-retried')) this.reportError(explained(''));
+  }
+
+  /** The engine refuses to inspect a container whose files are damaged, but lists it. That is enough to end the task, unless it still serves. */
+  private async findUninspectable(error: unknown): Promise<Container | undefined> {
+    const isEnding = this.failure !== undefined || isFinal(this.status.State) || !shouldRun(this.goal);
+    if (codeOf(error) === 'unavailable' || !(isEnding || this.stepFailures.lasting)) throw error;
+    this.taskContainer.recordError(error);
+    const listed = await this.taskContainer.findInList();
+    if (isEnding) return listed;
+    if (listed?.phase === 'running' && this.status.State === 'running') throw error;
+    this.failure = explained(`cannot inspect its container: ${messageOf(error)}`, reason('container-damaged', {}));
+    return listed;
+  }
+
   private async inspect(): Promise<void> {
-    const found = await this.taskContainer.inspect(() => {
-      this.eventsDuringInspect = [];
-    });
+    let found: Container | undefined;
+    let isListedOnly = false;
+    try {
+      found = await this.taskContainer.inspect(() => {
+        this.eventsDuringInspect = [];
+      });
+    } catch (error) {
+      found = await this.findUninspectable(error);
+      isListedOnly = true;
+    }
     for (const feature of this.context.features) feature.recordInspected?.(this.task.ID);
     this.known = this.eventsDuringInspect.every((agree) => agree(found)) ? found : 'unknown';
     this.checkHealth();
-    if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure) return;
+    if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure || isListedOnly) return;
     const { State: state } = this.status;
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
       state === 'running' ? await this.forwardPorts() : state === 'starting' && this.known.health === 'starting';
-    if (mayHaveNews && hasNewInformation(this.statusAt(state), this.status)) this.reportState(state);
+    const { lasting } = this.stepFailures;
+    if (mayHaveNews && hasNewInformation(this.statusAt(state, lasting), this.status)) this.reportState(state, lasting);
   }
 
   /** Has the kernel lead to the container whatever the next report will name. Resolves with whether the task still runs. */
@@ -365,8 +407,14 @@ export class TaskController {
   }
 
   /** What a task that is being prepared or started waits for: shown where its error would be. */
-  private reportProgress({ text, reasons }: Explanation): void {
-    if (!['preparing', 'starting'].includes(this.status.State) || this.status.Err === text) return;
+  private reportProgress(why: Explanation): void {
+    const { lasting } = this.stepFailures;
+    if (['preparing', 'starting'].includes(this.status.State))
+      this.reportError(lasting?.text.endsWith(why.text) ? lasting : why);
+  }
+
+  private reportError({ text, reasons }: Explanation): void {
+    if (isFinal(this.status.State) || this.status.Err === text) return;
     this.status = { ...this.status, Err: text, Reasons: text === '' ? [] : reasons }; // with the time at which the state began
     this.context.reportStatus(this.task.ID, this.status);
   }

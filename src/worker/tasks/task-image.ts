@@ -54,6 +54,7 @@ export class TaskImage {
     const { images } = this.context;
     const reference = keyReference(image, key);
     const name = await this.showingWait(images.obtainPinned(reference, this.signal, this.onProgress));
+    await images.prepare({ name, reference, auth: undefined }, this.signal, this.onProgress);
     if (name === copyName(reference)) return calls.create(name);
     const container = await calls.create(image);
     if (container === undefined || (await images.identify(image))?.key === key) return container;
@@ -63,11 +64,13 @@ export class TaskImage {
 
   private async createByName(image: string, calls: ContainerCalls): Promise<Container | undefined> {
     const { images, log } = this.context;
-    const create = async (name: string) => {
+    const policy = pullPolicyOf(this.task.Spec);
+    const auth = policy.pullsMissing ? this.task.RegistryAuth : undefined;
+    const create = async (present: string) => {
+      const name = await images.prepare({ name: present, reference: image, auth }, this.signal, this.onProgress);
       const found = isMovableName(image) ? await images.identify(name) : undefined;
       return calls.create(name, found && { [foundImageLabel]: `${found.platform} ${found.key}` });
     };
-    const policy = pullPolicyOf(this.task.Spec);
     if (policy.refreshAfter_ms !== undefined) await this.refresh(image, policy.refreshAfter_ms);
     try {
       return await create(image);

@@ -28,6 +28,8 @@ interface MemoryImage {
   layers: Buffer[];
 }
 
+const hasLayer = ({ layers }: MemoryImage, layer: Buffer) => layers.some((one) => one.equals(layer));
+
 /** The images of an engine, in memory. It keeps layers once, and loads archives that lack those that it has. */
 export class MemoryImageStore implements ImageStore {
   readonly images = new Map<string, MemoryImage>();
@@ -37,6 +39,9 @@ export class MemoryImageStore implements ImageStore {
   /** By ID, as in the classic store. */
   private readonly taggedAt_ms = new Map<string, number>();
   exports = 0;
+  /** They stay so while an image has them. */
+  damagedLayers: Buffer[] = [];
+  verifications = 0;
   /** The names of files in the last archive that was loaded. */
   loadedFiles: string[] = [];
 
@@ -111,6 +116,26 @@ export class MemoryImageStore implements ImageStore {
 
   async listLayers(): Promise<string[][]> {
     return [...this.images.values()].map(({ layers }) => layers.map(sha256));
+  }
+
+  async list(): Promise<{ id: string; names: string[] }[]> {
+    return [...new Set([...this.images.values()].map(({ config }) => config))].map((config) => ({
+      id: sha256(config),
+      names: [...this.images].flatMap(([name, image]) => (image.config === config ? name : [])),
+    }));
+  }
+
+  async flush(): Promise<void> {}
+
+  async findDamage(id: string): Promise<string | undefined> {
+    this.verifications += 1;
+    return this.damagedLayers.some((layer) => hasLayer(this.get(id)!, layer)) ? 'a file is empty' : undefined;
+  }
+
+  async discard(id: string): Promise<void> {
+    for (const [name, { config }] of this.images) if (sha256(config) === id) this.images.delete(name);
+    const left = [...this.images.values()];
+    this.damagedLayers = this.damagedLayers.filter((layer) => left.some((image) => hasLayer(image, layer)));
   }
 
   async listBuilt(): Promise<string[]> {

@@ -2,6 +2,7 @@ import { createLogger, transports } from 'winston';
 import type { Clock } from '../../../src/model/async/clock.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../src/model/errors.js';
+import { NodeLimitations } from '../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../src/model/random.js';
 import type {
   AssignmentsInit,
@@ -44,6 +45,7 @@ export class WorkerNode {
   readonly tasks = new Map<string, Task>();
   /** All reported states by task. */
   readonly history = new Map<string, string[]>();
+  readonly limitations: NodeLimitations;
   agent: Agent | undefined;
   /** Of the next `start`. */
   acceptsTunnelTraffic = false;
@@ -55,7 +57,9 @@ export class WorkerNode {
     readonly id = 'node0000000000000000000001',
     private readonly memoryDirectory?: string,
     readonly address = '10.0.0.1',
-  ) {}
+  ) {
+    this.limitations = new NodeLimitations(clock);
+  }
 
   start(): Agent {
     this.networks = new NodeNetworks({
@@ -72,6 +76,7 @@ export class WorkerNode {
       clock: this.clock,
       random: seededRandom(1),
       log: silentLog,
+      limitations: this.limitations,
       tmpfsDirectory: this.memoryDirectory,
       networks: this.networks,
       send: () => {},

@@ -4,7 +4,8 @@ import type { Outlook } from './sightings.js';
 
 /** By code: the problems of the same subject that take its place in `shoal status`, although nothing has become better. */
 const successors: Readonly<Record<string, readonly string[]>> = {
-  'replicas-missing': ['tasks-failing', 'service-failed', 'run-failed'],
+  'replicas-missing': ['tasks-retrying', 'tasks-failing', 'service-failed', 'run-failed'],
+  'tasks-retrying': ['tasks-failing', 'service-failed', 'run-failed'],
   'tasks-failing': ['service-failed', 'run-failed'],
   'service-failed': ['tasks-failing', 'run-failed'],
   'node-flaps': ['node-down'],

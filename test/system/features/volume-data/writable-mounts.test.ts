@@ -6,6 +6,7 @@ import { implicitMounts, keptVolumesOf } from '../../../../src/manager/volumes/i
 import { followRejoinedNodes } from '../../../../src/manager/volumes/rejoined-nodes.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { reason } from '../../../../src/model/reasons/reasons.js';
+import type { Problem } from '../../../../src/model/status/report.js';
 import { anonymousVolumeName, directoryVolumeName, parseAnonymousName } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { mounting } from '../../../helpers/reported-volumes.js';
@@ -370,6 +371,24 @@ describe('writable mounts without a plain named volume', () => {
       const { text } = await api.deploy(Spec, await api.tokenOf(stack, 'operate', stack), '&startEmpty=1');
       assert.equal(!task().VolumesWithData, stack === 'shop', text);
     }
+  });
+
+  it('that cannot be checked are a problem, whose commands show the error and start the task', async () => {
+    await runApp([bind], managed);
+    const task = (id = 'next') => api.backend.view.get('Task', id)!;
+    const Reasons = [reason('volume-unchecked', {}), reason('step-retried', { step: 'create' })];
+    const Status = { State: 'preparing', Err: 'cannot create its container: EIO', Reasons };
+    const VolumesWithData = { Volumes: [{ Name: directory }] };
+    api.commit({ Action: 'create', Task: { ...task('task1shop_app'), ID: 'next', Status, VolumesWithData } });
+    const problems: Problem[] = (await api.call('GET', '/shoal/status')).body.Problems;
+    const { Message, Command, Alternatives } = problems.find(({ Code }) => Code === 'tasks-retrying')!;
+    assert.match(Message, /^shop_app\.1 on \S+ cannot create its container: EIO$/);
+    const run = (command: string) => api.shoalWithSteps(command.replace('shoal ', ''), []);
+    assert.match((await run(Command)).out, /cannot create its container: EIO/);
+    const volumes = [...api.backend.view.list('Volume')];
+    await run(`${Alternatives![0]!.Command} --detach`);
+    assert.equal(task().VolumesWithData, undefined);
+    assert.deepEqual([...api.backend.view.list('Volume')], volumes, 'no data is given up');
   });
 
   itInFull('cost no plan when other tasks or volumes change', async () => {

@@ -335,7 +335,10 @@ describe('agent', () => {
       };
       const id = assign(1, { Image: 'db:2' });
       await clock.advance(20_000);
-      assert.deepEqual([node.state(id), node.status(id).Err], ['preparing', 'host-a cannot export it']);
+      assert.deepEqual(
+        [node.state(id), node.status(id).Err],
+        ['preparing', 'cannot create its container: host-a cannot export it'],
+      );
       engine.pull = pull;
       await clock.advance(40_000);
       assert.deepEqual([node.state(id), node.status(id).Err], ['running', '']);
