@@ -52,7 +52,7 @@ export class CopierContainers {
     private readonly log: Logger,
     private readonly diskReserve: DiskReserve,
   ) {
-    this.image = new CopierImage(engine, log);
+    this.image = new CopierImage(engine);
   }
 
   async start(container: CopierContainer): Promise<RunningCopier> {

@@ -5,12 +5,11 @@ import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import tar from 'tar-stream';
-import type { Logger } from 'winston';
 import { installedBuild } from '../../../model/build.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { koffiModulePath, packageRoot } from '../../../model/package-root.js';
-import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { EngineCalls } from './engine-calls.js';
+import { createHelperImage } from './helper-image.js';
 
 const repository = 'shoal-copier';
 const home = '/shoal';
@@ -32,10 +31,7 @@ export class CopierImage {
   readonly name = `${repository}:${runtimeTag()}`;
   #providing: Promise<void> | undefined;
 
-  constructor(
-    private readonly engine: EngineCalls,
-    private readonly log: Logger,
-  ) {}
+  constructor(private readonly engine: EngineCalls) {}
 
   /** Imports it unless the engine has it. Anybody may remove it while no container uses it. */
   provide(): Promise<void> {
@@ -46,52 +42,33 @@ export class CopierImage {
   }
 
   async #importIfMissing(): Promise<void> {
-    if (await this.#exists()) return;
+    if (await this.engine.images.find(this.name)) return;
     const libraries = await runtimeLibraries().catch(cannotPack);
     const files = await imageFiles(libraries).catch(cannotPack);
-    const answer = await importHostFiles(this.engine, this.name, files, libraries);
-    if (!(await this.#exists())) {
-      const text = Buffer.isBuffer(answer) ? answer.toString() : JSON.stringify(answer);
-      throw new ShoalError('unavailable', `the engine did not import the image ${this.name}: ${text.trim()}`);
-    }
-    await this.#removeOthers().catch((error) =>
-      this.log.warn('could not remove older images of the copier', { reason: messageOf(error) }),
-    );
-  }
-
-  async #exists(): Promise<boolean> {
-    const found = await this.engine.request('an image', 'GET', `/images/${this.name}/json`).catch(ignoreStatuses(404));
-    return found !== undefined;
-  }
-
-  async #removeOthers(): Promise<void> {
-    const query = { filters: JSON.stringify({ reference: [repository] }) };
-    const images = await this.engine.request<{ RepoTags: string[] | null }[]>('a list', 'GET', '/images/json', {
-      query,
-    });
-    for (const name of images.flatMap(({ RepoTags }) => RepoTags ?? [])) {
-      if (name === this.name || !name.startsWith(`${repository}:`)) continue;
-      await this.engine.request('a removal of an image', 'DELETE', `/images/${name}`).catch(ignoreStatuses(404, 409));
-    }
+    await importHostFiles(this.engine, this.name, files, libraries);
   }
 }
 
-/** `files`: those of this machine, by their paths in the image. Resolves with the engine's response, which may hold an error. */
-export async function importHostFiles(
+/** `files`: those of this machine, by their paths in the image. */
+export function importHostFiles(
   engine: EngineCalls,
   name: string,
   files: ReadonlyMap<string, string>,
   libraries: readonly string[],
-): Promise<unknown> {
-  const upload = tar.pack();
-  // The image has no cache of the loader, which finds libraries in unusual places.
-  const changes = `ENV LD_LIBRARY_PATH=${[...new Set(libraries.map((path) => dirname(path)))].join(':')}`;
-  const query = { fromSrc: '-', repo: name, changes };
-  const [answer] = await Promise.all([
-    engine.request('an import', 'POST', '/images/create', { query, upload, timeout_ms: importTimeout_ms }),
-    pack(files, upload).catch(cannotPack),
-  ]).finally(() => upload.destroy());
-  return answer;
+): Promise<void> {
+  return createHelperImage(engine.images, name, async (draft) => {
+    const upload = tar.pack();
+    // The image has no cache of the loader, which finds libraries in unusual places.
+    const changes = `ENV LD_LIBRARY_PATH=${[...new Set(libraries.map((path) => dirname(path)))].join(':')}`;
+    const query = { fromSrc: '-', repo: draft, changes };
+    const [answer] = await Promise.all([
+      engine.request('an import', 'POST', '/images/create', { query, upload, timeout_ms: importTimeout_ms }),
+      pack(files, upload).catch(cannotPack),
+    ]).finally(() => upload.destroy());
+    if (await engine.images.find(draft)) return;
+    const text = Buffer.isBuffer(answer) ? answer.toString() : JSON.stringify(answer);
+    throw new ShoalError('unavailable', `the engine did not import the image ${name}: ${text.trim()}`);
+  });
 }
 
 function cannotPack(cause: unknown): never {
@@ -112,8 +89,14 @@ export async function runtimeLibraries(): Promise<string[]> {
   return paths;
 }
 
-/** The files of this machine, by their paths in the image. */
-export async function imageFiles(libraries: readonly string[]): Promise<Map<string, string>> {
+/** The Node.js of Debian and others loads some built-in modules from fixed paths, and aborts without them. */
+function externalBuiltins(): string[] {
+  const defines: string[] = process.config.target_defaults?.defines ?? [];
+  return defines.flatMap((define) => /^NODE_SHARED_BUILTIN_\w+_PATH=(.+)$/.exec(define)?.[1] ?? []);
+}
+
+/** The files of this machine, by their paths in the image. All that can be moved are below `prefix`. */
+export async function imageFiles(libraries: readonly string[], prefix = ''): Promise<Map<string, string>> {
   const root = packageRoot();
   const bundled = new Set(programs.map((program) => `${program}.cjs`));
   for (const name of bundled) {
@@ -122,10 +105,11 @@ export async function imageFiles(libraries: readonly string[]): Promise<Map<stri
   }
   const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`)];
   return new Map([
-    [`${home}/node`, process.execPath],
-    [`${home}/dist/bundle/koffi.node`, koffiBinary()],
-    ...own.map((path) => [`${home}/${path}`, join(root, path)] as const),
-    ...libraries.map((path) => [path, path] as const),
+    [`${prefix}${home}/node`, process.execPath],
+    [`${prefix}${home}/dist/bundle/koffi.node`, koffiBinary()],
+    ...own.map((path) => [`${prefix}${home}/${path}`, join(root, path)] as const),
+    ...libraries.map((path) => [prefix + path, path] as const),
+    ...externalBuiltins().map((path) => [path, path] as const),
   ]);
 }
 
@@ -134,6 +118,7 @@ function koffiBinary(): string {
   return path.endsWith('.node') ? path : join(dirname(path), `linux_${process.arch}`, 'koffi.node');
 }
 
+/** The files get the present time, so the layer is a new one: the engine would reuse an equal layer that a power cut has damaged. */
 export async function pack(files: ReadonlyMap<string, string>, archive: tar.Pack): Promise<void> {
   for (const [name, source] of files) {
     const { size } = await stat(source);

@@ -24,6 +24,10 @@ const statusCodes = { 200: true, 201: true, 204: true };
 export class EngineCalls {
   constructor(private readonly access: EngineAccess) {}
 
+  get images() {
+    return this.access.images;
+  }
+
   /** `what`: for the message of a timeout. */
   request<Answer>(what: string, method: string, path: string, call: EngineCall = {}): Promise<Answer> {
     const { body, upload } = call;

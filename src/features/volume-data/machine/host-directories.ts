@@ -1,5 +1,6 @@
 import { json } from 'node:stream/consumers';
 import type { Clock } from '../../../model/async/clock.js';
+import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
@@ -9,6 +10,9 @@ import { startTransfer } from '../copier/transfer.js';
 import { type CopierContainer, type CopierContainers, receiverCapabilities } from './copier-containers.js';
 import type { HostDirectory } from './copy-volumes.js';
 import type { DirectoryState } from './inspect-directory.js';
+
+/** A network file system may hang. */
+const emptyCheckTimeout_ms = 60_000;
 
 const topOf = (path: string) => `/${path.split('/')[1]}`;
 
@@ -62,7 +66,10 @@ export class HostDirectories {
       ['empty', JSON.stringify(paths)],
       sources,
     );
-    const areEmpty = (await json(channel).finally(stop)) as boolean[];
+    const cancel = startDeadline(this.clock, emptyCheckTimeout_ms, () =>
+      channel.destroy(new ShoalError('unavailable', `no response within ${emptyCheckTimeout_ms / 1000} s`)),
+    );
+    const areEmpty = (await json(channel).finally(cancel).finally(stop)) as boolean[];
     return volumes.filter((_, at) => areEmpty[at]);
   }
 

@@ -59,7 +59,7 @@ export class ProtectionContainer implements ProtectionEngine {
     } finally {
       for (const one of found) if (one !== kept) await this.#remove(`/containers/${one.Id}`);
       this.#labelFilter = `${protectionLabel}=${this.nodeID}`;
-      // A power cut can leave the image with empty files, so the next attempt imports it again.
+      // The image may be the cause, so the next attempt imports it again.
       if (hasFailed && kept === undefined) await this.#remove(`/images/${image}`);
     }
   }

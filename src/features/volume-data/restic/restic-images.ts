@@ -2,12 +2,14 @@ import tar from 'tar-stream';
 import type { Logger } from 'winston';
 import { SerialQueue } from '../../../model/async/serial-queue.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
+import { repositoryOf } from '../../../model/service/image-name.js';
 import { copierLabel } from '../../../model/volume/copies.js';
 import { pullReference } from '../../../worker/engine/docker-engine.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import { pullErrorIn } from '../../../worker/engine/json-lines.js';
 import { copierCommand, imageFiles, pack, runtimeLibraries, runtimeTag } from '../machine/copier-image.js';
 import type { EngineCalls } from '../machine/engine-calls.js';
+import { createHelperImage, removeOtherImages } from '../machine/helper-image.js';
 
 const repository = 'shoal-restic';
 const home = '/shoal-runtime';
@@ -32,28 +34,50 @@ export class ResticImages {
     return this.#queue.run(async () => {
       this.#libraries ??= await runtimeLibraries();
       const baseID = (await this.#idOf(base)) ?? (await this.#pull(base));
-      const tag = `${runtimeTag()}-${baseID.slice(-12)}`;
-      const name = `${repository}:${tag}`;
+      const name = `${repository}:${runtimeTag()}-${baseID.slice(-12)}`;
       if ((await this.#idOf(name)) === undefined) {
-        await this.#build(baseID, tag, this.#libraries);
-        await this.#removeOthers(name).catch((error) =>
-          this.log.warn('could not remove older images for restic', { reason: messageOf(error) }),
-        );
+        await this.#repairBase(base, baseID, name);
+        await createHelperImage(this.engine.images, name, (draft) => this.#build(baseID, draft, this.#libraries!));
       }
       return { name, command: commandWith(this.#libraries) };
     });
   }
 
   async #idOf(name: string): Promise<string | undefined> {
-    const path = `/images/${encodeURIComponent(name)}/json`;
-    return (await this.engine.request<{ Id: string }>('an image', 'GET', path).catch(ignoreStatuses(404)))?.Id;
+    return (await this.engine.images.find(name))?.id;
+  }
+
+  /** A power cut during or after its pull may have damaged it. It is deleted only if its registry has the same. */
+  async #repairBase(base: string, id: string, derived: string): Promise<void> {
+    const { images } = this.engine;
+    const damage = await images.findDamage(id).catch((error) => {
+      this.log.warn('could not verify the image of restic', { reason: messageOf(error) }); // if it is damaged, backups fail
+    });
+    if (!damage) return;
+    const { digest, isLocal } = (await images.find(base)) ?? {};
+    const exact = `${repositoryOf(base)}@${digest}`;
+    const names = (await images.list()).find((one) => one.id === id)?.names ?? [];
+    await removeOtherImages(images, derived); // they have its layers
+    if (digest && !isLocal && (await this.#tryPull(exact)) === undefined) {
+      await images.discard(id);
+      await this.#pull(exact);
+      for (const name of names) await images.tag(id, name);
+      if ((await images.findDamage(id)) === undefined) return;
+    }
+    throw new ShoalError(
+      'unavailable',
+      `the image ${base} is damaged on this node (${damage}); remove it there, and load or pull it again`,
+    );
+  }
+
+  /** Resolves with the error, if any. */
+  #tryPull(image: string): Promise<string | undefined> {
+    const query = pullReference(image);
+    return this.engine.request('a pull', 'POST', '/images/create', { query, timeout_ms }).then(errorOfPull, messageOf);
   }
 
   async #pull(image: string): Promise<string> {
-    const query = pullReference(image);
-    const reason = await this.engine
-      .request('a pull', 'POST', '/images/create', { query, timeout_ms })
-      .then(errorOfPull, messageOf);
+    const reason = (await this.#tryPull(image)) ?? 'the engine gave no reason';
     const id = await this.#idOf(image);
     if (id !== undefined) return id;
     throw new ShoalError(
@@ -63,9 +87,9 @@ export class ResticImages {
     );
   }
 
-  async #build(baseID: string, tag: string, libraries: readonly string[]): Promise<void> {
+  async #build(baseID: string, name: string, libraries: readonly string[]): Promise<void> {
     const { engine } = this;
-    const files = new Map([...(await imageFiles(libraries))].map(([path, source]) => [home + path, source]));
+    const files = await imageFiles(libraries, home);
     const body = { Image: baseID, Entrypoint: commandWith(libraries), Labels: { [copierLabel]: this.nodeID } };
     const { Id } = await engine.request<{ Id: string }>('a create', 'POST', '/containers/create', { body });
     const upload = tar.pack();
@@ -74,7 +98,7 @@ export class ResticImages {
         engine.request('an upload', 'PUT', `/containers/${Id}/archive`, { query: { path: '/' }, upload, timeout_ms }),
         pack(files, upload),
       ]);
-      const query = { container: Id, repo: repository, tag };
+      const query = { container: Id, repo: repository, tag: pullReference(name).tag };
       await engine.request('a commit', 'POST', '/commit', { query, body: {}, timeout_ms });
     } catch (cause) {
       const message = `cannot add Shoal's files to the image of restic: ${messageOf(cause)}`;
@@ -84,16 +108,6 @@ export class ResticImages {
       await engine
         .request('a removal', 'DELETE', `/containers/${Id}`, { query: { v: true } })
         .catch(ignoreStatuses(404));
-    }
-  }
-
-  async #removeOthers(kept: string): Promise<void> {
-    const query = { filters: JSON.stringify({ reference: [repository] }) };
-    type Images = { RepoTags: string[] | null }[];
-    const images = await this.engine.request<Images>('a list', 'GET', '/images/json', { query });
-    for (const name of images.flatMap(({ RepoTags }) => RepoTags ?? [])) {
-      if (name === kept || !name.startsWith(`${repository}:`)) continue;
-      await this.engine.request('a removal of an image', 'DELETE', `/images/${name}`).catch(ignoreStatuses(404, 409));
     }
   }
 }
@@ -108,7 +122,7 @@ function commandWith(libraries: readonly string[]): string[] {
 }
 
 /** `answer`: lines of JSON, or the value of a single one. */
-function errorOfPull(answer: unknown): string {
+function errorOfPull(answer: unknown): string | undefined {
   const last = Buffer.isBuffer(answer) ? JSON.parse(answer.toString().trim().split('\n').at(-1) || '{}') : answer;
-  return pullErrorIn(last) ?? 'the engine gave no reason';
+  return pullErrorIn(last);
 }
