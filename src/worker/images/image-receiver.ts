@@ -48,8 +48,8 @@ export interface FetchOptions {
   /** The node has a damaged image, to discard once all of its replacement is here. `originID`: the only one that will do, where a name does not tell. */
   replaces?: { originID: string | undefined; discard(): Promise<void> };
   signal: AbortSignal;
-  /** For the status of tasks that wait. */
-  onProgress: (text: string) => void;
+  /** For the status of tasks that wait. `keepsFailing`: the text has an error that lasts. */
+  onProgress: (text: string, keepsFailing?: boolean) => void;
 }
 
 /** Brings images from other nodes to this one's engine. */
@@ -93,7 +93,7 @@ export class ImageReceiver {
           log.info('managers do not say which nodes have an image; asking its registry', { image, reason });
           return undefined;
         }
-        onProgress(`waiting for managers to say which nodes have the image: ${reason}`);
+        onProgress(`waiting for managers to say which nodes have the image: ${reason}`, failures >= searches_max);
       } finally {
         this.searches.delete(started);
       }

@@ -2,6 +2,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import type { Engine } from '../engine/engine.js';
+import type { FetchOptions } from '../images/image-receiver.js';
 import type { ClusterImages } from '../images/node-images.js';
 
 interface Pull {
@@ -14,7 +15,7 @@ interface Pull {
 
 export type OnImageWait = (why: Explanation) => void;
 
-type Work = (signal: AbortSignal, onProgress: (text: string) => void) => Promise<string>;
+type Work = (signal: AbortSignal, onProgress: FetchOptions['onProgress']) => Promise<string>;
 
 /** The error, with the image as its reason. */
 export function imageUnavailable(image: string, error: unknown, text = messageOf(error)): ShoalError {
@@ -164,8 +165,11 @@ export class ImagePulls {
   private start(key: string, image: string, work: Work): Pull {
     const abort = new AbortController();
     const progressListeners: Pull['progressListeners'] = new Set();
-    const done = work(abort.signal, (text) => {
-      for (const listener of progressListeners) listener(explained(text, reason('image-awaited', { image })));
+    const done = work(abort.signal, (text, keepsFailing) => {
+      const why = keepsFailing
+        ? explained(`is still ${text}`, reason('image-awaited', { image }), reason('step-retried', { step: 'create' }))
+        : explained(text, reason('image-awaited', { image }));
+      for (const listener of progressListeners) listener(why);
     });
     done.catch(() => {}); // waiting tasks get the error
     const pull = { done, abort, waitingTasks: 0, progressListeners };

@@ -85,6 +85,20 @@ describe('images that a node lacks', () => {
     return [name, engine.counts.get('pull') ?? 0];
   };
 
+  it('count as a retried step while the search for them keeps failing', async () => {
+    const clock = new ManualClock();
+    const pulls = new ImagePulls(new SimulatedEngine(clock), clock, {
+      ...nothingHere,
+      async fetch(name, { onProgress }) {
+        for (const keepsFailing of [false, true]) onProgress('waiting', keepsFailing);
+        return name;
+      },
+    });
+    const shown: string[] = [];
+    await pulls.obtainPinned('app@key', none, ({ text, reasons }) => shown.push(`${text} ${reasons.at(-1)?.Code}`));
+    assert.deepEqual(shown, ['waiting image-awaited', 'is still waiting step-retried']);
+  });
+
   it('come from the node where they were built, whatever a registry has', async () => {
     assert.deepEqual(await obtain('app', ['app'], [], ['app']), ['copy of app', 0]);
   });
