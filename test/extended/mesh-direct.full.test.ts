@@ -252,10 +252,11 @@ describe('published ports between nodes on one link', function () {
   });
 
   it('take the tunnel where a node’s own firewall refuses on the link what it does not know', async () => {
-    const rule = 'DOCKER-USER -i eth0 -p tcp -m conntrack ! --ctorigdstport 8080 -j';
+    // Not in DOCKER-USER, which packets from other nodes skip.
+    const rule = 'FORWARD -i eth0 -p tcp -m conntrack ! --ctorigdstport 8080 -j';
     const ends = ['DROP', 'REJECT', 'REJECT --reject-with tcp-reset'];
     const onAll = (action: string) =>
-      Promise.all(lab().hosts.map((on, at) => onHost(on, `iptables -w ${action} ${rule} ${ends[at]}`)));
+      Promise.all(lab().hosts.map((on, at) => onHost(on, `iptables-legacy -w ${action} ${rule} ${ends[at]}`)));
     assert.deepEqual(await onAll('-I'), ['', '', '']);
     try {
       await reaches(0);

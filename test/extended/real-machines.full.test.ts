@@ -101,11 +101,11 @@ describe('machines with a firewall, jumbo frames on a path without, a bridge, LA
   it('are left without a rule of ours when the daemon stops', async () => {
     const listed = () => onHost(1, 'sh', '-c', 'iptables-legacy -S; iptables-nft -S');
     const ours = (await listed()).split('\n').filter((line) => line.includes('0x53000000/0xff000000 -j ACCEPT'));
-    assert.deepEqual(ours.map((line) => line.split(' ')[1]).sort(), ['DOCKER-USER', 'FORWARD', 'INPUT']);
+    assert.deepEqual(ours.map((line) => line.split(' ')[1]).sort(), ['DOCKER-USER', 'FORWARD', 'FORWARD', 'INPUT']);
     await docker(host(1), 'cluster', 'swarm', 'leave');
     await eventually(async () => {
       const rules = await listed();
-      return rules.includes('0x53000000') ? rules : undefined;
+      return rules.includes('--mark 0x53') ? rules : undefined;
     });
   });
 });

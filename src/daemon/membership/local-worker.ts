@@ -8,6 +8,7 @@ import { type Runtime, runtimeOf } from '../../model/runtime.js';
 import type { GenericResource } from '../../model/types.js';
 import { dnsPort, gatewayDnsPort } from '../../network/dns/resolv-conf.js';
 import { Encryption } from '../../network/encryption/encryption.js';
+import { BypassWatch } from '../../network/firewall/bypass-watch.js';
 import { HostFirewall } from '../../network/firewall/host-firewall.js';
 import { machineAddresses } from '../../network/host/machine-addresses.js';
 import { DirectRouting } from '../../network/ingress/direct-routing/direct-routing.js';
@@ -216,6 +217,16 @@ export function startLocalWorker(
       log: networksLog,
       limitations,
     });
+  const bypasses = new BypassWatch({
+    tools: systemTools,
+    nodeID,
+    publishAddress,
+    balancesInKernel: isInKernel,
+    routes: () => userSpace.routes,
+    httpPorts: () => httpEntrance?.state?.Ports ?? [],
+    matchesPublishedPort: () => kernel?.firewallMatchesPublishedPort ?? true,
+    limitations,
+  });
   const diskReserve = parts.disks?.reserve ?? defaultDiskReserve;
   const images =
     parts.images &&
@@ -263,7 +274,7 @@ export function startLocalWorker(
       nameservers: hostNameservers,
       dnsDefaults: () => engineDns.defaults(),
       addresses: hostAddresses,
-      ...(firewall && { filteredSubnets: () => firewall.filteredSubnets() }),
+      ...(firewall && { filteredSubnets: () => bypasses.check().then(() => firewall.filteredSubnets()) }),
       ...(kernel && { changes: () => kernel.changes }),
       clock,
       log: networksLog,

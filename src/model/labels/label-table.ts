@@ -1,4 +1,5 @@
 import * as featureLabels from '../../features/labels.js';
+import { firewallMatchLabel } from '../network/firewall-match.js';
 import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
@@ -28,6 +29,7 @@ export const labelTable: readonly LabelRow[] = [
   volumePlacementLabel,
   volumeOverlapLabel,
   volumeLossLabel,
+  firewallMatchLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,
   ...networkOptionLabels,

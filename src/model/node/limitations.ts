@@ -160,6 +160,27 @@ const rows = {
   },
 
   // Firewalls
+  'docker-user-bypassed': {
+    effect: 'serves clients that a firewall rule in DOCKER-USER would refuse under Docker Swarm',
+    fix: 'Apply the fix that the cause names, and add any new rule to your saved firewall configuration.',
+    affects: ({ ID, Spec }, owners) =>
+      owners.includes(ID) ||
+      (owners.includes('http') &&
+        Object.keys(Spec?.Labels ?? {}).some((key) => /^(?:shoal|traefik)\.http\b/.test(key))),
+  },
+  'firewall-blocks-cluster': {
+    effect: 'has a firewall rule that drops cluster traffic',
+    fix: 'Change the rule on the node, and save your firewall configuration.',
+  },
+  'engine-firewall': {
+    effect: "may lose container traffic to Docker Engine's firewall rules",
+    fix: 'Apply the fix that the cause names on the node. Restarting the engine restarts its containers.',
+  },
+  'firewall-unreadable': {
+    effect: 'cannot list its firewall rules, so blocked and exposed ports go unnoticed',
+    fix: 'Check that "iptables -S" and "nft list tables" work on the node.',
+    isRetried: true,
+  },
 
   // Overlay networks
   'dns-unavailable': {

@@ -1,3 +1,5 @@
+import type { AddressFamily } from '../../model/network/ip.js';
+
 // Evaluates firewall rules: which packets they drop, as far as that can be told from the rules.
 
 /** Which packets of a kind match a condition. `unknown`: the condition is of a type that is not evaluated. */
@@ -11,10 +13,13 @@ export interface Packets {
   areReplies?: boolean;
   input?: string;
   output?: string;
-  /** Applies to both source and destination. */
+  /** Applies to the source, and to the destination unless that is given. */
   addresses?: Range;
+  destination?: Range;
   protocols?: readonly string[];
   port?: Range;
+  /** The destination port before DNAT. */
+  originalPort?: Range;
   /** The packet mark in chains of this priority and later ones; it is 0 before. */
   mark?: { value: bigint; priority: number };
 }
@@ -147,6 +152,41 @@ function decide(
     if (action.isGoto) return end();
   }
   return end();
+}
+
+/** The rules that may drop some of these packets. Each comes with the conditions of the jumps that lead to it. */
+export function findPossibleDrops(chains: readonly Chain[], packets: Packets): BlockingRule[] {
+  const drops: BlockingRule[] = [];
+  /** Returns whether the chain accepts or drops all of the packets. */
+  const visit = (chain: Chain, priority: number, jumps: readonly Rule[]): boolean => {
+    for (const rule of chain.rules) {
+      const { action } = rule;
+      const matches = rule.conditions.map((one) => one.matches(packets, priority));
+      if (matches.includes('none') || action === 'continue' || action === 'unknown') continue;
+      const isForAll = matches.every((match) => match === 'all');
+      if (typeof action === 'object') {
+        const target = chains.find(({ table, name }) => table === chain.table && name === action.to);
+        const isDecided = target !== undefined && jumps.length < depth_max && visit(target, priority, [...jumps, rule]);
+        if (isForAll && (isDecided || action.isGoto)) return isDecided;
+        continue;
+      }
+      if (action === 'drop') {
+        const conditions = [...jumps, rule].flatMap((one) => one.conditions);
+        const matchesAddress = conditions.some(({ addresses }) => addresses.length > 0);
+        drops.push({ chain, rule: { conditions, action }, matchesAddress });
+      }
+      if (isForAll) return action !== 'return';
+    }
+    return false;
+  };
+  for (const base of chains) if (base.hook === packets.hook) visit(base, base.priority, []);
+  return drops;
+}
+
+/** The chains that packets of an address family pass. */
+export function ofFamily(chains: readonly Chain[], family: AddressFamily): Chain[] {
+  const other = family === 4 ? /^(?:ip6tables|nft table ip6 )/ : /^(?:iptables|nft table ip )/;
+  return chains.filter(({ table }) => !other.test(table));
 }
 
 /** For the log. */

@@ -13,7 +13,7 @@ export interface ClusterPorts {
   /** This node's address, and those of other nodes. */
   address: string;
   peers: readonly string[];
-  /** `2377/tcp` and the like. */
+  /** `2377/tcp` and the like, or `esp`. */
   ports: readonly string[];
 }
 
@@ -35,7 +35,7 @@ export function findBlockedPorts(chains: readonly Chain[], { address, peers, por
     own?.some((one) => one.address === address),
   )?.[0];
   return ports.flatMap((port) => {
-    const [number = '', protocol = ''] = port.split('/');
+    const [number = '', protocol = ''] = port === 'esp' ? ['0', port] : port.split('/');
     const packets: Packets = {
       hook: 'input',
       ...(device !== undefined && { input: device }),
@@ -69,9 +69,13 @@ export function findPortsClosedToClients(
 }
 
 function remedyFor({ chain: { table, name } }: BlockingRule, port: string, chains: readonly Chain[]): string {
-  if (table.endsWith(' firewalld')) return `firewall-cmd --permanent --add-port=${port} && firewall-cmd --reload`;
-  if (chains.some((chain) => chain.table === table && chain.name.startsWith('ufw-'))) return `ufw allow ${port}`;
   const [number, protocol] = port.split('/');
-  if (table.startsWith('ip')) return `${table} -I ${name} -p ${protocol} --dport ${number} -j ACCEPT`;
-  return `${table.replace('table', 'insert rule')} ${name} ${protocol} dport ${number} accept`;
+  const [firewalld, ufw, iptables, nft] =
+    port === 'esp'
+      ? ['protocol=esp', 'proto esp from any', 'esp', 'meta l4proto esp']
+      : [`port=${port}`, port, `${protocol} --dport ${number}`, `${protocol} dport ${number}`];
+  if (table.endsWith(' firewalld')) return `firewall-cmd --permanent --add-${firewalld} && firewall-cmd --reload`;
+  if (chains.some((chain) => chain.table === table && chain.name.startsWith('ufw-'))) return `ufw allow ${ufw}`;
+  if (table.startsWith('ip')) return `${table} -I ${name} -p ${iptables} -j ACCEPT`;
+  return `${table.replace('table', 'insert rule')} ${name} ${nft} accept`;
 }

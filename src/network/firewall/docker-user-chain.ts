@@ -17,8 +17,8 @@ const engineRulesFlushed =
   "another program has flushed the engine's firewall rules: restart the engine, otherwise containers may not reach the outside";
 
 /**
- * The host's firewall and the engine may drop packets that no rule of theirs accepts. So one rule accepts packets with our mark: in the engine's
- * chain for rules of others (DOCKER-USER), and at the end of built-in chains that drop everything else.
+ * The host's firewall and the engine may drop packets that no rule of theirs accepts. So our rules accept packets with our mark: after those in the
+ * engine's chain for rules of others (DOCKER-USER), and at the end of built-in chains that drop everything else.
  */
 export class DockerUserChain {
   private readonly variants: readonly Iptables[];
@@ -31,6 +31,7 @@ export class DockerUserChain {
   private wasUnreachable = false;
   private scans = 0;
   private lastWarning = '';
+  private hasEngineTable = false;
 
   constructor(
     private readonly family: TableFamily,
@@ -40,8 +41,18 @@ export class DockerUserChain {
     this.variants = (['legacy', 'nft'] as const).map((variant) => new Iptables(family, variant, tools));
   }
 
+  /** What may drop Shoal's packets as of the last scan, with the fix; '' for nothing. */
+  get problem(): string {
+    return this.lastWarning;
+  }
+
+  /** Whether our rules come before the engine's. Otherwise the engine decides, and must see the container's own address and port. */
+  get precedesEngine(): boolean {
+    return !this.hasEngineTable && [...this.missing.values()].every((warning) => warning === '');
+  }
+
   /** Adds the rule where it is needed and missing. Never throws: it is called periodically. */
-  async ensureAccepted(): Promise<void> {
+  async ensureAccepted(matchesPublishedPort = false): Promise<void> {
     const isFull = this.scans % scansPerFullScan === 0;
     this.scans += 1;
     if (isFull) this.missing.clear();
@@ -50,7 +61,7 @@ export class DockerUserChain {
     for (const rules of this.variants) {
       if (!rules.isInUse || this.missing.has(rules)) continue;
       try {
-        chains.push(await rules.acceptMarked());
+        chains.push(await rules.acceptMarked(matchesPublishedPort));
       } catch (error) {
         const warning = (await this.mayBlock(rules)) ? await this.describe(rules, messageOf(error)) : '';
         ((await rules.isAvailable()) ? failed : this.missing).set(rules, warning);
@@ -59,9 +70,8 @@ export class DockerUserChain {
     const failedAgain = [...failed].filter(([rules]) => this.failed.has(rules)).map(([, warning]) => warning);
     this.failed = failed;
     const hasChain = chains.includes('active');
-    if (hasChain) this.engineProblems = [];
-    else if (isFull) this.engineProblems = await this.engineTableProblems();
-    const isUnreachable = !hasChain && chains.includes('unreachable');
+    if (isFull || this.engineProblems.length > 0) this.engineProblems = await this.engineTableProblems();
+    const isUnreachable = !hasChain && !this.hasEngineTable && chains.includes('unreachable');
     const isFlushed = isUnreachable && this.wasUnreachable;
     this.wasUnreachable = isUnreachable;
     this.warnOnce([
@@ -95,6 +105,7 @@ export class DockerUserChain {
   private async engineTableProblems(): Promise<string[]> {
     const listing = await this.tools.run('nft', ['list', 'table', this.family, engineTable]).catch(() => '');
     const chains = listing.split(/^\tchain /m).slice(1);
+    this.hasEngineTable = chains.length > 0;
     const isClosed = chains.some((chain) => {
       const bridge = /^filter-forward-in__(\S+)/.exec(chain)?.[1] ?? '';
       return isOverlayBridge(bridge) && /\bdrop\b/.test(chain) && !engineAcceptRule.test(chain);

@@ -20,7 +20,7 @@ import {
   plainTunnel,
   tunnelDevice,
 } from '../kernel/identifiers.js';
-import { Iptables } from '../tools/iptables.js';
+import { dockerUserChain, Iptables } from '../tools/iptables.js';
 import { type KernelTools, unlessMissing } from '../tools/kernel-tools.js';
 import { formatMark } from '../tools/nft-ruleset.js';
 import {
@@ -28,6 +28,7 @@ import {
   type Chain,
   describeBlockingRule,
   findBlockingRule,
+  ofFamily,
   type Packets,
   type Range,
 } from './blocking-rules.js';
@@ -57,6 +58,8 @@ export interface HostFirewallOptions {
 const interval_ms = 60_000;
 /** The same for rules that two scans in a row have found unchanged. */
 const unchangedInterval_ms = 15 * 60_000;
+/** The same while there is a problem, to confirm it or to see it fixed. */
+const problemInterval_ms = 10_000;
 /** Tables that are ours, or the engine's own, which docker-user-chain.ts handles. */
 const knownTables = [...ownTableNames, 'docker-bridges'];
 /** Smaller ranges are single blocked hosts, of which there may be thousands. */
@@ -111,7 +114,8 @@ export class HostFirewall {
     const changes = this.options.changes?.();
     const httpPorts = String(this.options.http?.ports() ?? '');
     const isSame = changes !== undefined && changes === this.changesAtRead;
-    const isRecent = age_ms < (isSame && this.isConfirmed ? unchangedInterval_ms : interval_ms);
+    const usual_ms = isSame && this.isConfirmed ? unchangedInterval_ms : interval_ms;
+    const isRecent = age_ms < (this.lastFound.size > 0 || this.failure !== '' ? problemInterval_ms : usual_ms);
     if (isRecent && httpPorts === this.httpPortsAtRead) return this.subnets;
     this.read_ms = clock.monotonic();
     this.isConfirmed = isSame;
@@ -128,51 +132,88 @@ export class HostFirewall {
       if (reason !== this.failure) log.warn("could not list the host's firewall rules", { reason });
       this.failure = reason;
     }
+    this.options.limitations?.set('firewall-unreadable', this.failure);
     return this.subnets;
   }
 
-  /** Warns once about each blocking rule that two scans in a row have found. */
+  /** Reports each blocking rule that two scans in a row have found. */
   private report(all: readonly Chain[], filtered: readonly FilteredSubnet[]): void {
     const { tools, tunnelSubnets, log } = this.options;
-    const tunnels = parseBlocks(tunnelSubnets());
     const found = new Map<string, { rule: string; remedy?: string }>();
     const { clusterPorts } = this.options;
     const bridge = this.options.bridge === undefined ? anyBridge : this.options.bridge();
-    const forIPv4 = all.filter(({ table }) => !/^(?:ip6tables|nft table ip6 )/.test(table));
-    // Without IPv6 networks, rules for IPv6 are in nobody's way.
-    const hasIPv6 = [plainTunnel, encryptedTunnel].some(
-      ({ device }) => tools.sysctl(`net/ipv6/conf/${device}/disable_ipv6`) === '0',
-    );
-    const chains = hasIPv6 ? all : forIPv4;
+    const forIPv4 = ofFamily(all, 4);
     for (const { port, ...about } of clusterPorts === undefined ? [] : findBlockedPorts(forIPv4, clusterPorts())) {
       found.set(`a firewall of this node drops what other nodes send to port ${port}`, about);
     }
     const { http } = this.options;
     if (http && clusterPorts) http.onClosed(findPortsClosedToClients(forIPv4, clusterPorts().address, http.ports()));
-    if (tools.hasDevice(tunnelDevice)) {
-      for (const [what, packets] of Object.entries({ ...neededTraffic(bridge), 'replies of other nodes': replies })) {
-        const obstacle = findBlockingRule(chains, packets);
-        if (obstacle === undefined || obstacle.chain.name.startsWith('DOCKER')) continue;
-        found.set(`a firewall rule of another program drops ${what}`, {
-          rule: describeBlockingRule(obstacle),
-          remedy: remedyFor(obstacle, packets),
-        });
-      }
-      for (const { subnet, blockedBy } of filtered) {
-        if (!tunnels.some((block) => overlap(block, subnet))) continue;
-        const what = `a firewall rule of another program drops ${formatBlock(subnet)}, which contains addresses of the nodes' tunnels`;
-        found.set(what, { rule: describeBlockingRule(blockedBy) });
-      }
-    }
+    const isAlone = clusterPorts?.().peers.length === 0;
+    const node = { tools, bridge, tunnelSubnets: tunnelSubnets(), isAlone };
+    for (const { what, ...about } of findBlockedTraffic(all, node, filtered)) found.set(what, about);
+    const reasons: string[] = [];
     for (const [what, about] of found) {
       const words = `${what}: ${about.rule}`;
-      if (!this.lastFound.has(words) || this.reported.has(words)) continue;
+      if (!this.lastFound.has(words)) continue;
+      reasons.push(`${what} (${about.rule})${about.remedy === undefined ? '' : `: run "${about.remedy}"`}`);
+      if (this.reported.has(words)) continue;
       this.reported.add(words);
       log.warn(what, about);
     }
+    this.options.limitations?.set('firewall-blocks-cluster', joinReasons(reasons));
     this.lastFound = new Set([...found].map(([what, { rule }]) => `${what}: ${rule}`));
     for (const words of this.reported) if (!this.lastFound.has(words)) this.reported.delete(words);
   }
+}
+
+export interface BlockedTraffic {
+  what: string;
+  rule: string;
+  /** The command that lets it through. */
+  remedy?: string;
+}
+
+/** What the host's firewall drops of overlay networks and published ports. `isAlone`: the cluster has no other node. */
+export function findBlockedTraffic(
+  all: readonly Chain[],
+  node: { tools: KernelTools; bridge: string | undefined; tunnelSubnets: readonly string[]; isAlone?: boolean },
+  filtered: readonly FilteredSubnet[] = findFilteredSubnets(all),
+): BlockedTraffic[] {
+  const { tools, bridge, tunnelSubnets, isAlone } = node;
+  if (!tools.hasDevice(tunnelDevice)) return [];
+  // Without IPv6 networks, rules for IPv6 are in nobody's way.
+  const hasIPv6 = [plainTunnel, encryptedTunnel].some(
+    ({ device }) => tools.sysctl(`net/ipv6/conf/${device}/disable_ipv6`) === '0',
+  );
+  // What an administrator refuses in DOCKER-USER, or in a chain behind it, is refused on purpose.
+  const chains = (hasIPv6 ? all : ofFamily(all, 4)).map((chain) =>
+    chain.name === dockerUserChain
+      ? { ...chain, rules: chain.rules.filter(({ action }) => action === 'accept') }
+      : chain,
+  );
+  const found: BlockedTraffic[] = [];
+  for (const [traffic, packets] of Object.entries({ ...neededTraffic(bridge), 'replies of other nodes': replies })) {
+    if (isAlone && [packets.input, packets.output].includes(tunnelDevice)) continue;
+    const obstacle = findBlockingRule(chains, packets);
+    if (obstacle === undefined || obstacle.chain.name.startsWith('DOCKER')) continue;
+    const what = `a firewall rule of another program drops ${traffic}`;
+    found.push({ what, rule: describeBlockingRule(obstacle), remedy: remedyFor(obstacle, packets) });
+  }
+  const tunnels = parseBlocks(tunnelSubnets);
+  for (const { subnet, blockedBy } of filtered) {
+    if (!tunnels.some((block) => overlap(block, subnet))) continue;
+    const what = `a firewall rule of another program drops ${formatBlock(subnet)}, which contains addresses of the nodes' tunnels`;
+    found.push({ what, rule: describeBlockingRule(blockedBy) });
+  }
+  return found;
+}
+
+/** A limitation's reason has limited room, and a command must not be cut off. */
+const reasons_max = 3;
+
+export function joinReasons(reasons: readonly string[]): string {
+  const more = reasons.length > reasons_max ? [`and ${reasons.length - reasons_max} more`] : [];
+  return [...reasons.slice(0, reasons_max), ...more].join('; ');
 }
 
 /** Other programs' filter rules, including those in the engine's tables. Throws what the tools throw. */
@@ -240,9 +281,16 @@ function blockOf([first, last]: Range): AddressBlock {
 }
 
 /** What an administrator can do about a default-deny rule. */
-function remedyFor({ chain: { table, name } }: BlockingRule, { hook, input }: Packets): string {
+function remedyFor({ chain: { table, name } }: BlockingRule, { hook, input, areReplies }: Packets): string {
   const device = hook === 'input' && input !== undefined ? input : tunnelDevice;
-  if (table.endsWith(' firewalld')) return `firewall-cmd --permanent --zone=trusted --add-interface=${device}`;
+  if (table.endsWith(' firewalld'))
+    return `firewall-cmd --permanent --zone=trusted --add-interface=${device} && firewall-cmd --reload`;
+  // Replies to the node itself have no mark.
+  if (areReplies) {
+    return table.startsWith('ip')
+      ? `${table} -I ${name} -i ${device} -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT`
+      : `${table.replace('table', 'insert rule')} ${name} iifname ${device} ct state established,related accept`;
+  }
   const [mark, mask] = [formatMark(acceptMark), formatMark(markMask)];
   if (table.startsWith('ip')) return `${table} -I ${name} -m mark --mark ${mark}/${mask} -j ACCEPT`;
   return `${table.replace('table', 'insert rule')} ${name} meta mark and ${mask} == ${mark} accept`;

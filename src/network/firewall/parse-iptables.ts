@@ -62,7 +62,9 @@ function parseCondition(word: string, value: string, isNegated: boolean): Condit
   const block = parseCIDR(value)?.block;
   if ((word === '-s' || word === '-d') && block !== undefined) {
     const range: Range = [block.first, lastAddress(block)];
-    return condition(text, isNegated, ({ addresses }) => within([range], addresses), [range]);
+    const matches: Condition['matches'] = ({ addresses, destination = addresses }) =>
+      within([range], word === '-s' ? addresses : destination);
+    return condition(text, isNegated, matches, [range]);
   }
   if (word === '-i') return condition(text, isNegated, ({ input }) => isDevice(names, input));
   if (word === '-o') return condition(text, isNegated, ({ output }) => isDevice(names, output));
@@ -72,12 +74,20 @@ function parseCondition(word: string, value: string, isNegated: boolean): Condit
       return protocols?.includes(value) === false ? 'none' : 'some';
     });
   }
-  if (word === '--dport' || word === '--dports') {
+  if (word === '--dport' || word === '--dports' || word === '--ctorigdstport') {
     const ranges = value.split(',').map((part): Range => {
       const [first = '0', last = first] = part.split(':');
       return [BigInt(first), BigInt(last)];
     });
-    return condition(text, isNegated, ({ port }) => within(ranges, port));
+    return condition(text, isNegated, ({ port, originalPort }) => {
+      if (word !== '--ctorigdstport') return within(ranges, port);
+      return originalPort === undefined ? 'unknown' : within(ranges, originalPort);
+    });
+  }
+  if (word === '--ctdir') {
+    return condition(text, isNegated, ({ areReplies = false }) =>
+      areReplies === (value === 'REPLY') ? 'all' : 'none',
+    );
   }
   if (word === '--dst-type') {
     // Only packets to this node's own addresses are of interest in INPUT.
@@ -86,7 +96,10 @@ function parseCondition(word: string, value: string, isNegated: boolean): Condit
     );
   }
   if (word === '--ctstate' || word === '--state') {
-    return condition(text, isNegated, (packets) => isState(value.split(','), packets));
+    return condition(text, isNegated, (packets) => {
+      const isDnat = packets.hook === 'forward' && packets.originalPort !== undefined;
+      return isDnat && value.includes('DNAT') ? 'all' : isState(value.split(','), packets);
+    });
   }
   if (word === '--mark') {
     const [mark = '0', mask = '0xffffffff'] = value.split('/');

@@ -1,12 +1,15 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
+import type { Runtime } from '../../model/runtime.js';
+import type { NetworkPeer } from '../../model/types.js';
 import { DockerUserChain } from '../firewall/docker-user-chain.js';
+import { withDockerUserRules } from '../firewall/docker-user-rules.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { NftTables, type Rulesets } from '../tools/nft-tables.js';
 import { ForwardPolicies, type ForwardPolicy } from './forward-policies.js';
 import { TableRestorer } from './table-restorer.js';
 
-export interface KernelFirewallOptions {
+export interface KernelFirewallOptions extends Pick<Runtime, 'limitations'> {
   tools: KernelTools;
   clock: Clock;
   log: Logger;
@@ -25,6 +28,8 @@ export class KernelFirewall {
   private readonly restorer: TableRestorer;
   private readonly dockerUserChain: DockerUserChain;
   private readonly dockerUserChain6: DockerUserChain;
+  /** The cluster's setting `shoal.firewall.match`; undefined while there are no rules. */
+  matchesPublishedPort: boolean | undefined;
 
   constructor(private readonly options: KernelFirewallOptions) {
     const { tools, clock, log, supportsIPv6, runExclusively } = options;
@@ -46,6 +51,19 @@ export class KernelFirewall {
     return this.tables.mayExist;
   }
 
+  /** Takes the cluster's setting from this node's peer entry. The rules of iptables come first: rewritten packets would not pass the engine's. */
+  async configure(self: NetworkPeer | undefined): Promise<void> {
+    const before = this.matchesPublishedPort;
+    this.matchesPublishedPort = self?.FirewallMatchesPublishedPort ?? false;
+    if (this.matchesPublishedPort && !before) await this.dockerUserChain.ensureAccepted(true);
+  }
+
+  /** Adds the chains of docker-user-rules.ts, if the cluster's setting asks for them. */
+  withDockerUserRules(rules: Rulesets, balancesPorts: boolean): Rulesets {
+    const isWanted = this.matchesPublishedPort && this.dockerUserChain.precedesEngine;
+    return isWanted ? withDockerUserRules(rules, balancesPorts) : rules;
+  }
+
   async apply(rules: Rulesets, policies: ForwardPolicy[], isResync: boolean): Promise<void> {
     await this.tables.apply(rules, isResync);
     await this.policies.apply(policies, isResync);
@@ -53,8 +71,10 @@ export class KernelFirewall {
 
   /** Lets our packets through the firewalls of the host and the engine. Never throws. */
   async ensureAccepted(hasIPv6Networks: boolean): Promise<void> {
-    await this.dockerUserChain.ensureAccepted();
-    if (hasIPv6Networks) await this.dockerUserChain6.ensureAccepted();
+    const chains = [this.dockerUserChain, ...(hasIPv6Networks ? [this.dockerUserChain6] : [])];
+    for (const chain of chains) await chain.ensureAccepted(this.matchesPublishedPort);
+    const problems = new Set(chains.flatMap(({ problem }) => problem || []));
+    this.options.limitations?.set('engine-firewall', [...problems].join('; '));
   }
 
   /** What differs from the policies, a line each. */
@@ -85,6 +105,8 @@ export class KernelFirewall {
 
   async remove(): Promise<void> {
     this.stopRestoring();
+    this.matchesPublishedPort = undefined;
+    this.options.limitations?.set('engine-firewall', undefined);
     await this.tables.remove();
     await this.policies.remove();
     await this.dockerUserChain.remove();

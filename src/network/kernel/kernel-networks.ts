@@ -106,6 +106,11 @@ export class KernelNetworks {
     return this.isTunnelUp && peers?.has(nodeID) === true;
   }
 
+  /** See KernelFirewall. */
+  get firewallMatchesPublishedPort(): boolean | undefined {
+    return this.state.firewall.matchesPublishedPort;
+  }
+
   /** A bridge of an overlay network on this node, as of the last synchronisation. */
   get bridge(): string | undefined {
     return this.state.lastState?.bridges[0];

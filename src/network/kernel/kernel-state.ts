@@ -143,6 +143,7 @@ export class KernelState {
   /** Decides what the kernel is to have. `applyRules` and `applyTunnels` follow. */
   async plan(topology: NetworkTopology, observed: ObservedState) {
     const { nodeID, directRouting } = this.options;
+    await this.firewall.configure(topology.peers.get(nodeID));
     this.lastState = observed;
     this.localDnat.update([...this.routes, ...this.remoteRoutes]);
     this.localDnatMaps = this.localDnat.current;
@@ -208,7 +209,8 @@ export class KernelState {
       },
       observed,
     );
-    return { ...desired, rules: this.traffic.withWaitingRules(desired.rules) };
+    const rules = this.firewall.withDockerUserRules(desired.rules, desired.balancesPorts);
+    return { ...desired, rules: this.traffic.withWaitingRules(rules) };
   }
 
   private desiredPolicies(localNetworks: readonly Network[], { ipv4 }: Rulesets): ForwardPolicy[] {

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
+import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
+import { firewallMatchLabel } from '../../model/network/firewall-match.js';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
 import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { externalLinksOf } from '../../model/service/external-links.js';
@@ -119,9 +121,11 @@ export class NetworkTable implements NetworkTopology {
     this.nonPeerAddresses = [...this.nonPeers.values()].flat();
   }
 
-  /** New tunnel subnets change every peer. */
+  /** New tunnel subnets and the firewall setting change every peer. */
   private clusterChanged(before: Cluster | undefined, after: Cluster | undefined, changes: NetworkChanges): void {
-    if (knownTunnelSubnets(before).join() === knownTunnelSubnets(after).join()) return;
+    const settings = (one: Cluster | undefined) =>
+      `${knownTunnelSubnets(one)} ${clusterSetting(firewallMatchLabel, one)}`;
+    if (settings(before) === settings(after)) return;
     for (const node of this.view.list('Node')) this.setPeer(node.ID, node, changes);
   }
 
@@ -223,6 +227,7 @@ function peerOf(
     EncryptionEpoch,
     TunnelSubnets,
     OtherAddresses,
+    ...(clusterSetting(firewallMatchLabel, cluster) === 'published-port' && { FirewallMatchesPublishedPort: true }),
     ...(Status?.ClusterAddr && { ClusterAddress: Status.ClusterAddr }),
     ...(supportedLevelOf({ Description }) < levelOf('answered-probes') && { MayDropProbes: true }),
   };

@@ -1,6 +1,7 @@
-import { ShoalError } from '../../model/errors.js';
-import { acceptMark, markMask } from '../kernel/identifiers.js';
-import type { KernelTools } from './kernel-tools.js';
+import { isDeepStrictEqual } from 'node:util';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import { acceptMark, markMask, nodeNumberMask, virtualIPFlag } from '../kernel/identifiers.js';
+import { type KernelTools, unlessMissing } from './kernel-tools.js';
 import { formatMark } from './nft-ruleset.js';
 
 /**
@@ -13,11 +14,18 @@ export type TableFamily = 'ip' | 'ip6';
 const commands = { ip: 'iptables', ip6: 'ip6tables' } as const;
 type Command = Parameters<KernelTools['run']>[0];
 
-const dockerUserChain = 'DOCKER-USER';
+export const dockerUserChain = 'DOCKER-USER';
 const acceptRule = `-m mark --mark ${formatMark(acceptMark)}/${formatMark(markMask)} -j ACCEPT`;
+/** The whole mark of packets that skip DOCKER-USER (firewall/docker-user-rules.ts). */
+export const exemptMark = acceptMark + virtualIPFlag + nodeNumberMask;
+const exemptRule = `-m mark --mark ${formatMark(exemptMark)} -j ACCEPT`;
+const jumpRule = `-j ${dockerUserChain}`;
+const returnRule = '-j RETURN';
+/** The kernel lacks the variant or the family, or the table was written by nft. */
+const unsupported = /not supported|does not exist|is incompatible|Could not fetch rule set generation id: Invalid/i;
 
 const rulesOf = (chain: string, listing: readonly string[]) =>
-  listing.filter((line) => line.startsWith(`-A ${chain} `));
+  listing.filter((line) => line.startsWith(`-A ${chain} `)).map((line) => line.slice(`-A ${chain} `.length));
 
 /** The filter rules of one variant. */
 export class Iptables {
@@ -43,42 +51,76 @@ export class Iptables {
     return (await this.findCommand()) !== undefined;
   }
 
-  /** The rules of all chains, as `-S` shows them; undefined when they cannot be listed. Throws `not-found` without a command. */
+  /** The rules of all chains, as `-S` shows them; undefined if this variant cannot have or show any. Throws `not-found` without a command. */
   async list(): Promise<string[] | undefined> {
     try {
       return (await this.run('-S')).split('\n').filter((line) => line !== '');
     } catch (error) {
-      if (error instanceof ShoalError && error.code === 'not-found') throw error;
-      return undefined;
+      if (unsupported.test(messageOf(error))) return undefined;
+      throw error;
     }
   }
 
+  /** Whether an administrator has put rules into DOCKER-USER. */
+  async hasUserRules(): Promise<boolean> {
+    const listing = this.isInUse ? await unlessMissing(this.list()) : undefined;
+    return rulesOf(dockerUserChain, listing ?? []).some((rule) => rule !== acceptRule && rule !== returnRule);
+  }
+
   /**
-   * Accepts packets with our mark wherever they would be dropped: in DOCKER-USER, after the rules of an administrator and before the engine's
-   * RETURN at the end, and in built-in chains that drop everything else. Resolves to whether DOCKER-USER exists, and packets reach it: after
-   * `iptables -F` they do not, until the engine restarts.
+   * Accepts packets with our mark wherever they would be dropped: after an administrator's rules in DOCKER-USER, and in built-in chains that drop
+   * everything else. Resolves to whether DOCKER-USER exists, and packets reach it: after `iptables -F` they do not, until the engine restarts.
    */
-  async acceptMarked(): Promise<'active' | 'unreachable' | 'missing'> {
+  async acceptMarked(matchesPublishedPort: boolean): Promise<'active' | 'unreachable' | 'missing'> {
     const listing = (await this.list()) ?? [];
     const exists = listing.includes(`-N ${dockerUserChain}`);
-    const isReached = exists && listing.includes(`-A FORWARD -j ${dockerUserChain}`);
-    if (isReached) await this.acceptIn(dockerUserChain, listing, /^-A DOCKER-USER -j RETURN$/);
+    const isReached = exists && listing.includes(`-A FORWARD ${jumpRule}`);
+    if (isReached) await this.acceptAroundUserRules(listing, matchesPublishedPort);
     for (const chain of isReached ? ['INPUT'] : ['FORWARD', 'INPUT']) {
-      const refusal = new RegExp(`^-A ${chain} -j (?:DROP|REJECT)\\b`);
+      const refusal = /^-j (?:DROP|REJECT)\b/;
       const isClosed = listing.includes(`-P ${chain} DROP`) || refusal.test(rulesOf(chain, listing).at(-1) ?? '');
       if (isClosed) await this.acceptIn(chain, listing, refusal);
     }
     // The engine takes its jump out and puts it back whenever it creates a network. A flush takes the jumps to its other chains too.
-    const hasEngineRules = rulesOf('FORWARD', listing).some((rule) => / -j DOCKER\b/.test(rule));
+    const hasEngineRules = rulesOf('FORWARD', listing).some((rule) => /-j DOCKER\b/.test(rule));
     return !exists ? 'missing' : hasEngineRules ? 'active' : 'unreachable';
+  }
+
+  /** Our rules are on both sides of the jump, so that RETURN lets a client in, and an administrator's rules keep their numbers. */
+  private async acceptAroundUserRules(listing: readonly string[], matchesPublishedPort: boolean): Promise<void> {
+    const forward = rulesOf('FORWARD', listing);
+    const moved = await this.move('FORWARD', forward, acceptRule, (others) => others.indexOf(jumpRule) + 1);
+    if (!matchesPublishedPort) return this.acceptIn(dockerUserChain, listing, /^-j RETURN$/);
+    await this.move('FORWARD', moved, exemptRule, (others) => others.indexOf(jumpRule));
+    // Engines before 28 put rules ahead of ours in FORWARD with every new network. They also end DOCKER-USER with RETURN, and only there is a rule
+    // safe: at the very end it would hide those that are appended later.
+    await this.move(dockerUserChain, rulesOf(dockerUserChain, listing), acceptRule, (others) =>
+      others.indexOf(returnRule),
+    );
+  }
+
+  /** Leaves `rule` at one index among the chain's other rules, or nowhere for -1. Resolves to the chain's new rules. */
+  private async move(
+    chain: string,
+    rules: readonly string[],
+    rule: string,
+    indexAmong: (others: readonly string[]) => number,
+  ): Promise<string[]> {
+    const wanted = rules.filter((one) => one !== rule);
+    const index = indexAmong(wanted);
+    if (index >= 0) wanted.splice(index, 0, rule);
+    if (isDeepStrictEqual(wanted, rules)) return wanted;
+    // Never by number: another program may have changed the chain meanwhile.
+    for (const one of rules) if (one === rule) await this.run('-D', chain, ...rule.split(' '));
+    if (index >= 0) await this.run('-I', chain, `${index + 1}`, ...rule.split(' '));
+    return wanted;
   }
 
   /** Adds our rule unless it is there: as the last one, or just before a last one like `final`. */
   private async acceptIn(chain: string, listing: readonly string[], final: RegExp): Promise<void> {
     const rules = rulesOf(chain, listing);
-    if (rules.includes(`-A ${chain} ${acceptRule}`)) return;
-    const place = final.test(rules.at(-1) ?? '') ? rules.length : rules.length + 1; // counted from 1
-    await this.run('-I', chain, `${place}`, ...acceptRule.split(' '));
+    if (rules.includes(acceptRule)) return;
+    await this.move(chain, rules, acceptRule, () => rules.length - (final.test(rules.at(-1) ?? '') ? 1 : 0));
   }
 
   /** Removes our rules from all chains. Never throws. */
@@ -87,6 +129,7 @@ export class Iptables {
     for (const chain of [dockerUserChain, 'FORWARD', 'INPUT']) {
       await this.run('-D', chain, ...acceptRule.split(' ')).catch(() => {}); // usually there is none, or the engine has removed its chain
     }
+    await this.run('-D', 'FORWARD', ...exemptRule.split(' ')).catch(() => {});
   }
 
   private async run(...words: string[]): Promise<string> {

@@ -158,6 +158,11 @@ export class UserSpaceDataPlane implements DataPlane {
     return this.published.get(routeID)?.addresses;
   }
 
+  /** Those of the last `apply`. */
+  get routes(): Route[] {
+    return Array.from(this.published.values(), ({ route }) => route);
+  }
+
   /** Calls back when a port was bound that another program had before. */
   onListening(call: () => void): void {
     this.portBecameAvailable = call;

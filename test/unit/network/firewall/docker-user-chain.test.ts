@@ -37,14 +37,18 @@ class Machine implements KernelTools {
     if (rules === undefined) throw new ShoalError('unavailable', 'No chain/target/match by that name.');
     filter.set(chain, rules);
     const at = rules.indexOf(rest.join(' '));
-    if (action === '-I') rules.splice(Number(rest[0]) - 1, 0, rest.slice(1).join(' '));
+    const hidden = chain === 'FORWARD' && this.hasImplicitJump(filter) ? 1 : 0;
+    if (action === '-I') rules.splice(Number(rest[0]) - 1 - hidden, 0, rest.slice(1).join(' '));
     else if (at < 0) throw new ShoalError('unavailable', 'Bad rule');
     else rules.splice(at, 1);
     return '';
   }
+  private hasImplicitJump(filter: Map<string, string[]>): boolean {
+    return filter.has('DOCKER-USER') && !this.isFlushed && !filter.get('FORWARD')?.includes('-j DOCKER-USER');
+  }
   /** The engine's chain is reached unless FORWARD was flushed. */
   private list(filter: Map<string, string[]>): string {
-    const jump = filter.has('DOCKER-USER') && !this.isFlushed ? ['-j DOCKER-USER'] : [];
+    const jump = this.hasImplicitJump(filter) ? ['-j DOCKER-USER'] : [];
     if (this.isCreatingNetwork) jump[0] = '-j DOCKER-ISOLATION-STAGE-1';
     const all = new Map([['INPUT', []], ['FORWARD', []], ...filter]);
     all.set('FORWARD', [...jump, ...all.get('FORWARD')!]);
@@ -108,6 +112,32 @@ describe('the accept rule in DOCKER-USER', () => {
     }
   });
 
+  it('makes way for appended rules where they match the published port, and follows the jump to the chain', async () => {
+    const exempt = '-m mark --mark 0x5340ffff -j ACCEPT';
+    const machine = new Machine(engine(ours, '-j DROP'));
+    machine.nft.set('FORWARD', [ours, '-j DOCKER-USER', '-j DOCKER-FORWARD', exempt, ours]);
+    await machine.chain.ensureAccepted(true);
+    assert.deepEqual(machine.nft.get('DOCKER-USER'), ['-j DROP']);
+    assert.deepEqual(machine.nft.get('FORWARD'), [exempt, '-j DOCKER-USER', ours, '-j DOCKER-FORWARD']);
+    machine.asked.length = 0;
+    await machine.chain.ensureAccepted(true);
+    assert.deepEqual(machine.asked, ['iptables-nft -w -S']);
+    await machine.chain.remove();
+    assert.deepEqual(machine.nft.get('FORWARD'), ['-j DOCKER-USER', '-j DOCKER-FORWARD']);
+  });
+
+  it('is reported as a problem while listing the rules times out', async () => {
+    const machine = new Machine(engine('-j RETURN'));
+    await machine.chain.ensureAccepted();
+    const { run } = machine;
+    machine.run = () => Promise.reject(new ShoalError('unavailable', 'timed out'));
+    for (let scan = 0; scan < 2; scan++) await machine.chain.ensureAccepted();
+    assert.match(machine.chain.problem, /timed out/);
+    machine.run = run;
+    await machine.chain.ensureAccepted();
+    assert.equal(machine.chain.problem, '');
+  });
+
   it('is added to the iptables variant that the engine uses, and removed from there', async () => {
     for (const nft of [new Map(), engine('-j RETURN')]) {
       const machine = new Machine(nft, engine('-j RETURN'));
@@ -135,7 +165,7 @@ describe('the accept rule in DOCKER-USER', () => {
     await machine.chain.ensureAccepted();
     assert.deepEqual(machine.nft.get('FORWARD'), ['-j ufw-before-input', ours]);
     assert.deepEqual(machine.nft.get('INPUT'), [refusing[0], ours, refusing.at(-1)]);
-    assert.deepEqual([machine.legacy!.get('FORWARD'), machine.legacy!.get('INPUT')], [undefined, [ours]]);
+    assert.deepEqual([machine.legacy!.get('FORWARD'), machine.legacy!.get('INPUT')], [[ours], [ours]]);
     await machine.chain.remove();
     for (const filter of [machine.nft, machine.legacy!]) assert.ok(![...filter.values()].flat().includes(ours));
   });
@@ -144,7 +174,8 @@ describe('the accept rule in DOCKER-USER', () => {
     const machine = new Machine(engine('-j RETURN'));
     machine.policy = 'DROP';
     await machine.chain.ensureAccepted();
-    assert.deepEqual([machine.nft.get('FORWARD'), machine.said], [undefined, []]);
+    assert.deepEqual([machine.nft.get('FORWARD'), machine.said], [[ours], []]);
+    machine.nft.delete('FORWARD');
     machine.isFlushed = true;
     machine.nft.set('DOCKER-USER', []);
     await machine.chain.ensureAccepted();
@@ -235,5 +266,6 @@ describe('the accept rule in DOCKER-USER', () => {
     machine.nftTable = engineTable('counter packets 0 bytes 0 accept comment "UNPROTECTED"', 'drop');
     await machine.chain.ensureAccepted();
     assert.match(machine.said.join(), /--ip-forward-no-drop/);
+    assert.equal(machine.chain.precedesEngine, false);
   });
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Logger } from 'winston';
 import { formatBlock } from '../../../../src/model/network/ip.js';
+import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import {
   findFilteredSubnets,
   HostFirewall,
@@ -68,6 +69,20 @@ async function firewallWith(listing: string, legacy?: string, more: Partial<Host
   await firewall.filteredSubnets();
   return { said, subnets };
 }
+
+describe('a firewall whose rules cannot be listed', () => {
+  it('is a limitation of the node', async () => {
+    const clock = new ManualClock();
+    const limitations = new NodeLimitations(clock);
+    const tools = {
+      run: () => Promise.reject(new Error('timed out')),
+      legacyTables: () => [],
+    } as unknown as KernelTools;
+    await firewallWith('', undefined, { tools, limitations, log: { warn() {} } as unknown as Logger });
+    await clock.advance(60_000);
+    assert.deepEqual(limitations.list(), [{ Code: 'firewall-unreadable', Reason: 'timed out', Subjects: [] }]);
+  });
+});
 
 describe('subnets that a firewall of another program filters', () => {
   it('are all of 100.64.0.0/10 with Tailscale, which drops what does not come by its device', () => {
