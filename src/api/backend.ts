@@ -5,7 +5,7 @@ import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { NodeConnections } from '../manager/runtime/node-connections.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { DiskReserve } from '../model/node/disks.js';
-import type { Actor, Node } from '../model/types.js';
+import type { Actor, Diagnosis, Node } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
 import type { EngineAccess } from '../worker/engine/engine-requests.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
@@ -16,7 +16,9 @@ export interface Backend {
   /** Tells builds of one version apart. */
   readonly build: string;
   /** For work outside a cluster. Undefined with a simulated engine. */
-  readonly machine?: { hostname: string; engine: EngineAccess; diskReserve: DiskReserve } | undefined;
+  readonly machine?:
+    | { hostname: string; engine: EngineAccess; diskReserve: DiskReserve; diagnose?: Diagnose }
+    | undefined;
   local(): LocalNode;
   /** How far this node has come since its daemon started. */
   readiness(): Promise<NodeReadiness>;
@@ -49,6 +51,9 @@ export interface Backend {
   /** The same, read in large pieces: for streaming responses. */
   connectEngineBuffered(): Promise<Duplex>;
 }
+
+/** `shoal doctor`. `node`: the name or ID of the only node to check, or ''. */
+export type Diagnose = (node: string) => Promise<Diagnosis>;
 
 /** See UnmanagedContainers, which this is in a daemon. */
 export type ContainerNetworks = Pick<

@@ -198,43 +198,46 @@ export const daemonFlags = [
   dashboardFlag,
 ];
 
+export function daemonOptionsFrom(values: FlagValues): DaemonOptions {
+  return {
+    stateDirectory: values.get(daemonStateDirFlag) ?? defaults.stateDirectory,
+    apiHosts: values.get(hostFlag) ?? defaults.apiHosts,
+    group: values.get(groupFlag),
+    tls: values.get(tlsFlag),
+    tlsVerify: values.get(tlsVerifyFlag) ?? defaults.tlsVerify,
+    tlsCACert: values.get(caCertFlag) ?? defaults.tlsCACert,
+    tlsCert: values.get(certFlag) ?? defaults.tlsCert,
+    tlsKey: values.get(keyFlag) ?? defaults.tlsKey,
+    engineSocket: values.get(engineFlag) ?? defaults.engineSocket,
+    listenAddress: values.get(listenFlag) ?? defaults.listenAddress,
+    advertiseAddress: values.get(advertiseFlag) ?? defaults.advertiseAddress,
+    publishAddress: values.get(publishFlag) ?? defaults.publishAddress,
+    dataPlane: values.get(planeFlag) ?? defaults.dataPlane,
+    hostname: values.get(hostnameFlag) ?? defaults.hostname,
+    labels: {
+      ...Object.fromEntries(values.get(labelFlag) ?? []),
+      ...(values.get(privilegedFlag) && { [allowPrivilegedLabel.name]: 'true' }),
+    },
+    genericResources: parseGenericResources(values.get(genericFlag) ?? []),
+    imageRetention_ms: values.get(imageRetentionFlag) ?? defaults.imageRetention_ms,
+    diskReserve: values.get(diskReserveFlag) ?? defaults.diskReserve,
+    eventStoreURL: values.get(eventStoreFlag) ?? defaults.eventStoreURL,
+    backups: backupSettings(values),
+    acmeDNSCommand: values.get(acmeDNSCommandFlag) ?? defaults.acmeDNSCommand,
+    logLevel: values.get(levelFlag) ?? defaults.logLevel,
+    metricsAddress: values.get(metricsFlag) ?? defaults.metricsAddress,
+    dashboardAddress: values.get(dashboardFlag) ?? defaults.dashboardAddress,
+  };
+}
+
 /** `shoal daemon` runs until it receives a signal. */
 export const daemon: CommandSpec = {
   usage: '[OPTIONS]',
   flags: daemonFlags,
   async run(_context, values) {
-    const backups = backupSettings(values);
+    const options = daemonOptionsFrom(values);
     // Loaded lazily, so that other commands start quickly.
     const { runDaemon } = await import('../daemon/main.js');
-    const options = {
-      stateDirectory: values.get(daemonStateDirFlag) ?? defaults.stateDirectory,
-      apiHosts: values.get(hostFlag) ?? defaults.apiHosts,
-      group: values.get(groupFlag),
-      tls: values.get(tlsFlag),
-      tlsVerify: values.get(tlsVerifyFlag) ?? defaults.tlsVerify,
-      tlsCACert: values.get(caCertFlag) ?? defaults.tlsCACert,
-      tlsCert: values.get(certFlag) ?? defaults.tlsCert,
-      tlsKey: values.get(keyFlag) ?? defaults.tlsKey,
-      engineSocket: values.get(engineFlag) ?? defaults.engineSocket,
-      listenAddress: values.get(listenFlag) ?? defaults.listenAddress,
-      advertiseAddress: values.get(advertiseFlag) ?? defaults.advertiseAddress,
-      publishAddress: values.get(publishFlag) ?? defaults.publishAddress,
-      dataPlane: values.get(planeFlag) ?? defaults.dataPlane,
-      hostname: values.get(hostnameFlag) ?? defaults.hostname,
-      labels: {
-        ...Object.fromEntries(values.get(labelFlag) ?? []),
-        ...(values.get(privilegedFlag) && { [allowPrivilegedLabel.name]: 'true' }),
-      },
-      genericResources: parseGenericResources(values.get(genericFlag) ?? []),
-      imageRetention_ms: values.get(imageRetentionFlag) ?? defaults.imageRetention_ms,
-      diskReserve: values.get(diskReserveFlag) ?? defaults.diskReserve,
-      eventStoreURL: values.get(eventStoreFlag) ?? defaults.eventStoreURL,
-      backups,
-      acmeDNSCommand: values.get(acmeDNSCommandFlag) ?? defaults.acmeDNSCommand,
-      logLevel: values.get(levelFlag) ?? defaults.logLevel,
-      metricsAddress: values.get(metricsFlag) ?? defaults.metricsAddress,
-      dashboardAddress: values.get(dashboardFlag) ?? defaults.dashboardAddress,
-    };
     await runDaemon(options);
   },
 };

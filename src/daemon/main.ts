@@ -151,14 +151,26 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const engine = new DockerEngine(engineSocket, clock, metrics);
   const connectEngine = () => connectEngineSocket(engineSocket());
   const lostSockets = new LostSockets(connectEngine, log);
-  const context = { options, engine: engine.access, apiSocket: socket && resolve(socket), log };
+  const context = {
+    ...runtime,
+    options,
+    engine: engine.access,
+    apiSocket: socket && resolve(socket),
+    kernel,
+    backend: () => daemon,
+  };
   const startedFeatures = Object.values<DaemonFeature>(features).flatMap((one) => one.start?.(context) ?? []);
   const parts: DaemonDependencies = {
     ...runtime,
     connectEngine,
     connectEngineBuffered: () => connectBufferedEngineSocket(engineSocket(), clock),
     outside: Object.assign({ askWeb }, ...startedFeatures.map(({ outside }) => outside)),
-    machine: { hostname: options.hostname || hostname(), engine: engine.access, diskReserve: options.diskReserve },
+    machine: {
+      hostname: options.hostname || hostname(),
+      engine: engine.access,
+      diskReserve: options.diskReserve,
+      diagnose: startedFeatures.find((one) => one.diagnose)?.diagnose,
+    },
     prepareRaft,
     openRaft: (place) => openRaft(place, runtimeOf(runtime, 'raft'), electionTimeout_ms),
     startWorker: (place) =>

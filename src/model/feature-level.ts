@@ -74,6 +74,8 @@ const features = {
   'cluster-upgrades': 4,
   /** Backups cover the whole cluster and are verified, and tasks wait for data that can be recovered. */
   'volume-recovery': 5,
+  /** Nodes take part in the checks of `shoal doctor`. */
+  doctor: 5,
   /** The store has what each node cannot do. */
   'node-limitations': 5,
 } as const;

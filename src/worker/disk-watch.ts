@@ -118,13 +118,19 @@ export class DiskWatch {
     const lacked = (Lacks: string) => this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
     if (await isReadOnly?.(Directory, isSuspected || lacked('read-only')).catch(() => false))
       return [{ Use, Directory, Lacks: 'read-only' }];
-    const { bsize, blocks, files, ffree } = usage;
-    const isBelow = (Lacks: string, free: number, limit: number, total: number) =>
-      free < (lacked(Lacks) ? Math.min(limit * recovery, (limit + total) / 2) : limit);
-    // File systems without a fixed size, or number of inodes, report a total of 0.
-    const { free_bytes, reserve_bytes } = diskSpaceOf(usage, reserve);
-    if (isBelow('space', free_bytes, reserve_bytes, blocks * bsize)) return [{ Use, Directory, Lacks: 'space' }];
-    const inodes_min = Math.min(inodeReserve.count, files * inodeReserve.share);
-    return isBelow('inodes', ffree, inodes_min, files) ? [{ Use, Directory, Lacks: 'inodes' }] : [];
+    const Lacks = findDiskShortage(usage, reserve, lacked);
+    return Lacks === undefined ? [] : [{ Use, Directory, Lacks }];
   }
+}
+
+/** What the disk is low on. `lacked`: whether it was so at the last look. */
+export function findDiskShortage(usage: DiskUsage, reserve: DiskReserve, lacked = (_what: string) => false) {
+  const { bsize, blocks, files, ffree } = usage;
+  const isBelow = (Lacks: string, free: number, limit: number, total: number) =>
+    free < (lacked(Lacks) ? Math.min(limit * recovery, (limit + total) / 2) : limit);
+  // File systems without a fixed size, or number of inodes, report a total of 0.
+  const { free_bytes, reserve_bytes } = diskSpaceOf(usage, reserve);
+  if (isBelow('space', free_bytes, reserve_bytes, blocks * bsize)) return 'space';
+  const inodes_min = Math.min(inodeReserve.count, files * inodeReserve.share);
+  return isBelow('inodes', ffree, inodes_min, files) ? 'inodes' : undefined;
 }

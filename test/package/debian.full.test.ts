@@ -114,6 +114,30 @@ describe('the Debian package on a machine with systemd', function () {
     assert.match(stderr, /Read-only file system/);
   });
 
+  it('passes shoal doctor, which explains a daemon that cannot start and a stopped engine', async () => {
+    const expectHealth = () =>
+      eventually(async () => {
+        const { code, stdout } = await machine.tryRun('shoal', 'doctor');
+        return code === 0 ? undefined : stdout;
+      }, 90_000);
+    const commandFor = async (finding: RegExp) => {
+      const { stdout } = await machine.tryRun('shoal', 'doctor');
+      assert.match(stdout, finding);
+      return /^ {2}\$ (.*)/m.exec(stdout)![1]!;
+    };
+    await expectHealth();
+    await machine.shell(
+      `echo 'SHOAL_FLAGS="--state-dir /etc/shoal-state"' >>/etc/default/shoal; ! systemctl restart shoal`,
+    );
+    const restart = await commandFor(/daemon-cannot-start.*\n.*shoal-state: cannot be used/);
+    await machine.shell(`sed -i '$d' /etc/default/shoal; ${restart}`);
+    await machine.shell('systemctl stop docker.socket docker');
+    await machine.shell(await commandFor(/engine-unavailable/));
+    await serves();
+    await expectHealth();
+    assert.match(await machine.shell('cd /root && shoal doctor --report && cat shoal-report.json'), /daemon started/);
+  });
+
   it("gives a task its grace period beyond systemd's default timeout, and serves again after a restart of the machine", async () => {
     const defaults = '/run/systemd/system.conf.d';
     await machine.shell(

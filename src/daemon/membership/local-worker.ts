@@ -241,7 +241,7 @@ export function startLocalWorker(
   const traffic = new NodeTraffic([userSpace, httpEntrance ?? [], kernel?.traffic ?? []].flat(), clock);
   clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
-  for (const feature of parts.startedFeatures ?? []) feature.serve?.(clusterPort);
+  for (const feature of parts.startedFeatures ?? []) feature.serve?.(clusterPort, { dialer: credentials, local });
   return new NodeWorker({
     node: {
       id: state.nodeID,

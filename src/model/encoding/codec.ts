@@ -47,6 +47,7 @@ export function protobufRoot(): protobuf.Root {
         'volume-moves',
         'volume-transfer',
         'upgrade-transfer',
+        'doctor',
       ].map((name) => `${name}.proto`),
       { keepCase: true },
     );

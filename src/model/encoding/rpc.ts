@@ -18,6 +18,11 @@ export interface RPCServices {
     handlers: model.DispatcherHandlers;
     definition: model.DispatcherDefinition;
   };
+  Doctor: {
+    client: model.DoctorClient;
+    handlers: model.DoctorHandlers;
+    definition: model.DoctorDefinition;
+  };
   ManagerPeers: {
     client: model.ManagerPeersClient;
     handlers: model.ManagerPeersHandlers;

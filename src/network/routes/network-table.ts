@@ -44,7 +44,7 @@ export interface NetworkChanges {
 }
 
 /** Docker's default; assigned by IANA (RFC 7348). */
-const dataPathPort_default = 4789;
+export const dataPathPort_default = 4789;
 /** Protocol of a TaskAddress that is the task's own address on an overlay network. */
 export const directAddressProtocol = 'ip';
 
@@ -205,7 +205,7 @@ function put<T>(items: Map<string, T>, id: string, item: T | undefined, changed:
 }
 
 /** Undefined for a node without a known IPv4 address. */
-function peerOf(
+export function peerOf(
   { ID, Number: number, Status, Description }: Node,
   cluster: Cluster | undefined,
 ): NetworkPeer | undefined {

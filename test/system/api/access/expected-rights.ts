@@ -23,7 +23,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /shoal/backup-checks, GET /shoal/backup-checks/{id}, POST /shoal/volumes/{id}/verify,
     POST /shoal/image-updates/check`,
   operatorsOfAll: `
-    POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain`,
+    POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain, POST /shoal/doctor`,
   admins: `
     DELETE /nodes/{id}, GET /swarm, POST /swarm/init, POST /swarm/join, POST /swarm/leave, POST /swarm/update, GET /swarm/unlockkey,
     POST /shoal/volume-backups, GET /shoal/recovery, POST /shoal/recovery,

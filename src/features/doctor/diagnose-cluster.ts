@@ -1,0 +1,168 @@
+import { findClusterProblems, type ManagerFacts } from '../../manager/status/cluster-problems.js';
+import type { Clock } from '../../model/async/clock.js';
+import { withTimeLimit } from '../../model/async/time-limit.js';
+import { messageOf } from '../../model/errors.js';
+import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
+import { isEncrypted } from '../../model/network/encrypted-networks.js';
+import { acceptLabelOf } from '../../model/node/accepted-limitations.js';
+import { nodeReference } from '../../model/node/node-names.js';
+import type { Runtime } from '../../model/runtime.js';
+import type { Diagnosis, DoctorFinding, MachineFacts, Node } from '../../model/types.js';
+import { dataPathPort_default, peerOf } from '../../network/routes/network-table.js';
+import type { View } from '../../store/view.js';
+import { judgeMachine, openFirewallFix, optionalCapabilities } from './judge-machine.js';
+import type { DoctorNode } from './node-client.js';
+import { judgeClocks } from './paths/judge-clocks.js';
+import { judgePaths } from './paths/judge-paths.js';
+import { measurePaths, type NodePair, type ProbedNode } from './paths/measure-paths.js';
+import { DoctorResults, machineChecks, pathChecks } from './results.js';
+
+export interface DiagnosedCluster extends Pick<Runtime, 'clock' | 'random'> {
+  /** This manager's own, so no leader is needed. */
+  view: View;
+  managerID: string;
+  facts: ManagerFacts;
+  connect(node: Node): DoctorNode;
+}
+
+/** The number of paths grows with its square. */
+const nodes_max = 20;
+const inspect_ms_max = 20_000;
+const findRule_ms_max = 2_000;
+
+/** Checks the nodes and the paths between them within 22 s. With `focus`, only that node and the paths to and from it. */
+export async function diagnoseCluster(cluster: DiagnosedCluster, focus?: Node): Promise<Diagnosis> {
+  const { view, clock, random } = cluster;
+  const members = [...view.list('Node')];
+  const nodes = sampleNodes(cluster, members, focus)
+    .map((node) => openNode(cluster, node))
+    .sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  const judged = nodes.filter(({ node }) => !focus || node.ID === focus.ID);
+  const pairs = nodes
+    .flatMap((from) => nodes.map((to): NodePair => [from, to]))
+    .filter(([from, to]) => from !== to && (judged.includes(from) || judged.includes(to)));
+  const DataPathPort = view.cluster()?.DataPathPort || dataPathPort_default;
+  const usesEncryption = [...view.list('Network')].some(isEncrypted);
+  const noted = optionalCapabilities.filter((code) => code !== 'no-ipsec' || !usesEncryption);
+  if (members.length === nodes.length) noted.push('peers-unreachable'); // the probes are newer, and name the cause
+  const results = new DoctorResults();
+  try {
+    const inspections = judged.map(
+      ({ client }) => client && withTimeLimit(clock, inspect_ms_max, client.Inspect({ DataPathPort })).catch(messageOf),
+    );
+    if (pairs.length === 0)
+      results.addUnchecked([...pathChecks, 'clock'], 'skipped', '', 'the cluster has only one node');
+    else {
+      await measurePaths(nodes, pairs, { ID: 1 + random.below(2 ** 31), DataPathPort }, clock);
+      judgePaths(results, pairs, usesEncryption);
+      judgeClocks(results, nodes, judged);
+    }
+    for (const [at, one] of judged.entries())
+      judgeNode(results, one, one.silence ? undefined : await inspections[at], noted);
+    judgeClusterState(results, cluster, focus);
+    if (members.length > nodes.length) {
+      const reason = `only a random sample of ${nodes.length} of ${members.length} nodes was checked; --node selects one`;
+      results.addCheck('cluster', 'skipped', '', reason);
+    }
+    const responding = judged.filter(({ client, silence }) => client && !silence);
+    await Promise.all(responding.map(({ name, client }) => addFirewallRules(results.diagnosis, name, client!, clock)));
+    return results.diagnosis;
+  } finally {
+    for (const { client } of nodes) client?.close?.();
+  }
+}
+
+/** The selected node, this manager and the other managers come first. Nodes that are down come last: they are reported anyway. */
+function sampleNodes(
+  { managerID, random }: DiagnosedCluster,
+  members: readonly Node[],
+  focus: Node | undefined,
+): Node[] {
+  const rankOf = ({ ID, Spec, Status }: Node) =>
+    [ID === focus?.ID, ID === managerID, Spec?.Role === 'manager', Status?.State === 'ready', true].indexOf(true);
+  return members
+    .map((node) => ({ node, rank: rankOf(node), lot: random.below(2 ** 31) }))
+    .sort((a, b) => a.rank - b.rank || a.lot - b.lot)
+    .slice(0, nodes_max)
+    .map(({ node }) => node);
+}
+
+function openNode({ view, connect, managerID }: DiagnosedCluster, node: Node): ProbedNode {
+  const name = nodeReference(view, node);
+  const clusterAddress = node.Status?.ClusterAddr || node.ManagerStatus?.Addr || '';
+  const known = { node, name, clusterAddress, peer: peerOf(node, view.cluster()) };
+  const canBeAsked = clusterAddress !== '' && supportedLevelOf(node) >= levelOf('doctor');
+  if (canBeAsked || node.ID === managerID) return { ...known, client: connect(node) };
+  const reason = clusterAddress === '' ? `${name} has no known address` : `${name} runs Shoal 0.3.0 or older`;
+  return { ...known, client: undefined, gap: { state: 'unknown', reason } };
+}
+
+/** `facts`: or why its inspection failed. Call it after the paths were judged. */
+function judgeNode(
+  results: DoctorResults,
+  one: ProbedNode,
+  facts: MachineFacts | string | undefined,
+  noted: readonly string[],
+): void {
+  const { node, name, silence, gap } = one;
+  if (typeof facts === 'object') {
+    const accepted = facts.Limitations.map(({ Code }) => Code).filter(
+      (code) => node.Spec?.Labels[acceptLabelOf(code)] === 'true',
+    );
+    judgeMachine(results, { ...facts, Hostname: name }, [...accepted, ...noted]);
+    return;
+  }
+  results.addUnchecked(machineChecks, 'unknown', name, facts === undefined ? gap!.reason : `${name}: ${facts}`);
+  const isExplained = results.diagnosis.Findings.some(
+    ({ Node, Code }) => Node === name && Code.startsWith('cluster-port'),
+  );
+  if (!silence || isExplained) return;
+  results.addFinding(name, {
+    Code: 'node-unresponsive',
+    Message: `${name} accepts connections, but requests to it fail`,
+    Cause: silence,
+    Fix: node.SuccessorID
+      ? 'Its machine has joined again as another node: remove this entry.'
+      : 'Run "shoal doctor" on that node, and check its clock and its load. If those are fine, lower the MTU: the TLS handshake needs large packets.',
+  });
+}
+
+/** What `shoal status` says of managers, nodes, certificates and versions, unless a finding has the cause already. */
+function judgeClusterState(
+  results: DoctorResults,
+  { view, facts, clock }: DiagnosedCluster,
+  focus: Node | undefined,
+): void {
+  const causes: Record<string, RegExp> = {
+    'node-down': /^engine-unavailable$/,
+    'node-disk-low': /^disk-(low|read-only)$/,
+  };
+  const problems = findClusterProblems(view, { ...facts, backup: undefined }, clock.now());
+  const findings = problems.flatMap(({ Code, Severity, Message, Details, Remedy: Fix, Facts }) => {
+    const node = view.get('Node', Facts.nodeID ?? '');
+    if (focus && node && node.ID !== focus.ID) return [];
+    const Node = node ? nodeReference(view, node) : '';
+    if (results.diagnosis.Findings.some((one) => one.Node === Node && causes[Code]?.test(one.Code))) return [];
+    return { Code, Severity, Node, Message, Cause: Details || Message, Fix };
+  });
+  results.addVerdict('cluster', '', findings);
+}
+
+/** Where traffic did not reach a node, asks it for the firewall rule. If it names none, the finding keeps its general advice. */
+export async function addFirewallRules(
+  { Findings, Notes }: Diagnosis,
+  name: string,
+  node: DoctorNode,
+  clock: Clock,
+): Promise<void> {
+  const addRule = async (finding: DoctorFinding) => {
+    if (finding.Node !== name || !finding.Traffic || finding.Command !== '') return;
+    const found = await withTimeLimit(clock, findRule_ms_max, node.FindFirewallRule(finding.Traffic)).catch(
+      () => undefined,
+    );
+    if (!found?.Rule) return;
+    const Cause = `the firewall of ${name} drops them (${found.Rule})`;
+    Object.assign(finding, { Cause, Fix: openFirewallFix, Command: found.Command });
+  };
+  await Promise.all([...Findings, ...Notes].map(addRule));
+}
