@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import * as grpc from '@grpc/grpc-js';
+import { createSecureContext } from 'node:tls';
+import { ReloadingCredentials } from '../../../src/security/credential-reload.js';
 import { callOnce } from '../../../src/security/grpc-calls.js';
 
 describe('a call to another node', () => {
@@ -9,7 +10,7 @@ describe('a call to another node', () => {
     const silent = createServer((socket) => sockets.push(socket.on('error', () => {})));
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
     const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
-    const credentials = grpc.credentials.createSsl();
+    const credentials = new ReloadingCredentials({ context: createSecureContext, rejectionReason: () => undefined });
     try {
       const limits = { credentials, timeout_ms: 600_000, connect_ms_max: 50 };
       await assert.rejects(callOnce('CertificateAuthority', 'GetRoot', address, {}, limits), {

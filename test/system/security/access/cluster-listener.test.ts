@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as connectHTTP2 } from 'node:http2';
 import { connect as connectTCP } from 'node:net';
-import { connect as connectTLS } from 'node:tls';
-import * as grpc from '@grpc/grpc-js';
+import { connect as connectTLS, createSecureContext } from 'node:tls';
+import type * as grpc from '@grpc/grpc-js';
 import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { serviceClient, serviceDefinition } from '../../../../src/model/encoding/rpc.js';
@@ -11,6 +11,7 @@ import { ShoalError } from '../../../../src/model/errors.js';
 import { ClusterListener } from '../../../../src/security/access/cluster-listener.js';
 import { type Authority, createAuthority } from '../../../../src/security/certificates/authority.js';
 import type { ValidityPeriod } from '../../../../src/security/certificates/validity.js';
+import { ReloadingCredentials } from '../../../../src/security/credential-reload.js';
 import { Credentials, type NodeKeyPair } from '../../../../src/security/credentials.js';
 import { callOnce, unaryHandler } from '../../../../src/security/grpc-calls.js';
 import { allowAllPeers, demotionReasonFor, type NodeRole } from '../../../../src/security/identity.js';
@@ -89,17 +90,14 @@ describe('the cluster port', function () {
     callOnce('CertificateAuthority', 'GetRoot', `${host}:${port}`, {}, options(credentials));
   const node = async (number: number, role: NodeRole, options = {}) =>
     new Credentials(await issueKeyPair(authority, nodeID(number), role, options));
-  const raw = (material: NodeKeyPair) =>
-    grpc.credentials.createSsl(
-      Buffer.from(authority.certificatePEM),
-      Buffer.from(material.keyPEM),
-      Buffer.from(material.certificatePEM),
-      { checkServerIdentity: () => undefined },
-    );
-  const stranger = () =>
-    grpc.credentials.createSsl(Buffer.from(authority.certificatePEM), null, null, {
-      checkServerIdentity: () => undefined,
+  // Not gRPC's own credentials: they send the IP address as the server name, which Node.js 26 refuses.
+  const raw = (material?: NodeKeyPair) =>
+    new ReloadingCredentials({
+      context: () =>
+        createSecureContext({ ca: authority.certificatePEM, key: material?.keyPEM, cert: material?.certificatePEM }),
+      rejectionReason: () => undefined,
     });
+  const stranger = () => raw();
   const isServing = async () => {
     const { RaftID } = await membership((await node(9, 'manager')).credentials());
     assert.equal(RaftID, 7);
