@@ -190,6 +190,9 @@ describe('published ports between nodes on one link', function () {
     const ports = [...(await onHost(host(1), published)).matchAll(/tcp \. (\d+) :/g)].map(([, port]) => port!);
     assert.equal(ports.length, 1);
     const way = ['-n', lab().layout.clientNamespace, 'route'];
+    const tracked = (action: string) =>
+      onHost(host(1), `conntrack ${action} -s ${lab().layout.clientAddress} 2>/dev/null | grep 246.198.0.3`);
+    await tracked('-D');
     await run('ip', [...way, 'add', '246.198.0.0/15', 'via', address]);
     try {
       for (const port of [...ports, '2377', '9']) {
@@ -201,6 +204,7 @@ describe('published ports between nodes on one link', function () {
         });
         await Promise.all(asked);
       }
+      assert.equal(await tracked('-L'), '', 'a packet was forwarded to the task');
     } finally {
       await run('ip', [...way, 'del', '246.198.0.0/15']);
     }

@@ -195,4 +195,16 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
     await statusShows(/node3 has no VXLAN tunnel/);
     await servesEverywhere(8080);
   });
+
+  it('lead to and from a node that advertises an IPv6 address', async () => {
+    for (const on of lab().hosts)
+      await on.exec(['ip', 'address', 'add', `fd53::${on.index}/64`, 'dev', 'eth0', 'nodad']);
+    await dockerOutput(host(1), 'swarm', 'leave');
+    await dockerOutput(host(0), 'node', 'rm', '--force', 'node2');
+    const token = await dockerOutput(host(0), 'swarm', 'join-token', '-q', 'worker');
+    const addresses = ['--advertise-addr=[fd53::2]:2377', '--listen-addr=[::]:2377'];
+    await shoalOutput(host(1), 'swarm', 'join', '--token', token, ...addresses, host(0).address);
+    await statusShows(/advertises the IPv6 address fd53::2/);
+    for (const on of lab().hosts) await reachesAllTasks(on, clients.tcp('127.0.0.1', 8080));
+  });
 });
