@@ -216,7 +216,7 @@ const notRedirected = 'ct status & dnat == 0';
 
 /** Engines before 28 may accept what a neighbour routes straight to a container's address. */
 export const directAccessRules = ['local_tasks', 'public_tasks'].map(
-  (set) => `iifname != @engine oifname @engine ct state new ${notRedirected} ${taskTarget} @${set} drop`,
+  (set) => `${notRedirected} ct state new iifname != @engine oifname @engine ${taskTarget} @${set} drop`,
 );
 
 /** Tasks of public ports see the node's address when its user space connects to them: owners list that one among trusted proxies. */

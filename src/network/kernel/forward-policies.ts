@@ -1,6 +1,6 @@
 import { messageOf } from '../../model/errors.js';
-import { type AddressFamily, formatBlock } from '../../model/network/ip.js';
-import { segmentsOf } from '../../model/network/subnets.js';
+import { type AddressFamily, contains, formatBlock, parseIP } from '../../model/network/ip.js';
+import { segmentsOf, subnetsOf } from '../../model/network/subnets.js';
 import type { Runtime } from '../../model/runtime.js';
 import { engineBindings_max } from '../../model/service/published-ports.js';
 import type { Network } from '../../model/types.js';
@@ -55,9 +55,11 @@ export function forwardPolicies(
   const targets = [...new Set(taskTargets)].map((task) => task.split(' . '));
   const counts = new Map<string | undefined, number>();
   for (const [address] of targets) counts.set(address, (counts.get(address) ?? 0) + 1);
+  const blocked = localNetworks.flatMap((network) => subnetsOf(network));
   for (const [address, protocol, port] of targets) {
     // The engine has opened none of these ports, and every forwarded packet would be compared with thousands of policies.
     if (counts.get(address)! > engineBindings_max) continue;
+    if (blocked.some(({ block }) => contains(block, parseIP(address!)!))) continue;
     const selector = `src ${anyAddress[4]} dst ${address}/32 proto ${protocol} dport ${port}`;
     policies.push({ selector, mark: '', action: 'block' });
   }

@@ -34,7 +34,7 @@ describe('policies that isolate networks while nftables rules are missing', () =
   it('let nothing into a network but its own packets, and nothing out of an internal one', () => {
     const policies = forwardPolicies(
       [network(1, {}, '10.0.0.0/24', '10.1.0.0/24'), network(2, { Internal: true }, '10.0.1.0/24')],
-      [],
+      ['10.0.0.2 . tcp . 80'], // needs no policy of its own
       [4, 6],
     );
     const of = (kind: string) => policies.filter(({ action }) => action === kind).map(({ selector }) => selector);
