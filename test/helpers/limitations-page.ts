@@ -11,10 +11,11 @@ export function limitationsPage(): string {
 Generated from the code by \`npm run docs\`.
 
 A node reports what it cannot do, and why. \`shoal node inspect --pretty NODE\` lists that under "Limitations"; in JSON it is \`Description.Limitations\`.
-\`shoal status\` raises the problem \`node-limited\` while a service relies on what is missing. A failure that the node retries is reported after 15 seconds.
+\`shoal status\` raises the problem \`node-limited\` while a service relies on what is missing, and always for a fault of the whole node, such as its firewall.
+A failure that the node retries is reported after 15 seconds.
 The node and all managers need Shoal 0.4.0.
 
-To accept a limitation, label the node. It then appears only in \`shoal node inspect\`:
+To accept a limitation, label the node. \`shoal status\` then leaves it out, and \`shoal doctor\` shows it as a note:
 
     shoal node update --label-add shoal.accept.limits-not-enforced=true node2
 

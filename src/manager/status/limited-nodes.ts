@@ -45,7 +45,7 @@ function servicesOn(view: View, node: Node): Service[] {
 
 function limitationProblem(limited: readonly LimitedNode[]): Problem {
   const { Code, Reason, node } = limited[0]!;
-  const { effect, fix } = limitationRow(Code);
+  const { effect, fix, command } = limitationRow(Code);
   const names = limited.map((one) => nodeDisplayName(one.node));
   const affected = new Set([...new Set(limited.map((one) => one.services))].flat());
   const services = Array.from(affected, ({ Spec }) => Spec?.Name ?? '').sort();
@@ -56,7 +56,8 @@ function limitationProblem(limited: readonly LimitedNode[]): Problem {
     Severity: 'warning',
     Message: `${names[0]} ${effect}`,
     Details: `Cause: ${Reason.replace(/\.$/, '')}.${affects}${others}`,
-    Remedy: `${fix} To accept this limitation instead, run "shoal node update --label-add ${acceptLabelOf(Code)}=true ${node.ID}".`,
+    Remedy: `${fix} To accept this limitation on ${names[0]} instead, run "shoal node update --label-add ${acceptLabelOf(Code)}=true ${node.ID}".${command ? ' To fix it:' : ''}`,
+    Command: (services[0] && command?.(services[0])) ?? '',
     Facts: {
       limitation: Code,
       nodes: names.join(','),

@@ -9,6 +9,8 @@ export interface LimitationRow {
   effect: string;
   /** Whole sentences. */
   fix: string;
+  /** What fixes it for one affected service. */
+  command?(serviceName: string): string;
   /** Whether the service relies on it; left out: it is always a problem. `subjects`: what the node has named with its reason, such as ports or IDs of networks. */
   affects?(service: Service, subjects: readonly string[]): boolean;
   /** It concerns only services with a task on that node. */
@@ -105,7 +107,8 @@ const rows = {
   'task-ports-exposed': {
     effect:
       'has tasks that anyone can reach at a port from 32768 up, bypassing firewall rules for their published ports',
-    fix: 'Replace the tasks: run "shoal service update --force SERVICE" for each affected service.',
+    fix: 'Replace the tasks of each affected service, by updating it with --force.',
+    command: (name) => `shoal service update --force ${name}`,
     affects: isNamedService,
     isLocal: true,
   },
