@@ -66,6 +66,7 @@ export const upgrade: CommandSpec = {
     const socket = localSocket(context);
     // First: the next boot starts the new files even if this upgrade is refused.
     const labelProblem = isCheck ? undefined : await restoreSELinuxLabels();
+    if (labelProblem !== undefined) context.err.write(`WARNING: ${labelProblem}\n`);
     const installed = installedBuild();
     const status = await daemonStatus(context);
     const running = status ?? { Version: await runningVersion(context), Build: '' };
