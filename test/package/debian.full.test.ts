@@ -125,6 +125,8 @@ describe('the Debian package on a machine with systemd', function () {
       assert.match(stdout, finding);
       return /^ {2}\$ (.*)/m.exec(stdout)![1]!;
     };
+    // This machine is a container, and may get no cgroup controllers.
+    await machine.shell('shoal node update --label-add shoal.accept.limits-not-enforced=true node1');
     await expectHealth();
     await machine.shell(
       `echo 'SHOAL_FLAGS="--state-dir /etc/shoal-state"' >>/etc/default/shoal; ! systemctl restart shoal`,
