@@ -1,8 +1,9 @@
 import { hasReason } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import { isFinal } from '../../model/task/task-states.js';
+import type { Task } from '../../model/types.js';
 import { serviceProblem } from './judgement.js';
-import { isNodeUp, type ServiceSlots } from './service-slots.js';
+import { isNodeUp, isTaskWanted, type ServiceSlots } from './service-slots.js';
 
 /** Tasks with a step that keeps failing. They may hold up an update of a service that is up. */
 export function retriedStepProblem(slots: ServiceSlots, isUp: boolean): Problem | undefined {
@@ -21,7 +22,9 @@ export function retriedStepProblem(slots: ServiceSlots, isUp: boolean): Problem 
     Command: `shoal service ps --no-trunc ${name}`,
     Facts: { node, nodeID: task.NodeID },
   });
-  if (!hasReason(task.Status, 'volume-unchecked')) return problem;
-  const Remedy = 'If you have seen that the data is there, start without the check. Nothing is deleted:';
+  // The flag would also give up the data that other tasks wait for.
+  const awaitsData = (one: Task) => isTaskWanted(one) && (one.NodeID === '' || hasReason(one.Status, 'volume-empty'));
+  if (!hasReason(task.Status, 'volume-unchecked') || slots.tasks.some(awaitsData)) return problem;
+  const Remedy = 'If you have seen that the data is there, start without the check:';
   return { ...problem, Alternatives: [{ Remedy, Command: `shoal service update --start-empty ${name}` }] };
 }

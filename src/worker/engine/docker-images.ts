@@ -1,12 +1,15 @@
+import { existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type Docker from 'dockerode';
 import { Limiter } from '../../model/async/limiter.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import type { DiskReserve } from '../../model/node/disks.js';
 import { buildLabel, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { digestOf, type OriginFields, originOf, taggedAt_ms } from '../../model/service/image-origin.js';
 import { labelNames } from '../container/labels.js';
+import { requireSpace } from '../images/free-space.js';
 import type { ImageStore, StoredImage } from '../images/image-store.js';
 import { LayerContents } from '../images/layer-contents.js';
 import { type EngineRequests, ignoreStatuses } from './engine-requests.js';
@@ -25,6 +28,7 @@ const concurrentInspects_max = 8;
 interface Inspected extends OriginFields, ImageContent {
   Id?: string;
   Created?: string;
+  Size?: number;
   /** Not the engine's: see StoredImage. */
   isUnreadable?: true;
   Config?: { Labels?: Record<string, string> | null } | null;
@@ -151,8 +155,12 @@ export class DockerImages implements ImageStore {
     await flushEngineDisk(directory, usesContainerd);
   }
 
-  async findDamage(id: string, signal = new AbortController().signal): Promise<string | undefined> {
-    const { usesContainerd } = await this.storage();
+  async findDamage(
+    id: string,
+    signal = new AbortController().signal,
+    reserve?: DiskReserve,
+  ): Promise<string | undefined> {
+    const { directory, usesContainerd } = await this.storage();
     const name = `shoal-image-check-${id.slice(-12)}`; // it is never started
     await this.removeContainer(name, { v: true });
     try {
@@ -167,6 +175,8 @@ export class DockerImages implements ImageStore {
         await this.get(`/containers/${name}/json`, abortSignal);
       });
       if (usesContainerd) return await this.compareWithLayers(id, name, signal);
+      // The engine copies the whole image before it exports it.
+      if (reserve && existsSync(directory)) await requireSpace(directory, reserve, (await this.inspect(id))?.Size ?? 0);
       await this.export(id, signal, (archive) => finished(archive.resume())); // the engine checks each file's checksum
       return undefined;
     } catch (error) {
@@ -187,9 +197,11 @@ export class DockerImages implements ImageStore {
     );
     if (kept) throw new ShoalError('failed-precondition', `the container ${kept.Names[0]?.slice(1)} uses it`);
     for (const { Id } of users) await this.removeContainer(Id, { v: false });
-    await this.requests.run('a removal of an image', changeTimeout_ms, (abortSignal) =>
-      (this.docker.getImage(id) as unknown as UntypedImage).remove({ force: true, abortSignal }),
-    );
+    await this.requests
+      .run('a removal of an image', changeTimeout_ms, (abortSignal) =>
+        (this.docker.getImage(id) as unknown as UntypedImage).remove({ force: true, abortSignal }),
+      )
+      .catch(ignoreStatuses(404));
   }
 
   private async compareWithLayers(id: string, container: string, signal: AbortSignal): Promise<string | undefined> {

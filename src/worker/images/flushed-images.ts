@@ -10,6 +10,8 @@ import type { ImageStore } from './image-store.js';
 /** A task waits no longer for a busy disk: an image that is not flushed yet is verified after a power cut. */
 const flushWait_ms_max = 3_000;
 const flushRetry_ms = 30_000;
+/** For images that users add and remove. */
+const review_ms = 300_000;
 /** Engines reuse a damaged layer for new images, even one that an interrupted pull has left without an image. */
 const distrust_ms = 24 * 3_600_000;
 
@@ -37,6 +39,7 @@ export class FlushedImages {
   private readonly flushes = new SerialQueue();
   private queuedFlush: Promise<void> | undefined;
   private cancelRetry = () => {};
+  private cancelReview = () => {};
   private isClosed = false;
 
   constructor(
@@ -45,18 +48,20 @@ export class FlushedImages {
     private readonly boot = currentBoot(),
   ) {}
 
-  /** Begins the record, so that it covers images that arrive before the first task. */
+  /** Keeps the record current, also for images that no task uses yet. */
   start(): void {
-    this.load().catch(() => {}); // the engine is not up yet: the next call tries again
+    this.review().catch(() => {}); // the engine is not up: the next call tries again
+    this.cancelReview = this.options.clock.after(review_ms, () => this.start());
   }
 
   async isSuspect(id: string): Promise<boolean> {
-    const record = await this.load();
-    return record.suspects.includes(id) || this.isDistrusted(record, id);
+    const record = await this.orReport(this.load());
+    return record !== undefined && (record.suspects.includes(id) || this.isDistrusted(record, id));
   }
 
   async recordVerdict(id: string, verdict: 'intact' | 'damaged'): Promise<void> {
-    const record = await this.load();
+    const record = await this.orReport(this.load());
+    if (record === undefined) return;
     if (verdict === 'intact') await this.flush(); // it may have been read from the page cache
     record.suspects = record.suspects.filter((other) => other !== id);
     if (verdict === 'damaged') {
@@ -68,9 +73,10 @@ export class FlushedImages {
 
   /** Runs a pull or a load of `image`. */
   async whileArriving<T>(image: string, work: () => Promise<T>): Promise<T> {
-    const record = await this.load();
+    const record = await this.orReport(this.load());
+    if (record === undefined) return work();
     if ((await this.options.store.find(image)) === undefined) {
-      const present = await this.presentIDs(); // it may come back under an ID that was flushed before a prune
+      const present = (await this.orReport(this.presentIDs())) ?? []; // it may come back under an ID that was flushed before a prune
       record.flushed = record.flushed.filter((id) => present.includes(id));
     }
     record.arrivals++;
@@ -82,7 +88,7 @@ export class FlushedImages {
   }
 
   async flushIfNew(id: string): Promise<void> {
-    if ((await this.load()).flushed.includes(id)) return;
+    if ((await this.orReport(this.load()))?.flushed.includes(id)) return;
     await waitAtMost(this.options.clock, flushWait_ms_max, (end) => void this.flush().then(end));
   }
 
@@ -98,7 +104,20 @@ export class FlushedImages {
   close(): Promise<void> {
     this.report(undefined);
     this.isClosed = true;
+    this.cancelReview();
     return this.saves.whenIdle();
+  }
+
+  private async review(): Promise<void> {
+    const record = await this.load();
+    const present = await this.presentIDs();
+    if (present.length !== record.flushed.length || present.some((id) => !record.flushed.includes(id)))
+      await this.flush();
+  }
+
+  /** An engine that cannot list its images may still run tasks. */
+  private orReport<T>(result: Promise<T>): Promise<T | undefined> {
+    return result.catch((error) => void this.report(messageOf(error)));
   }
 
   private async flushNow(): Promise<void> {
@@ -132,7 +151,6 @@ export class FlushedImages {
       record.distrustsUntil_ms = this.options.clock.now() + distrust_ms;
     }
     await this.save(record);
-    if (unflushed.length > 0) void this.flush();
     return record;
   }
 

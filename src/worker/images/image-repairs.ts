@@ -1,6 +1,8 @@
 import { exponentialDelay } from '../../model/async/backoff.js';
+import { pause } from '../../model/async/pause.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
+import type { DiskReserve } from '../../model/node/disks.js';
 import { reason } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
 import { normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
@@ -13,6 +15,7 @@ import type { ImageStore, StoredImage } from './image-store.js';
 const retry_ms = { first: 5_000, max: 120_000 };
 /** More would not help, and registries limit pulls. */
 const replacements_max = 3;
+const removalCheck_ms = 30_000;
 
 export interface ImageUse {
   /** What the node calls the image, and how the task asks other nodes for it. */
@@ -27,6 +30,7 @@ export interface ImageRepairsOptions extends Runtime {
   store: ImageStore;
   flushed: FlushedImages;
   copies: ImageCopies;
+  diskReserve?: DiskReserve;
   receiver: Pick<ImageReceiver, 'fetch'>;
   /** Of the node. The end of a task does not cancel a repair, which would leave the node without the image. */
   closed: AbortSignal;
@@ -52,7 +56,6 @@ export class ImageRepairs {
 
   /** Resolves with the name to create a container from, also if the node lacks the image. Throws with the reason `image-damaged`, and `unavailable`. */
   async prepare(use: ImageUse): Promise<string> {
-    if (this.unverified.size > 0) await this.reportUnverified();
     const image = await this.options.store.find(use.name);
     if (image === undefined) return use.name;
     if (!(await this.isSuspect(use.name, image))) {
@@ -100,11 +103,12 @@ export class ImageRepairs {
     const { store, flushed, closed } = this.options;
     let damage: string | undefined;
     try {
-      damage = await store.findDamage(id, closed);
+      damage = await store.findDamage(id, closed, this.options.diskReserve);
     } catch (error) {
       if (codeOf(error) === 'unavailable') await store.find(id); // throws if the engine is the cause
       this.unverified.set(id, `${name}: ${messageOf(error)}`);
-      await this.reportUnverified();
+      this.reportUnverified();
+      void this.forgetWhenRemoved(id);
       return undefined;
     }
     await flushed.recordVerdict(id, damage === undefined ? 'intact' : 'damaged');
@@ -115,10 +119,16 @@ export class ImageRepairs {
     return undefined;
   }
 
-  private async reportUnverified(): Promise<void> {
-    const { store, limitations } = this.options;
-    for (const id of this.unverified.keys()) if ((await store.find(id)) === undefined) this.unverified.delete(id);
-    limitations?.set('images-unverified', [...this.unverified.values()].join('; ') || undefined);
+  private reportUnverified(): void {
+    this.options.limitations?.set('images-unverified', [...this.unverified.values()].join('; ') || undefined);
+  }
+
+  private async forgetWhenRemoved(id: string): Promise<void> {
+    const { store, clock, closed } = this.options;
+    while (!closed.aborted && (await store.find(id).catch(() => 'unknown')))
+      await pause(clock, removalCheck_ms, closed);
+    this.unverified.delete(id);
+    this.reportUnverified();
   }
 
   private async replace(use: ImageUse, image: StoredImage): Promise<string> {
@@ -130,9 +140,13 @@ export class ImageRepairs {
     const copy = (await copies.all()).find(({ localID }) => localID === image.id);
     const arrived = (await this.pullAgain(use, image)) ?? (await this.fetchAgain(use, image, copy?.originID));
     const fresh = arrived === undefined ? undefined : await store.find(arrived);
-    if (fresh === undefined) throw new Error('no registry and no other node provides it');
+    if (fresh === undefined) {
+      if (await store.find(image.id)) throw new Error('no registry and no other node provides it');
+      const tags = names.length > 0 ? ` with its tags ${names.join(', ')}` : '';
+      throw new Error(`it was removed${tags}, and then its pull failed; the next task pulls it again`);
+    }
     this.replacements.set(image.id, replacements + 1);
-    for (const name of names) await store.tag(fresh.id, name);
+    for (const name of names) if (!(await store.find(name))) await store.tag(fresh.id, name); // else a new build has it
     if ((await this.verify(use.name, fresh.id)) === undefined)
       return (await store.find(use.name)) ? use.name : arrived!;
     // Two images keep each other's damaged layer until both are gone. The next task gets this one again.
@@ -147,15 +161,15 @@ export class ImageRepairs {
     const { store, closed, log } = this.options;
     if (pull === undefined || digest === '' || isLocal) return undefined;
     const exact = `${repositoryOf(name)}@${digest}`;
-    try {
-      await pull(exact, closed); // downloads no layer that the engine has
-    } catch (error) {
-      log.warn('the registry does not provide a damaged image', { image: exact, reason: messageOf(error) });
-      return undefined;
-    }
+    const tryPull = () =>
+      pull(exact, closed).then(
+        () => exact,
+        (error) =>
+          void log.warn('the registry does not provide a damaged image', { image: exact, reason: messageOf(error) }),
+      );
+    if (!(await tryPull())) return undefined; // this one downloads no layer that the engine has
     await store.discard(id);
-    await pull(exact, closed);
-    return exact;
+    return tryPull();
   }
 
   private fetchAgain({ reference, onProgress }: ImageUse, { id, key }: StoredImage, originID = id) {

@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import type { DiskReserve } from '../../model/node/disks.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
 
 /** An image on this node's engine. */
@@ -44,7 +45,7 @@ export interface ImageStore {
   /** Resolves once everything that the engine has written so far is on disk. */
   flush(): Promise<void>;
   /** Reads all files of the image. Resolves with what is wrong with them, if anything; throws if that cannot be found out. */
-  findDamage(id: string, signal?: AbortSignal): Promise<string | undefined>;
+  findDamage(id: string, signal?: AbortSignal, reserve?: DiskReserve): Promise<string | undefined>;
   /** Deletes the image with all its names, and the stopped containers of tasks on it, but no volume. Throws if another container uses it. */
   discard(id: string): Promise<void>;
   /** Of each image of the node the digests of its unpacked layers, from the lowest on. */

@@ -61,7 +61,7 @@ export class ResticImages {
     if (digest && !isLocal && (await this.#tryPull(exact)) === undefined) {
       await images.discard(id);
       await this.#pull(exact);
-      for (const name of names) await images.tag(id, name);
+      for (const name of names) if (!(await images.find(name))) await images.tag(id, name);
       if ((await images.findDamage(id)) === undefined) return;
     }
     throw new ShoalError(

@@ -385,6 +385,12 @@ describe('writable mounts without a plain named volume', () => {
     assert.match(Message, /^shop_app\.1 on \S+ cannot create its container: EIO$/);
     const run = (command: string) => api.shoalWithSteps(command.replace('shoal ', ''), []);
     assert.match((await run(Command)).out, /cannot create its container: EIO/);
+    api.commit({
+      Action: 'create',
+      Task: { ...task(), ID: 'unplaced', Slot: 2, NodeID: '', Status: { State: 'pending' } },
+    });
+    assert.doesNotMatch((await api.call('GET', '/shoal/status')).text, /start without the check/);
+    api.commit({ Action: 'remove', Kind: 'Task', ID: 'unplaced' });
     const volumes = [...api.backend.view.list('Volume')];
     await run(`${Alternatives![0]!.Command} --detach`);
     assert.equal(task().VolumesWithData, undefined);

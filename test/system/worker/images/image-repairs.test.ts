@@ -120,6 +120,27 @@ describe('images after a power cut', () => {
     store.findDamage = () => Promise.reject(new Error('no space left on device'));
     await prepare('a:1');
     assert.deepEqual(limitationCodes(), ['images-unverified']);
+    await store.remove('a:1');
+    await clock.advance(30_000);
+    assert.deepEqual(limitationCodes(), []);
+  });
+
+  it('are flushed without a task within five minutes', async () => {
+    let flushes = 0;
+    store.flush = async () => void flushes++;
+    flushed.start();
+    await clock.advance(1_000);
+    store.add('a:1', layersOf('a:1'));
+    await clock.advance(300_000);
+    assert.equal(flushes, 1);
+  });
+
+  it('are pulled and used if the engine cannot list them', async () => {
+    store.list = () => Promise.reject(new Error('a broken record'));
+    await startDaemon('second boot');
+    assert.equal(await prepare(String(await flushed.whileArriving('a:1', () => fetch('a:1')))), 'a:1');
+    await clock.advance(20_000);
+    assert.deepEqual(limitationCodes(), ['images-unflushed']);
   });
 
   it('are used, with a limitation, while they cannot be flushed', async () => {
