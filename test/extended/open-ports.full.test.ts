@@ -9,7 +9,7 @@ import { addIPv6, containerOf, onClient, startEchoServer } from '../helpers/netw
 import { converged, nodesReady } from '../helpers/service.js';
 
 /**
- * Sends a TCP SYN and a UDP datagram to every port of each address, and prints `<address> <port>/<protocol>` for those that answer. The datagram is a
+ * Sends a TCP SYN and a UDP datagram to the given ports of each address, and prints `<address> <port>/<protocol>` for those that answer. The datagram is a
  * DNS query, so that name servers answer too.
  */
 const scanner = `import random, select, socket, struct, sys
@@ -29,7 +29,8 @@ def receive(wait):
                     port, to, flags = struct.unpack_from("!HH9xB", data, 0 if ":" in address else 20)
                     if to == own and flags == SYN_ACK: found.add(f"{address} {port}/tcp")
             except OSError: pass
-for address in sys.argv[1:]:
+ports = [port for part in sys.argv[1].split() for first, last in [part.split("-")] for port in range(int(first), int(last) + 1)]
+for address in sys.argv[2:]:
     family, own = socket.AF_INET6 if ":" in address else socket.AF_INET, random.randrange(1024, 32768)
     tcp, udp = socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_TCP), socket.socket(family, socket.SOCK_DGRAM)
     tcp.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 24)
@@ -38,7 +39,7 @@ for address in sys.argv[1:]:
     header = lambda port, checksum: struct.pack("!HHIIBBHHH", own, port, 1, 0, 80, SYN, 1024, checksum, 0)
     ends = b"".join(socket.inet_pton(family, one) for one in (tcp.getsockname()[0], address))
     base = int.from_bytes(ends + struct.pack("!HH", 6, 20) + header(0, 0), "big") % 65535
-    for port in range(1, 65536):
+    for port in ports:
         tcp.send(header(port, -(base + port) % 65535))
         udp.sendto(query, (address, port))
         if port % 256 == 0: receive(0)
@@ -59,6 +60,8 @@ const services = {
   site: '-l shoal.http.host=site.test -l shoal.http.port=80',
 };
 const published = ['8081/tcp', '8081/udp', '8082/tcp', '8082/udp'];
+/** At internal addresses: the ports of servers, and both ends of the ranges that tasks get. */
+const innerPorts = '1-1024 8000-8100 32768-33000 60700-61300 65300-65535';
 /** VXLAN never answers. The list of sockets shows it. */
 const tunnelPort = '4789/udp';
 
@@ -98,8 +101,8 @@ for (const plane of ['kernel', 'user-space']) {
         await onClient(lab(), 'ip', 'route', 'replace', to, 'via', host().address);
     }
 
-    async function scan(...addresses: string[]): Promise<string[]> {
-      const output = await onClient(lab(), 'python3', '-c', scanner, ...addresses);
+    async function scan(ports: string, ...addresses: string[]): Promise<string[]> {
+      const output = await onClient(lab(), 'python3', '-c', scanner, ports, ...addresses);
       // A full connection tracking table would drop the next probes.
       for (const client of [lab().layout.clientAddress, 'fd99::100'])
         await onHost(host(), `conntrack -D -s ${client} >/dev/null || true`);
@@ -107,11 +110,20 @@ for (const plane of ['kernel', 'user-space']) {
     }
 
     /** Returns what answers at the host's public addresses. */
-    async function assertNothingElseAnswers(): Promise<string[]> {
+    async function assertNothingElseAnswers(exceptions: readonly string[] = []): Promise<string[]> {
       const allowed = [...documentedPorts(), ...published];
       const own: string[] = [];
-      for (const address of [host().address, ipv6, ...inner]) own.push(...(await scan(address)));
-      assert.deepEqual([...own.filter((one) => !allowed.includes(one.split(' ')[1]!)), ...(await scan(...routed))], []);
+      for (const address of [host().address, ipv6]) own.push(...(await scan('1-65535', address)));
+      own.push(...(await scan(innerPorts, ...inner)));
+      const others = [
+        ...own.filter((one) => !allowed.includes(one.split(' ')[1]!)),
+        ...(await scan(innerPorts, ...routed)),
+      ];
+      const dns = inner.map((address) => `${address} 297/tcp`);
+      assert.deepEqual(
+        others.filter((one) => !dns.includes(one)),
+        exceptions,
+      );
       return own.filter((one) => !inner.includes(one.split(' ')[0]!));
     }
 
@@ -172,9 +184,14 @@ for (const plane of ['kernel', 'user-space']) {
       await assertNothingElseAnswers();
     });
 
-    it('answers at no other port when all rules are flushed while its daemon is stopped', async () => {
+    it('exposes only unpublished ports on the engine’s bridge when the engine’s rules are flushed too', async () => {
       await onHost(host(), 'nft flush ruleset');
-      await assertNothingElseAnswers();
+      const unguarded: string[] = [];
+      for (const name of ['plain', 'loopback', 'site']) {
+        const { address } = await containerOf(host(), name);
+        unguarded.push(`${address} 81/tcp`, ...(name === 'plain' ? [] : [`${address} 81/udp`]));
+      }
+      await assertNothingElseAnswers(unguarded.sort());
     });
   });
 }

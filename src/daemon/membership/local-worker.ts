@@ -224,7 +224,7 @@ export function startLocalWorker(
     balancesInKernel: isInKernel,
     routes: () => userSpace.routes,
     httpPorts: () => httpEntrance?.state?.Ports ?? [],
-    matchesPublishedPort: () => kernel?.firewallMatchesPublishedPort ?? true,
+    match: () => kernel?.firewallMatch ?? 'published-port',
     limitations,
   });
   const diskReserve = parts.disks?.reserve ?? defaultDiskReserve;
@@ -275,7 +275,7 @@ export function startLocalWorker(
       dnsDefaults: () => engineDns.defaults(),
       addresses: hostAddresses,
       ...(firewall && { filteredSubnets: () => bypasses.check().then(() => firewall.filteredSubnets()) }),
-      ...(kernel && { changes: () => kernel.changes }),
+      ...(kernel && { changes: () => (firewall?.isSettled ? kernel.changes : undefined) }),
       clock,
       log: networksLog,
       limitations,

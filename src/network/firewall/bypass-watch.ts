@@ -5,6 +5,7 @@ import { isShoalDevice } from '../host/host-routes.js';
 import { isEngineBridge } from '../kernel/identifiers.js';
 import { Iptables } from '../tools/iptables.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
+import type { FirewallMatch } from './docker-user-rules.js';
 import { type Bypass, findBypasses, type ServedPort, type ServingNode } from './find-bypasses.js';
 import { joinReasons, listFirewall } from './host-firewall.js';
 
@@ -17,7 +18,7 @@ export interface BypassWatchOptions extends Pick<Runtime, 'limitations'> {
   balancesInKernel: boolean;
   routes(): readonly Route[];
   httpPorts(): readonly number[];
-  matchesPublishedPort(): boolean;
+  match(): FirewallMatch;
 }
 
 /** Reports the ports whose clients bypass an administrator's rules in DOCKER-USER. */
@@ -40,10 +41,10 @@ export class BypassWatch {
   }
 
   private async find(): Promise<Bypass[]> {
-    const { tools, matchesPublishedPort } = this.options;
+    const { tools, match } = this.options;
     const ports = this.servedPorts();
     if (ports.length === 0 || !(await this.hasUserRules())) return [];
-    const node = { ports, interfaces: outerInterfaces(), matchesPublishedPort: matchesPublishedPort() };
+    const node = { ports, interfaces: outerInterfaces(), match: match() };
     return findBypasses(await listFirewall(tools), node);
   }
 

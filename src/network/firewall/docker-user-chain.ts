@@ -14,7 +14,7 @@ const engineAcceptRule = new RegExp(
 /** What does not change by itself is read again only in every tenth scan: an engine's own table, and rules that could not be changed. */
 const scansPerFullScan = 10;
 const engineRulesFlushed =
-  "another program has flushed the engine's firewall rules: restart the engine, otherwise containers may not reach the outside";
+  "another program has flushed the engine's firewall rules: restart the engine, otherwise containers may not reach the outside, and neighbours may reach those on its bridges";
 
 /**
  * The host's firewall and the engine may drop packets that no rule of theirs accepts. So our rules accept packets with our mark: after those in the
@@ -29,6 +29,7 @@ export class DockerUserChain {
   private engineProblems: readonly string[] = [];
   /** In the last scan. Once says nothing: an engine that starts creates its chains before the rules that lead to them. */
   private wasUnreachable = false;
+  private hadChain = false;
   private scans = 0;
   private lastWarning = '';
   private hasEngineTable = false;
@@ -71,7 +72,9 @@ export class DockerUserChain {
     this.failed = failed;
     const hasChain = chains.includes('active');
     if (isFull || this.engineProblems.length > 0) this.engineProblems = await this.engineTableProblems();
-    const isUnreachable = !hasChain && !this.hasEngineTable && chains.includes('unreachable');
+    this.hadChain ||= hasChain;
+    const isDeleted = this.hadChain && failed.size === 0; // by `nft flush ruleset`
+    const isUnreachable = !hasChain && !this.hasEngineTable && (isDeleted || chains.includes('unreachable'));
     const isFlushed = isUnreachable && this.wasUnreachable;
     this.wasUnreachable = isUnreachable;
     this.warnOnce([

@@ -12,7 +12,7 @@ import {
   type Packets,
   type Range,
 } from './blocking-rules.js';
-import { swarmIngress } from './docker-user-rules.js';
+import { type FirewallMatch, swarmIngress } from './docker-user-rules.js';
 
 /** A port at which this node serves clients. */
 export interface ServedPort {
@@ -30,8 +30,7 @@ export interface ServingNode {
   ports: readonly ServedPort[];
   /** Where clients on other machines reach it. */
   interfaces: readonly Interface[];
-  /** Whether docker-user-rules.ts is in effect. */
-  matchesPublishedPort: boolean;
+  match: FirewallMatch;
 }
 
 interface Interface {
@@ -61,7 +60,7 @@ export function findBypasses(chains: readonly Chain[], node: ServingNode): Bypas
   return portRanges(chains, node.ports).flatMap((range) =>
     node.interfaces
       .filter(({ address }) => listensAt(range, address))
-      .flatMap((at) => bypassReason(chains, range, at, node.matchesPublishedPort) ?? [])
+      .flatMap((at) => bypassReason(chains, range, at, node.match) ?? [])
       .map((reason) => ({ owner: range.owner, reason })),
   );
 }
@@ -86,7 +85,7 @@ function portRanges(chains: readonly Chain[], ports: readonly ServedPort[]): Por
   });
 }
 
-function bypassReason(chains: readonly Chain[], range: PortRange, at: Interface, matchesPublishedPort: boolean) {
+function bypassReason(chains: readonly Chain[], range: PortRange, at: Interface, match: FirewallMatch) {
   const { protocol, port, lastPort, forwarding } = range;
   const family = familyOf(parseIP(at.address)!);
   const ports = port === lastPort ? `${port}` : `${port}:${lastPort}`;
@@ -103,11 +102,12 @@ function bypassReason(chains: readonly Chain[], range: PortRange, at: Interface,
         forwardedPackets({ ...underSwarm, addresses: client }, forwarding, asPublished).every((packets) =>
           refuses(fromDockerUser(ownChains, 'forward'), packets, drop),
         );
-      if (isRefused(matchesPublishedPort)) continue;
-      return isRefused(true)
-        ? reason('clients', 'run "shoal swarm update --firewall-match published-port" on a manager')
-        : reason('clients', 'remove its match on the output interface');
+      if (isRefused(match === 'published-port')) continue;
+      if (!isRefused(true)) return reason('clients', 'remove its match on the output interface');
+      if (match === 'unsupported') return reason('clients', 'match the port with --ctorigdstport, and no destination');
+      return reason('clients', 'run "shoal swarm update --firewall-match published-port" on a manager');
     }
+    if (familyOf(client[0]) !== family && isBan(drop)) continue;
     const addresses = familyOf(client[0]) === family ? client : anyClient[family];
     const delivered = { ...sent, hook: 'input', output: '', addresses, destination: onlyAddress(at.address) };
     if (refuses(ownChains, delivered, drop)) continue;
@@ -120,6 +120,12 @@ function bypassReason(chains: readonly Chain[], range: PortRange, at: Interface,
     return reason(`IPv${family} clients`, `${fix} on the node`);
   }
   return undefined;
+}
+
+/** A rule against certain IPv4 addresses, or a rate limit, is no reason to close a port over IPv6. */
+function isBan({ rule }: BlockingRule): boolean {
+  const selectsClients = /^(?:-s |--(?:src-range|ctorigsrc|match-set|rcheck|update|(?:conn|hash)limit-above) )/;
+  return rule?.conditions.some(({ text }) => selectsClients.test(text)) ?? false;
 }
 
 /** Sample clients, each with a rule that may refuse it. */

@@ -107,6 +107,12 @@ export class HostFirewall {
 
   constructor(private readonly options: HostFirewallOptions) {}
 
+  /** Whether the last scan has seen every change, and left nothing to confirm. Otherwise `filteredSubnets` should be called again soon. */
+  get isSettled(): boolean {
+    const isReported = this.lastFound.size === this.reported.size;
+    return isReported && this.failure === '' && this.options.changes?.() === this.changesAtRead;
+  }
+
   /** Subnets (CIDR) whose packets are dropped on Shoal's devices, such as 100.64.0.0/10 with Tailscale. Never rejects. */
   async filteredSubnets(): Promise<readonly string[]> {
     const { clock, log } = this.options;

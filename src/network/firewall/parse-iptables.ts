@@ -105,7 +105,7 @@ function parseCondition(word: string, value: string, isNegated: boolean): Condit
     const [mark = '0', mask = '0xffffffff'] = value.split('/');
     return condition(text, isNegated, (packets, at) => hasMark(BigInt(mark), BigInt(mask), packets, at));
   }
-  return condition(text, false, () => 'unknown');
+  return condition(text, isNegated, () => 'unknown');
 }
 
 /** Splits a line at spaces. Quoted words may contain spaces and escaped quotes. */

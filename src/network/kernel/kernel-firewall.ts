@@ -3,7 +3,7 @@ import type { Clock } from '../../model/async/clock.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { NetworkPeer } from '../../model/types.js';
 import { DockerUserChain } from '../firewall/docker-user-chain.js';
-import { withDockerUserRules } from '../firewall/docker-user-rules.js';
+import { type FirewallMatch, withDockerUserRules } from '../firewall/docker-user-rules.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { NftTables, type Rulesets } from '../tools/nft-tables.js';
 import { ForwardPolicies, type ForwardPolicy } from './forward-policies.js';
@@ -29,7 +29,7 @@ export class KernelFirewall {
   private readonly dockerUserChain: DockerUserChain;
   private readonly dockerUserChain6: DockerUserChain;
   /** The cluster's setting `shoal.firewall.match`; undefined while there are no rules. */
-  matchesPublishedPort: boolean | undefined;
+  private matchesPublishedPort: boolean | undefined;
 
   constructor(private readonly options: KernelFirewallOptions) {
     const { tools, clock, log, supportsIPv6, runExclusively } = options;
@@ -51,6 +51,13 @@ export class KernelFirewall {
     return this.tables.mayExist;
   }
 
+  /** What rules in DOCKER-USER see on this node. */
+  get match(): FirewallMatch | undefined {
+    if (this.matchesPublishedPort === undefined) return undefined;
+    if (!this.dockerUserChain.precedesEngine) return 'unsupported';
+    return this.matchesPublishedPort ? 'published-port' : 'task-port';
+  }
+
   /** Takes the cluster's setting from this node's peer entry. The rules of iptables come first: rewritten packets would not pass the engine's. */
   async configure(self: NetworkPeer | undefined): Promise<void> {
     const before = this.matchesPublishedPort;
@@ -60,8 +67,7 @@ export class KernelFirewall {
 
   /** Adds the chains of docker-user-rules.ts, if the cluster's setting asks for them. */
   withDockerUserRules(rules: Rulesets, balancesPorts: boolean): Rulesets {
-    const isWanted = this.matchesPublishedPort && this.dockerUserChain.precedesEngine;
-    return isWanted ? withDockerUserRules(rules, balancesPorts) : rules;
+    return this.match === 'published-port' ? withDockerUserRules(rules, balancesPorts) : rules;
   }
 
   async apply(rules: Rulesets, policies: ForwardPolicy[], isResync: boolean): Promise<void> {

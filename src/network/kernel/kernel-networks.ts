@@ -107,8 +107,8 @@ export class KernelNetworks {
   }
 
   /** See KernelFirewall. */
-  get firewallMatchesPublishedPort(): boolean | undefined {
-    return this.state.firewall.matchesPublishedPort;
+  get firewallMatch() {
+    return this.state.firewall.match;
   }
 
   /** A bridge of an overlay network on this node, as of the last synchronisation. */

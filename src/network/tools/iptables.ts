@@ -88,10 +88,12 @@ export class Iptables {
 
   /** Our rules are on both sides of the jump, so that RETURN lets a client in, and an administrator's rules keep their numbers. */
   private async acceptAroundUserRules(listing: readonly string[], matchesPublishedPort: boolean): Promise<void> {
-    const forward = rulesOf('FORWARD', listing);
-    const moved = await this.move('FORWARD', forward, acceptRule, (others) => others.indexOf(jumpRule) + 1);
+    let forward = rulesOf('FORWARD', listing);
+    // This one first: the other is then mostly in place, and clients lose packets while that is moved.
+    if (matchesPublishedPort)
+      forward = await this.move('FORWARD', forward, exemptRule, (others) => others.indexOf(jumpRule));
+    await this.move('FORWARD', forward, acceptRule, (others) => others.indexOf(jumpRule) + 1);
     if (!matchesPublishedPort) return this.acceptIn(dockerUserChain, listing, /^-j RETURN$/);
-    await this.move('FORWARD', moved, exemptRule, (others) => others.indexOf(jumpRule));
     // Engines before 28 put rules ahead of ours in FORWARD with every new network. They also end DOCKER-USER with RETURN, and only there is a rule
     // safe: at the very end it would hide those that are appended later.
     await this.move(dockerUserChain, rulesOf(dockerUserChain, listing), acceptRule, (others) =>

@@ -185,6 +185,14 @@ describe('the accept rule in DOCKER-USER', () => {
     assert.match(machine.said[0]!, /restart the engine/);
   });
 
+  it('reports a flush that has deleted the engine’s chain too', async () => {
+    const machine = new Machine(engine('-j RETURN'));
+    await machine.chain.ensureAccepted();
+    machine.nft.clear();
+    for (let scan = 0; scan < 2; scan++) await machine.chain.ensureAccepted();
+    assert.match(machine.chain.problem, /restart the engine/);
+  });
+
   it('reports no flush when the engine’s chain is out of reach for one scan', async () => {
     const machine = new Machine(engine('-j RETURN'));
     for (const isFlushed of [false, true, false, true]) {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { FirewallMatch } from '../../../../src/network/firewall/docker-user-rules.js';
 import { findBypasses, type ServedPort } from '../../../../src/network/firewall/find-bypasses.js';
 import { parseIptables } from '../../../../src/network/firewall/parse-iptables.js';
 
@@ -6,9 +7,13 @@ const inUserSpace: ServedPort = { owner: 'web', protocol: 'tcp', port: 8080, add
 const inKernel = { ...inUserSpace, forwarding: { targetPort: 80, hasRemoteTasks: true } };
 const closed = 'DOCKER-USER -p tcp -m tcp --dport 8080 -j DROP';
 
-function reasons(rules: string[], ports = [inUserSpace], { address = '192.0.2.1', matchesPublishedPort = true } = {}) {
+function reasons(
+  rules: string[],
+  ports = [inUserSpace],
+  { address = '192.0.2.1', match = 'published-port' as FirewallMatch } = {},
+) {
   const listing = ['-P INPUT ACCEPT', '-N DOCKER-USER', '-N bans', ...rules.map((rule) => `-A ${rule}`)];
-  const node = { ports, interfaces: [{ device: 'eth0', address }], matchesPublishedPort };
+  const node = { ports, interfaces: [{ device: 'eth0', address }], match };
   return findBypasses(parseIptables(listing, 'iptables'), node)
     .map(({ reason }) => reason)
     .join('\n');
@@ -51,9 +56,19 @@ describe('a rule in DOCKER-USER that clients bypass', () => {
     assert.match(reasons([closed, 'INPUT -j DROP'], [inKernel], { address: '2001:db8::1' }), /"ip6tables -I INPUT/);
   });
 
+  it('is found for IPv6 clients if it is an allow list, and not if it bans some IPv4 addresses', () => {
+    const overIPv6 = (match: string) =>
+      reasons([`DOCKER-USER ${match} -j DROP`], [inKernel], { address: '2001:db8::1' });
+    for (const match of ['-s 192.0.2.9/32', '--match-set some src']) {
+      assert.equal(overIPv6(match), '');
+      assert.match(overIPv6(`! ${match}`), /IPv6 clients/);
+    }
+  });
+
   it('is found in the kernel if it names Swarm’s bridge, or the published port in an older cluster', () => {
     assert.match(reasons(['DOCKER-USER -o docker_gwbridge -j DROP'], [inKernel]), /output interface/);
-    const older = { matchesPublishedPort: false };
+    const older = { match: 'task-port' } as const;
+    assert.match(reasons([closed], [inKernel], { match: 'unsupported' }), /--ctorigdstport/);
     assert.match(reasons([closed], [inKernel], older), /--firewall-match published-port/);
     assert.equal(reasons(['DOCKER-USER -m conntrack --ctorigdstport 8080 -j DROP'], [inKernel], older), '');
   });
