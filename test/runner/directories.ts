@@ -43,6 +43,9 @@ export const directories = {
   'real-programs': { packages: allPackages, micromamba: true },
   'failure-detection': { alone: true, packages: allPackages, micromamba: true },
   'heavy-load': { alone: true, packages: allPackages },
+  kernels: {
+    packages: ['ethtool:ethtool', 'mmdebstrap:mmdebstrap', 'python3:python3', 'qemu-system-x86_64:qemu-system-x86'],
+  },
   package: { packages: allPackages },
 } satisfies Record<string, Needs>;
 

@@ -1,5 +1,9 @@
 // The data planes' contract on the kernel's, in a network namespace of its own: test/integration/kernel-plane.full.test.ts runs it there.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { createLogger } from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { KernelDataPlane } from '../../../src/network/ingress/kernel-data-plane.js';
@@ -41,6 +45,33 @@ async function create() {
 
 describe('the kernel data plane', () => {
   dataPlaneContract(async () => (await create()).plane, { asked, servers, carriesBytes: false });
+});
+
+describe('a keep-alive client of a server whose headers are too long for the rules', () => {
+  it('moves to the next task after one more request', async () => {
+    const { plane } = await create();
+    const [port, agent] = [await freePort(), new http.Agent({ keepAlive: true })];
+    const tasks: http.Server[] = [];
+    const replaceTask = async (task: string) => {
+      const server = http.createServer((_, response) => response.setHeader('X', 'x'.repeat(900)).end(task));
+      server.keepAliveTimeout = 0;
+      tasks.push(server);
+      await once(server.listen(0, servers), 'listening');
+      await plane.apply([route(port, [{ task, port: (server.address() as AddressInfo).port }], {}, servers)]);
+    };
+    const post = async () =>
+      text((await once(http.request({ host: asked, port, agent, method: 'POST' }).end('x'), 'response'))[0]);
+    try {
+      await replaceTask('old');
+      await post();
+      await replaceTask('new');
+      assert.deepEqual([await post(), await post()], ['old', 'new']);
+    } finally {
+      agent.destroy();
+      for (const server of tasks) server.close();
+      await plane.close();
+    }
+  });
 });
 
 describe('half-closed connections in the kernel', () =>
