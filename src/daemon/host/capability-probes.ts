@@ -43,7 +43,9 @@ export class CapabilityProbes {
   async hasLongOffsets(): Promise<boolean> {
     const { tools } = this;
     if ('missing' in tools || this.#assumed.size > 0) return false;
-    return (await repeatUnfinished(() => longOffsetsUnsupportedReason(tools)).catch(messageOf)) === undefined;
+    const reason = await repeatUnfinished(() => longOffsetsUnsupportedReason(tools)).catch(messageOf);
+    if (reason !== undefined) this.runtime.log.info('draining reads the first 240 bytes of HTTP headers', { reason });
+    return reason === undefined;
   }
 
   #retryLater(tools: KernelTools, error: unknown): void {

@@ -27,7 +27,11 @@ export async function detectEncryptionSupport(
   { random, log, limitations }: Runtime,
 ): Promise<EncryptionSupport> {
   const obstacle =
-    'missing' in tools ? tools.missing : await repeatUnfinished(() => ipsecUnsupportedReason(tools)).catch(messageOf);
+    'missing' in tools
+      ? tools.missing
+      : await repeatUnfinished(() => ipsecUnsupportedReason(tools)).catch(
+          (error) => `its IPsec probe did not finish; restart the daemon (${messageOf(error)})`,
+        );
   if (obstacle === undefined && !('missing' in tools))
     return { tools, epoch: await repeatUnfinished(() => currentEpoch(tools, random)) };
   log.info('encrypted overlay networks are not supported on this node', { reason: obstacle });

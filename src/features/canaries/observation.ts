@@ -25,8 +25,8 @@ export class CanaryObservation {
   #lastMeasuredAt: number | undefined;
   #hadGap: boolean;
   #silentNodes: readonly string[] = [];
-  /** The former leader lacked a sample. */
-  readonly #wasUncounted: boolean;
+  /** A canary has had a connection whose requests were not counted. */
+  #wasUncounted: boolean;
 
   constructor(stored: CanaryStatus) {
     this.since = stored.ObservedSince;
@@ -43,6 +43,7 @@ export class CanaryObservation {
     this.#requests.add(load.tasks, canaryIDs);
     this.#connectionsOnly.add(load.connectionsOnly, canaryIDs);
     for (const id of load.connectionsOnlyNodes) this.#connectionsOnlyNodes.add(id);
+    this.#wasUncounted ||= canaryIDs.some((id) => load.connectionsOnly.has(id));
     this.#silentNodes = silentNodes;
     // All nodes balance alike, so any of them gives a fair sample. Without requests, those that are silent may have had them.
     const hasSample = silentNodes.length === 0 || (silentNodes.length < nodes && this.#requests.counts.Requests > 0);
@@ -58,8 +59,7 @@ export class CanaryObservation {
     // The requests of a gap may be lost, so having counted none does not show that there were none.
     const wasMissed =
       this.#hadGap && this.#measuredSince !== undefined && status.State === 'observing' && status.Requests === 0;
-    const uncounted = this.#wasUncounted ? sampleRequests_min : this.#connectionsOnly.counts.Requests;
-    const lacksSample = status.Requests < Math.min(uncounted, sampleRequests_min);
+    const lacksSample = this.#wasUncounted && status.Requests < sampleRequests_min;
     if (isInTheFuture(since, now) || (wasMissed && !lacksSample))
       return { ...status, ObservedSince: new Date(now).toISOString() };
     const isOver = now - since >= policy.duration_ms;

@@ -42,7 +42,8 @@ export class NodeConnections {
 
   readonly dialAddress = (address: string) => this.options.dialAddress?.(address) ?? address;
   readonly connectUsage = (node: Node) => openNodeUsage(this.endpointOf(node));
-  readonly connectLoad = (node: Node) => withLegacyReports(this.connectUsage(node), () => this.connectEngineOf(node));
+  readonly connectLoad = (node: Node) =>
+    withLegacyReports(this.connectUsage(node), this.view, () => this.connectEngineOf(node));
 
   /** A byte stream to the Docker Engine API of any node of the cluster. Throws `unavailable` when it cannot be reached. */
   async connectEngineOf(node: Node): Promise<Duplex> {

@@ -1,15 +1,22 @@
 import http from 'node:http';
 import type { Duplex } from 'node:stream';
 import { json } from 'node:stream/consumers';
+import { ingressPortKeys } from '../../model/service/published-ports.js';
+import type { View } from '../../store/view.js';
+import { routedPortsOf } from '../reconcile/routed-ports.js';
 import type { NodeLoadSource } from './node-usage-client.js';
 
 const timeout_ms = 4_000;
 
 /**
- * Before Linux 6.18, nodes up to version 0.3.0 count only connections, and do not say so. This adds `IsConnectionsOnly` to their reports, by the
+ * Before Linux 6.18, nodes up to version 0.3.0 count only connections in the kernel, and do not say so. This adds `IsConnectionsOnly` to their reports, by the
  * kernel version that their engine states. Reading fails while that is unknown.
  */
-export function withLegacyReports(source: NodeLoadSource, connectEngine: () => Promise<Duplex>): NodeLoadSource {
+export function withLegacyReports(
+  source: NodeLoadSource,
+  view: View,
+  connectEngine: () => Promise<Duplex>,
+): NodeLoadSource {
   let IsConnectionsOnly: boolean | undefined;
   return {
     async readLoad(request) {
@@ -18,12 +25,23 @@ export function withLegacyReports(source: NodeLoadSource, connectEngine: () => P
       const report = await source.readLoad({ ...request, OpenConnectionsOf });
       if (report.MarksConnectionsOnly || report.Tasks.length === 0) return report;
       IsConnectionsOnly ??= !countsRequests(await readKernelVersion(await connectEngine()));
-      return IsConnectionsOnly
-        ? { ...report, Tasks: report.Tasks.map((task) => ({ ...task, IsConnectionsOnly: true })) }
-        : report;
+      const isMarked = (serviceID: string) => IsConnectionsOnly === true && !bypassesKernelHttp(view, serviceID);
+      return {
+        ...report,
+        Tasks: report.Tasks.map((task) => ({ ...task, IsConnectionsOnly: isMarked(task.ServiceID) })),
+      };
     },
     close: () => source.close(),
   };
+}
+
+/** The service is published only by the HTTP proxy or over UDP, both of which those versions count on any kernel. */
+function bypassesKernelHttp(view: View, serviceID: string): boolean {
+  const service = view.get('Service', serviceID);
+  if (service === undefined) return false;
+  const ports = ingressPortKeys(service);
+  if (ports.some((port) => port.startsWith('tcp/'))) return false;
+  return ports.length > 0 || routedPortsOf(service, view.cluster()).size > 0;
 }
 
 function countsRequests(kernelVersion: string): boolean {

@@ -14,7 +14,7 @@ export const rateWindow_ms = 10_000;
 export interface ServiceLoad {
   /** By task, since the measurement began. They never go back, and stay while the task is in the store. */
   tasks: ReadonlyMap<string, RequestCounts>;
-  /** The same for traffic of which nodes could count only connections and refusals. It is not in `tasks`. */
+  /** The same for traffic of which nodes could count only connections and refusals. It is not in `tasks`. An open connection is enough for an entry. */
   connectionsOnly: ReadonlyMap<string, RequestCounts>;
   /** Ids of nodes with such traffic at present: `requestsPerSecond` may be too low. */
   connectionsOnlyNodes: readonly string[];

@@ -44,6 +44,7 @@ export class ServiceMeasurement {
       const total = totals.get(taskID) ?? { requests: 0, failed: 0 };
       const more = counterIncrease(before?.Requests, Requests);
       requests += more;
+      if (IsConnectionsOnly && more + OpenConnections === 0 && !totals.has(taskID)) continue;
       if (IsConnectionsOnly && more + OpenConnections > 0) hasUncountedRequests = true;
       totals.set(taskID, {
         requests: total.requests + more,

@@ -6,12 +6,17 @@ import { withLegacyReports } from '../../../src/manager/usage/legacy-load.js';
 import { ServiceMeasurement } from '../../../src/manager/usage/service-measurement.js';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import type { TaskTraffic } from '../../../src/model/types.js';
+import type { ServiceSpecInit, TaskTraffic } from '../../../src/model/types.js';
 import { NodeTraffic } from '../../../src/network/traffic/node-traffic.js';
+import type { View } from '../../../src/store/view.js';
 import { TestServer } from '../../helpers/net.js';
 
 /** What becomes of four replicas whose only node counts no request. With `engineVersion`, that node runs 0.3.0. */
-async function replicasWith(fields: Partial<TaskTraffic>, engineVersion?: object): Promise<number> {
+async function replicasWith(
+  fields: Partial<TaskTraffic>,
+  engineVersion?: object,
+  Spec: ServiceSpecInit = {},
+): Promise<number> {
   const engine = await TestServer.start((socket) =>
     socket.once('data', () => socket.end(`HTTP/1.0 200 OK\r\n\r\n${JSON.stringify(engineVersion)}`)),
   );
@@ -27,6 +32,7 @@ async function replicasWith(fields: Partial<TaskTraffic>, engineVersion?: object
       }),
       close() {},
     },
+    { get: () => complete('Service', { Spec }), cluster: () => undefined } as unknown as View,
     async () => connect(engine.port, '127.0.0.1'),
   );
   const { Tasks } = await source
@@ -50,6 +56,16 @@ describe('autoscaling by requests', () => {
     assert.equal(await replicasWith({}), 1);
     assert.equal(await replicasWith({ IsConnectionsOnly: true }), 4);
     assert.equal(await replicasWith({ IsConnectionsOnly: true, OpenConnections: 0 }), 0);
+  });
+
+  it('trusts a 0.3.0 node on any kernel for a service that publishes only UDP', async () => {
+    const publishing = (Protocol: string) =>
+      replicasWith(
+        {},
+        { KernelVersion: '6.1.0' },
+        { EndpointSpec: { Ports: [{ Protocol, PublishMode: 'ingress', PublishedPort: 80 }] } },
+      );
+    assert.deepEqual([await publishing('udp'), await publishing('tcp')], [1, 4]);
   });
 
   it('trusts the counts of a 0.3.0 node only from Linux 6.18 on', async () => {

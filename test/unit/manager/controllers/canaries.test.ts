@@ -114,7 +114,7 @@ describe('canaries', () => {
       of: () => ({ ...noLoad, connectionsOnly: tasks, connectionsOnlyNodes: ['node2'] }),
     });
     deploy();
-    pass(70, 5);
+    pass(70); // connections stay open, and no new one comes
     newLeader();
     pass(70);
     const [{ Code, NodeIDs } = assert.fail()] = status().Reasons;
