@@ -162,9 +162,25 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
       assert.deepEqual(await reachesAllTasks(on, clients.tcp('127.0.0.1', 8081)), [on.address]);
   });
 
+  it("show a task on the host's network the address of the proxy's node", async () => {
+    const labels = ['host=host.test', 'port=3000', 'certificate=off'].map((one) => `--label=shoal.http.${one}`);
+    const flags = '-d --no-resolve-image --name=host --network=host --constraint=node.hostname==node3 --env=NODE=node3';
+    const program = nodeProgram(server.replace('[80, 81]', '[3000]'));
+    await dockerOutput(host(0), 'service', 'create', ...flags.split(' '), ...labels, ...program);
+    await eventually(async () => {
+      const { stdout } = await outside([...'curl -s --noproxy * -m 3 -H Host:host.test'.split(' '), host(0).address]);
+      return stdout === `node3 ${host(0).address}\n` ? undefined : stdout;
+    });
+    await dockerOutput(host(0), 'service', 'rm', 'host');
+  });
+
   it('are reported as open for tasks of 0.3.0, until the suggested command has replaced them', async () => {
-    await statusShows(/anyone can reach.*shoal service update --force SERVICE/);
-    for (const name of ['old', 'new']) await shoalOutput(host(0), 'service', 'update', '--force', name);
+    await statusShows(/anyone can reach/);
+    await eventually(async () => {
+      const command = /anyone can reach.*?shoal (service update --force (?:old|new))/.exec(await statusText())?.[1];
+      if (command !== undefined) await shoalOutput(host(0), ...command.split(' '));
+      return command;
+    });
     await statusShows(/anyone can reach/, false);
   });
 

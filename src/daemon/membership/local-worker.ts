@@ -177,7 +177,7 @@ export function startLocalWorker(
     ...(hasTunnel &&
       kernel && {
         tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other),
-        hasTunnelTo: (other: string) => kernel.hasTunnelTo(other),
+        hasTunnelTo: (other: string) => kernel.hasTunnelTo(other) && !peers.isFailing(other),
       }),
   };
   const userSpace = ports.open({

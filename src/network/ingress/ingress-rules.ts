@@ -7,6 +7,7 @@ import {
   directReplyTable,
   nodeNumberMask,
   peerPairAddresses,
+  peerProbePort,
   tunnelAddress,
   tunnelAddresses,
   tunnelDevice,
@@ -220,9 +221,12 @@ export const directAccessRules = ['local_tasks', 'public_tasks'].map(
 );
 
 /** Tasks of public ports see the node's address when its user space connects to them: owners list that one among trusted proxies. */
-export function userSpaceSourceRules(self: NetworkPeer | undefined): string[] {
+export function userSpaceSourceRules(self: NetworkPeer | undefined, ingress: IngressConfig): string[] {
   if (self === undefined || self.Address.startsWith('127.')) return [];
-  const { first, last } = taskPortRanges.public;
+  // Without routes, peers do not send replies back through the tunnel.
+  if (ingress.routes.length === 0 && !ingress.otherRoutes?.length) return [];
+  // Tasks on the host's network have any port.
+  const [first, last] = [peerProbePort.tunnel + 1, taskPortRanges.public.last];
   return [
     `oifname "${tunnelDevice}" ip daddr @nodes meta l4proto { tcp, udp } th dport ${first}-${last}`,
     `oifname != "${portsNetwork.device}" ${taskTarget} @public_tasks`,

@@ -147,7 +147,7 @@ function baseChains(self: NetworkPeer | undefined, ingress: IngressConfig | unde
               `oifname "${portsNetwork.device}" ct status dnat masquerade`,
               `${ourConnections(snatFlag, snatFlag)} ${masquerade}`,
               `${ourConnections(0, virtualIPFlag)} ip daddr . th dport @plain masquerade`,
-              ...userSpaceSourceRules(self),
+              ...userSpaceSourceRules(self, ingress),
             ]),
         'ip saddr . ip daddr @itself masquerade',
         // A node that sends to a task of its own through another node would drop replies from its own address as forged.

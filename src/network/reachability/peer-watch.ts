@@ -71,6 +71,11 @@ export class PeerWatch {
       .map(([nodeID, { path }]) => ({ nodeID, address: path.address }));
   }
 
+  /** Whether probes of the peer get no response. */
+  isFailing(nodeID: string): boolean {
+    return this.failing.has(nodeID);
+  }
+
   /** Call with what the managers sent, once the kernel has the paths for it. */
   follow(routes: readonly Route[], topology: NetworkTopology): void {
     if (this.isClosed) return;
