@@ -38,7 +38,7 @@ describe('what becomes of a compose file', () => {
   const request = () =>
     containerConfig(
       task(),
-      { description: undefined } as Parameters<typeof containerConfig>[1],
+      { description: undefined, address: '192.0.2.1' } as Parameters<typeof containerConfig>[1],
       { Mounts: [], Binds: [] },
       [],
     );

@@ -19,11 +19,14 @@ describe('a connection to a name with several addresses', () => {
     await once(server.listen(0, '127.0.0.1'), 'listening');
     [attempts, abort] = [[], new AbortController()];
     Reflect.set(dns, 'lookup', async () => [4, 6].map((family) => ({ address: '127.0.0.1', family })));
+    const { port } = server.address() as AddressInfo;
     Socket.prototype.connect = function (this: Socket, ...args: unknown[]) {
+      // Clients of earlier test files may still reconnect in this process.
+      if ((args.flat()[0] as { port?: number }).port !== port) return Reflect.apply(connect, this, args);
       attempts.push({ socket: this, proceed: () => Reflect.apply(connect, this, args) });
       return this;
     };
-    dialled = dialTCP('both.test', (server.address() as AddressInfo).port, abort.signal);
+    dialled = dialTCP('both.test', port, abort.signal);
     await eventually(() => attempts.length === 2, 'both addresses are tried');
   });
   afterEach(() => {
