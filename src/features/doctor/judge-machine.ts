@@ -5,7 +5,12 @@ import type { MachineFacts } from '../../model/types.js';
 import { type DoctorResults, machineChecks, type NewFinding } from './results.js';
 
 /** Limitations that are mere notes until a service relies on them. */
-export const optionalCapabilities: readonly string[] = ['no-ipsec', 'disk-not-monitored', 'normal-priority'];
+export const optionalCapabilities: readonly string[] = [
+  'no-ipsec',
+  'disk-not-monitored',
+  'normal-priority',
+  'resolv-conf-unwritable',
+];
 
 export const openFirewallFix =
   'Allow this traffic, and save the rule. On a public interface, open ports only to the addresses of the nodes.';

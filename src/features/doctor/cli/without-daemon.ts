@@ -63,7 +63,10 @@ async function inspect(context: CommandContext, flags: string | undefined): Prom
       Code: 'daemon-misconfigured',
       Message: 'The Shoal daemon does not respond, and its configuration cannot be used',
       Cause: messageOf(error),
-      Fix: `Correct ${flags === undefined ? `SHOAL_FLAGS in ${flagsFile}` : 'the flags'}, and start the daemon.`,
+      Fix:
+        (error as NodeJS.ErrnoException).code === 'EACCES'
+          ? 'Run this command as root.'
+          : `Correct ${flags === undefined ? `SHOAL_FLAGS in ${flagsFile}` : 'the flags'}, and start the daemon.`,
     };
   }
 }

@@ -7,6 +7,9 @@ import { type DoctorResults, type NewFinding, pathChecks } from '../results.js';
 import type { NodePair, ProbedNode } from './measure-paths.js';
 import { probeKey, probeKinds, probeSizes } from './probe-packets.js';
 
+/** Linux removes all IPv6 addresses from an interface with a smaller MTU. */
+const ipv6MTU_min = 1280;
+
 /** What is wrong with one path. Equal faults at one node become one finding. */
 interface Fault extends Omit<NewFinding, 'Message'> {
   traffic: string;
@@ -172,7 +175,10 @@ function judgeMTU(pair: NodePair): Outcome {
     traffic: `Packets of ${FullSize} bytes`,
     at: from,
     Cause: `the path MTU is smaller than that of the interface: ${largest ? `the largest probe that arrived had ${largest}` : `it is below ${probeSizes.at(-1)}`} bytes`,
-    Fix: "Lower the MTU of the sender's interface, and save that in its network configuration.",
-    Command: largest && Interface ? `ip link set dev ${quoteShellWord(Interface)} mtu ${largest}` : '',
+    Fix: "Lower the MTU of the sender's interface, and save that in its network configuration. Overlay networks that are already on the node keep their MTU until you create them again. An MTU below 1280 turns off IPv6 on the interface.",
+    Command:
+      largest && largest >= ipv6MTU_min && Interface
+        ? `ip link set dev ${quoteShellWord(Interface)} mtu ${largest}`
+        : '',
   };
 }
