@@ -84,6 +84,7 @@ describe('what becomes of a compose file', () => {
       engine: { imageTaggedAt: async (image: string) => (image === 'present:latest' ? 1 : undefined) },
       images: {
         findCopy: async () => undefined,
+        prepare: async ({ name }: { name: string }) => name,
         obtain: async (image: string, auth: string) => `copy${pulled.push(`${image} ${auth}`)}`,
       },
     } as unknown as TaskContext;
