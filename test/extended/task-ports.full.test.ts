@@ -128,8 +128,14 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
   });
 
   it('are reached from nodes of both versions, and no task restarts in the upgrade', async () => {
-    const before = await taskIDs('old');
+    const first = await taskIDs('old');
     await upgrade(host(0));
+    assert.deepEqual(await taskIDs('old'), first);
+    await shoalOutput(host(0), 'service', 'update', '--force', 'old');
+    const before = await taskIDs('old');
+    assert.match(await dockerOutput(host(0), 'ps', '--format={{.Ports}}'), /->80\/tcp/, 'ports stay open until the owner closes them');
+    await statusShows(/anyone can reach.*shoal swarm update --task-ports closed/);
+    await shoalOutput(host(0), 'swarm', 'update', '--task-ports', 'closed');
     await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--subnet=172.30.0.0/24', 'blue');
     await create('new', 8081, '--network=blue');
     for (const port of [8080, 8081]) await servesEverywhere(port);

@@ -28,7 +28,7 @@ export function limitationProblems(view: View, nodes: readonly Node[], services:
     .flatMap((node) => unacceptedLimitations(node).map((one) => ({ ...one, node, services: affected(node, one) })))
     .filter((one) => one.services.length > 0 || limitationRow(one.Code).affects === undefined)
     .sort((a, b) => compareCodeUnits(nodeDisplayName(a.node), nodeDisplayName(b.node)));
-  return Array.from(groupBy(limited, ({ Code }) => Code).values(), limitationProblem);
+  return Array.from(groupBy(limited, ({ Code }) => Code).values(), (alike) => limitationProblem(view, alike));
 }
 
 function unacceptedLimitations({ Description, Spec, Status }: Node): NodeLimitation[] {
@@ -43,7 +43,7 @@ function servicesOn(view: View, node: Node): Service[] {
   return [...new Set(current.map(({ ServiceID }) => ServiceID))].flatMap((id) => view.get('Service', id) ?? []);
 }
 
-function limitationProblem(limited: readonly LimitedNode[]): Problem {
+function limitationProblem(view: View, limited: readonly LimitedNode[]): Problem {
   const { Code, Reason, node } = limited[0]!;
   const { effect, fix, command } = limitationRow(Code);
   const names = limited.map((one) => nodeDisplayName(one.node));
@@ -57,7 +57,7 @@ function limitationProblem(limited: readonly LimitedNode[]): Problem {
     Message: `${names[0]} ${effect}`,
     Details: `Cause: ${Reason.replace(/\.$/, '')}.${affects}${others}`,
     Remedy: `${fix} To accept this limitation on ${names[0]} instead, run "shoal node update --label-add ${acceptLabelOf(Code)}=true ${node.ID}".${command ? ' To fix it:' : ''}`,
-    Command: (services[0] && command?.(services[0])) ?? '',
+    Command: (services[0] && command?.(services[0], view.cluster())) ?? '',
     Facts: {
       limitation: Code,
       nodes: names.join(','),

@@ -1,3 +1,4 @@
+import { taskPortsLabel } from '../network/task-ports-label.js';
 import * as featureLabels from '../../features/labels.js';
 import { firewallMatchLabel } from '../network/firewall-match.js';
 import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
@@ -30,6 +31,7 @@ export const labelTable: readonly LabelRow[] = [
   volumeOverlapLabel,
   volumeLossLabel,
   firewallMatchLabel,
+  taskPortsLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,
   ...networkOptionLabels,

@@ -1,7 +1,9 @@
+import { clusterSetting } from '../labels/cluster-setting.js';
+import { taskPortsLabel } from '../network/task-ports-label.js';
 import { isAutoscaled, scaleLabelNames } from '../service/autoscaling.js';
 import { canaryPolicyOf } from '../service/canary-policy.js';
 import { ingressPortKeys } from '../service/published-ports.js';
-import type { Service } from '../types.js';
+import type { Cluster, Service } from '../types.js';
 
 /** Something that a node may be unable to do. `node inspect`, `shoal status` and docs/reference/limitations.md follow from these rows. */
 export interface LimitationRow {
@@ -9,8 +11,8 @@ export interface LimitationRow {
   effect: string;
   /** Whole sentences. */
   fix: string;
-  /** What fixes it for one affected service. */
-  command?(serviceName: string): string;
+  /** The next step of the fix, for one affected service. */
+  command?(serviceName: string, cluster: Cluster | undefined): string;
   /** Whether the service relies on it; left out: it is always a problem. `subjects`: what the node has named with its reason, such as ports or IDs of networks. */
   affects?(service: Service, subjects: readonly string[]): boolean;
   /** It concerns only services with a task on that node. */
@@ -107,8 +109,8 @@ const rows = {
   'task-ports-exposed': {
     effect:
       'has tasks that anyone can reach at a port from 32768 up, bypassing firewall rules for their published ports',
-    fix: 'Replace the tasks of each affected service, by updating it with --force.',
-    command: (name) => `shoal service update --force ${name}`,
+    fix: 'Make sure that the cluster has --task-ports closed, then replace the tasks of each affected service by updating it with --force.',
+    command: (name, cluster) => clusterSetting(taskPortsLabel, cluster) === 'open' ? 'shoal swarm update --task-ports closed' : `shoal service update --force ${name}`,
     affects: isNamedService,
     isLocal: true,
   },

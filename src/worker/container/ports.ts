@@ -33,10 +33,12 @@ export interface PortRange {
  * Shoal's rules are missing.
  */
 function boundTargetsLimit(task: Task, node: NodeReachability): number {
-  if (node.admitsBoundOnly) return engineBindings_max;
-  // No rule applies to 127.0.0.1, where other daemons of this machine connect. Each binding is a process.
-  return isLoopback(node.address) && !isOnPerNodeNetwork(task) ? 8 : 0;
+  if (node.admitsBoundOnly || (node.opensTaskPorts && !node.balancesInKernel)) return engineBindings_max;
+  return needsOpenPorts(node) && !isOnPerNodeNetwork(task) ? 8 : 0; // each binding is a process
 }
+
+/** No rule applies to 127.0.0.1, where other daemons of this machine connect. */
+const needsOpenPorts = (node: NodeReachability) => node.opensTaskPorts || isLoopback(node.address);
 
 /** Ports of the node that the kernel forwards to a task without the engine, by `<target port>/<protocol>`. */
 export type ForwardedPorts = ReadonlyMap<string, number>;
@@ -147,7 +149,7 @@ function unpublishedRange(protocol: string, { freeRange }: NodeReachability, usu
 function ingressBinding(ports: readonly PortConfig[], node: NodeReachability): { HostIp: string; HostPort: string }[] {
   const { freeRange = (_, within) => within, publicPorts = '' } = node;
   const protocol = protocolOf(ports[0]!);
-  const isOpen = isPublic(ports, node) && (!kernelForwards(node) || isLoopback(node.address));
+  const isOpen = isPublic(ports, node) && (!kernelForwards(node) || needsOpenPorts(node));
   const usual = isOpen ? defaultPublicPortRange : loopbackPortRange;
   const free = freeRange(protocol, usual);
   if (free === undefined && kernelForwards(node)) return [];
@@ -165,6 +167,8 @@ export interface NodeReachability {
   localAddress?: string;
   acceptsTunnelTraffic?: boolean;
   balancesInKernel?: boolean;
+  /** The cluster has `shoal.task-ports=open`. */
+  opensTaskPorts?: boolean;
   /** Default address of published ports; '' is every address. */
   publishAddress?: string;
   publicPorts?: string;

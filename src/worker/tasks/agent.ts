@@ -197,6 +197,7 @@ class NodeAgent implements Agent {
   assign(assignments: Assignments): void {
     if (this.stopped) return;
     const { files } = this.context;
+    this.ports.opensTaskPorts = !assignments.ClosesTaskPorts;
     files.assigned.assign(assignments.Full, assignments.Secrets, assignments.Configs);
     for (const task of assignments.Tasks) this.assignTask(task, assignments.Full);
     for (const id of assignments.RemovedTaskIDs) {

@@ -55,13 +55,15 @@ const keyOf = (target: string, port: number) => `${target.slice(target.indexOf('
  */
 export class NodePorts {
   private readonly tasks = new Map<string, TaskPorts>();
-  /** Tasks with a port that anyone can reach, though their replacements would have none. */
+  /** Tasks with a port that anyone can reach, though the node could do without it. */
   private readonly exposed = new Map<string, Task>();
   private readonly numbers = new PortNumbers();
   private published: WantedPorts = new Map();
   private shadowed: ShadowedPorts = new Map();
   /** Called when `setRoutes` would return something else. */
   onShadowedChange = () => {};
+  /** See NodeReachability. */
+  opensTaskPorts = false;
 
   constructor(private readonly options: NodePortsOptions) {}
 
@@ -129,7 +131,7 @@ export class NodePorts {
   private reportExposed(): void {
     const services = new Map([...this.exposed.values()].map(({ ServiceID, ServiceName }) => [ServiceID, ServiceName]));
     const names = abbreviatedList([...services.values()].sort());
-    const why = `tasks of ${names} were started by Shoal 0.3.0 or older, or while the node had no VXLAN tunnel`;
+    const why = `tasks of ${names} were started by Shoal 0.3.0 or older, with --task-ports open, or while the node had no VXLAN tunnel`;
     this.options.limitations?.set('task-ports-exposed', services.size > 0 ? why : undefined, [...services.keys()]);
   }
 

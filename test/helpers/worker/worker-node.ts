@@ -144,6 +144,7 @@ export class WorkerNode {
       Configs: (init.Configs ?? []).map((config) => complete('Config', config)),
       RemovedConfigIDs: [],
       DataPathKeys: null,
+      ClosesTaskPorts: true,
     });
   }
 }

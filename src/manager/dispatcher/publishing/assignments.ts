@@ -1,3 +1,5 @@
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
+import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { registryOf } from '../../../model/service/image-name.js';
@@ -85,7 +87,8 @@ export class AssignmentLedger {
     const hasChanged = Tasks.length + RemovedTaskIDs.length > 0;
     const files = hasChanged && dependsOnFiles ? this.dependencies(view) : noFiles();
     if (hasChanged) this.needsKeys = undefined;
-    return { Full: false, Tasks, RemovedTaskIDs, ...files, ...this.dataPathKeys(view) };
+    const ports = clusterSetting(taskPortsLabel, view.cluster()) === 'closed' && { ClosesTaskPorts: true };
+    return { Full: false, Tasks, RemovedTaskIDs, ...files, ...ports, ...this.dataPathKeys(view) };
   }
 
   private asShown(task: Task): Task {
