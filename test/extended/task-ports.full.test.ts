@@ -190,6 +190,19 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
     await statusShows(/anyone can reach/, false);
   });
 
+  it('are reached outside a blocked tunnel from user space, and status reports the tunnel', async () => {
+    await stopDaemon(host(1));
+    await nft(host(1), 'table inet provider { chain out { type filter hook output priority 0; udp dport 4789 drop; }; }');
+    try {
+      await host(1).startDaemon();
+      await statusShows(/cannot reach the tasks of some other nodes/);
+      await reachesAllTasks(undefined, clients.tcp(host(1).address, 8080));
+    } finally {
+      await nft(host(1), 'delete table inet provider');
+    }
+    await statusShows(/cannot reach the tasks/, false);
+  });
+
   it('are closed to other machines, also without the daemon and its rules', async () => {
     for (const on of [host(1), host(2)]) {
       const entries = [...(await nft(on, 'list map ip shoal inside')).matchAll(/(tcp|udp) \. (\d+) : (\S+)/g)];

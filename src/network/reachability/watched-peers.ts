@@ -34,8 +34,8 @@ export interface SendingNode {
 }
 
 /**
- * The peers whose loss would change where this node sends, by node id: those with a task of a published port or of a service on one of its networks,
- * if another node has such a task too.
+ * The peers that this node sends to, by node id: those with a task of a published port or of a service on one of its networks.
+ * A service's only task cannot be avoided, but status must tell if it is out of reach.
  */
 export function watchedPeers(
   routes: readonly Route[],
@@ -54,7 +54,7 @@ export function watchedPeers(
   };
   for (const route of routes) {
     const endpoints = route.Endpoints.filter((one) => isUsable(one, local));
-    for (const { NodeID, Host, ContainerAddress } of isSpread(endpoints) ? endpoints : []) {
+    for (const { NodeID, Host, ContainerAddress } of endpoints) {
       if (local.hasTunnel && ContainerAddress !== '') watchTunnel(NodeID);
       if (NodeID === local.nodeID || paths.has(NodeID) || !isOtherMachine(Host)) continue;
       const probe = { host: Host, port: peerProbePort.plain };
@@ -70,7 +70,7 @@ export function watchedPeers(
   const networkIDs = networksWithContainers(topology, local.nodeID);
   for (const { NetworkID, Endpoints } of topology.services.values()) {
     const serving = networkIDs.has(NetworkID) ? Endpoints.filter(({ Serving }) => Serving) : [];
-    if (isSpread(serving)) for (const { NodeID } of serving) watchTunnel(NodeID);
+    for (const { NodeID } of serving) watchTunnel(NodeID);
   }
   return paths;
 }
@@ -79,9 +79,6 @@ export function watchedPeers(
 export function isUsable({ NodeID, LocalOnly, ContainerAddress }: RouteEndpoint, local: SendingNode): boolean {
   return !LocalOnly || NodeID === local.nodeID || (local.hasTunnel && ContainerAddress !== '');
 }
-
-const isSpread = (endpoints: readonly { NodeID: string }[]) =>
-  endpoints.some(({ NodeID }) => NodeID !== endpoints[0]!.NodeID);
 
 const isOtherMachine = (host: string) => isIP(host) !== 0 && !host.startsWith('127.') && host !== '::1';
 

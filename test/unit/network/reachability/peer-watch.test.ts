@@ -115,6 +115,17 @@ describe('a node that cannot reach a peer', () => {
     assert.deepEqual(node.limitations.list(), []);
   });
 
+  it("reports a blocked tunnel to a service's only task", async () => {
+    const NetworkServices = [serviceOn('client', 0, [1]), serviceOn('db', 1, [2])];
+    for (const message of [{ Routes: [portOn(80, [2])] }, { NetworkServices }]) {
+      const node = new ProbingNode();
+      node.fate = ({ host }) => (host === '192.0.2.2' ? 'answered' : 'lost');
+      await node.receive(message);
+      await node.clock.advance(30_000);
+      assert.match(node.limitations.list()[0]!.Reason, /192\.0\.2\.2/);
+    }
+  });
+
   it('notices that only the tunnel has broken', async () => {
     const node = await busy();
     node.fate = ({ host }) => (host === '246.196.0.2' ? 'lost' : 'answered');
@@ -237,9 +248,9 @@ describe('the cost of probing peers', () => {
   };
   const hundred = { Peers: peersUpTo(100), Routes: [portOn(80, [...Array(101).keys()].slice(1))] };
 
-  it('is nothing, not even a timer, for services on one node and on networks that are not here', async () => {
-    const NetworkServices = [serviceOn('here', 0, [1]), serviceOn('one', 1, [2]), serviceOn('far', 2, [2, 3], 'other')];
-    const node = await busy({ Routes: [portOn(80, [3])], NetworkServices });
+  it('is nothing, not even a timer, for services on this node and on networks that are not here', async () => {
+    const NetworkServices = [serviceOn('here', 0, [1]), serviceOn('far', 2, [2, 3], 'other')];
+    const node = await busy({ Routes: [portOn(80, [1])], NetworkServices });
     assert.deepEqual([node.probes, node.clock.waiting], [[], 0]);
   });
 
