@@ -110,7 +110,7 @@ for (const plane of ['kernel', 'user-space']) {
     }
 
     /** Returns what answers at the host's public addresses. */
-    async function assertNothingElseAnswers(exceptions: readonly string[] = []): Promise<string[]> {
+    async function assertNothingElseAnswers(): Promise<string[]> {
       const allowed = [...documentedPorts(), ...published];
       const own: string[] = [];
       for (const address of [host().address, ipv6]) own.push(...(await scan('1-65535', address)));
@@ -119,11 +119,7 @@ for (const plane of ['kernel', 'user-space']) {
         ...own.filter((one) => !allowed.includes(one.split(' ')[1]!)),
         ...(await scan(innerPorts, ...routed)),
       ];
-      const dns = inner.map((address) => `${address} 297/tcp`);
-      assert.deepEqual(
-        others.filter((one) => !dns.includes(one)),
-        exceptions,
-      );
+      assert.deepEqual(others, []);
       return own.filter((one) => !inner.includes(one.split(' ')[0]!));
     }
 
@@ -171,6 +167,18 @@ for (const plane of ['kernel', 'user-space']) {
       await assertAsDocumented();
     });
 
+    it('lets its tasks connect to a neighbour, with and without the engine’s NAT', async () => {
+      const { namespace, address } = await containerOf(host(), 'plain');
+      const other = lab().hosts[1]!;
+      const connect = () =>
+        onHost(host(), `nsenter --net=${namespace} timeout 10 bash -c ': </dev/tcp/${other.address}/2377'`);
+      await connect();
+      await onHost(other, `ip route add ${address} via ${host().address}`);
+      await onHost(host(), `iptables -t nat -I POSTROUTING -s ${address} -j ACCEPT`);
+      await connect();
+      await onHost(other, `ip route del ${address}`);
+    });
+
     it('answers at the same ports after a reboot', async () => {
       await host().stop();
       await host().start();
@@ -184,14 +192,12 @@ for (const plane of ['kernel', 'user-space']) {
       await assertNothingElseAnswers();
     });
 
-    it('exposes only unpublished ports on the engine’s bridge when the engine’s rules are flushed too', async () => {
+    it('answers at no other port when the engine’s rules are flushed too', async () => {
       await onHost(host(), 'nft flush ruleset');
-      const unguarded: string[] = [];
-      for (const name of ['plain', 'loopback', 'site']) {
-        const { address } = await containerOf(host(), name);
-        unguarded.push(`${address} 81/tcp`, ...(name === 'plain' ? [] : [`${address} 81/udp`]));
-      }
-      await assertNothingElseAnswers(unguarded.sort());
+      await assertNothingElseAnswers();
+      await host().startDaemon();
+      await serves();
+      await assertAsDocumented();
     });
   });
 }

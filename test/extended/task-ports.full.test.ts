@@ -133,7 +133,11 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
     assert.deepEqual(await taskIDs('old'), first);
     await shoalOutput(host(0), 'service', 'update', '--force', 'old');
     const before = await taskIDs('old');
-    assert.match(await dockerOutput(host(0), 'ps', '--format={{.Ports}}'), /->80\/tcp/, 'ports stay open until the owner closes them');
+    assert.match(
+      await dockerOutput(host(0), 'ps', '--format={{.Ports}}'),
+      /->80\/tcp/,
+      'ports stay open until the owner closes them',
+    );
     await statusShows(/anyone can reach.*shoal swarm update --task-ports closed/);
     await shoalOutput(host(0), 'swarm', 'update', '--task-ports', 'closed');
     await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--subnet=172.30.0.0/24', 'blue');
@@ -192,7 +196,10 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
 
   it('are reached outside a blocked tunnel from user space, and status reports the tunnel', async () => {
     await stopDaemon(host(1));
-    await nft(host(1), 'table inet provider { chain out { type filter hook output priority 0; udp dport 4789 drop; }; }');
+    await nft(
+      host(1),
+      'table inet provider { chain out { type filter hook output priority 0; udp dport 4789 drop; }; }',
+    );
     try {
       await host(1).startDaemon();
       await statusShows(/cannot reach the tasks of some other nodes/);

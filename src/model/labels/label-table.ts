@@ -1,7 +1,7 @@
-import { taskPortsLabel } from '../network/task-ports-label.js';
 import * as featureLabels from '../../features/labels.js';
 import { firewallMatchLabel } from '../network/firewall-match.js';
 import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
+import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
 import { containerOptions } from '../service/container-options/container-options.js';

@@ -110,7 +110,10 @@ const rows = {
     effect:
       'has tasks that anyone can reach at a port from 32768 up, bypassing firewall rules for their published ports',
     fix: 'Make sure that the cluster has --task-ports closed, then replace the tasks of each affected service by updating it with --force.',
-    command: (name, cluster) => clusterSetting(taskPortsLabel, cluster) === 'open' ? 'shoal swarm update --task-ports closed' : `shoal service update --force ${name}`,
+    command: (name, cluster) =>
+      clusterSetting(taskPortsLabel, cluster) === 'open'
+        ? 'shoal swarm update --task-ports closed'
+        : `shoal service update --force ${name}`,
     affects: isNamedService,
     isLocal: true,
   },

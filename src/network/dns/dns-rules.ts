@@ -51,12 +51,13 @@ function divertingChains(diversions: readonly Diversion[]): Record<string, RuleC
   const divert = (one: Diversion) =>
     `${from(one)} ip daddr ${one.server} ${toPort(dnsPort)} dnat to ${one.gateway}:${gatewayDnsPort}`;
   return {
-    /** The host's firewall would usually drop the queries. */
+    /** The host's firewall would usually drop the queries. Without one, a neighbour could route to a gateway. */
     naming: {
       hook: 'type filter hook input priority -10; policy accept',
-      rules: ['iifname "shl*"', ...diversions.map(from)].map(
-        (one) => `${one} ${toPort(gatewayDnsPort)} ${acceptPacket}`,
-      ),
+      rules: [
+        ...['iifname "shl*"', ...diversions.map(from)].map((one) => `${one} ${toPort(gatewayDnsPort)} ${acceptPacket}`),
+        `${toPort(gatewayDnsPort)} iifname != "lo" ip daddr @subnets drop`,
+      ],
     },
     ...(diversions.length > 0 && {
       dns_diverted: { hook: 'type nat hook prerouting priority -115; policy accept', rules: diversions.map(divert) },

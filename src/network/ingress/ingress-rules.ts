@@ -109,11 +109,8 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     ports: mapOf('type inet_proto . inet_service : verdict', ports),
     refused: mapOf('type inet_service : counter', refused),
     ports_at: mapOf('type ipv4_addr . inet_proto . inet_service : verdict', portsAt),
-    local_tasks: setOf('ipv4_addr . inet_proto . inet_service', taskTargets(ingress.tunnelOnlyDnat)),
-    public_tasks: setOf(
-      'ipv4_addr . inet_proto . inet_service',
-      taskTargets(ingress.localDnat, ingress.containerPorts ?? []),
-    ),
+    task_addresses: setOf('ipv4_addr', taskAddresses(ingress)),
+    public_tasks: setOf('ipv4_addr . inet_proto . inet_service', publicTasks(ingress)),
     loopback_ports: setOf('inet_proto . inet_service', loopbackPorts(ingress)),
     inside: mapOf(containerByPort, ingress.localDnat),
     inside_tunnel: mapOf(containerByPort, ingress.tunnelOnlyDnat ?? new Map<string, string>()),
@@ -177,14 +174,17 @@ function shadowedPorts({ shadowed }: IngressConfig): Map<string, string> {
   return new Map([...(shadowed ?? [])].map(([id, address]) => [`${address} . ${id.replace('/', ' . ')}`, '']));
 }
 
-/** `<address> . <protocol> . <port>` of the containers that these ports lead to. */
-function taskTargets(
-  dnat: ReadonlyMap<string, string> = new Map(),
-  ports: Iterable<string> = dnat.keys(),
-): Map<string, string> {
+/** Of the containers that local DNAT leads to. */
+function taskAddresses({ localDnat, tunnelOnlyDnat, containerPorts = [] }: IngressConfig): Map<string, string> {
+  const targets = [...containerPorts.map((port) => localDnat.get(port)!), ...(tunnelOnlyDnat?.values() ?? [])];
+  return new Map(targets.map((target) => [target.slice(0, target.indexOf(' ')), '']));
+}
+
+/** `<address> . <protocol> . <port>` of the containers behind ports that are not local-only. */
+function publicTasks({ localDnat, containerPorts = [] }: IngressConfig): Map<string, string> {
   return new Map(
-    [...ports].map((key) => {
-      const [protocol, [address, port]] = [key.split(' ')[0], dnat.get(key)!.split(' . ')];
+    containerPorts.map((key) => {
+      const [protocol, [address, port]] = [key.split(' ')[0], localDnat.get(key)!.split(' . ')];
       return [`${address} . ${protocol} . ${port}`, ''];
     }),
   );
@@ -212,13 +212,13 @@ function pairAddressNumbers(direct: DirectPeers | undefined): [string, number][]
 /** Routes the reply back through the node that the client connected to: its number is in the connection's mark (reply-routing.ts). */
 const replyThroughPeer = `ct direction reply ${ourConnections(0, virtualIPFlag)} ct mark & ${formatMark(nodeNumberMask)} != 0 meta mark set ct mark`;
 
-const taskTarget = 'ip daddr . meta l4proto . th dport';
 const notRedirected = 'ct status & dnat == 0';
 
-/** Engines before 28 may accept what a neighbour routes straight to a container's address. */
-export const directAccessRules = ['local_tasks', 'public_tasks'].map(
-  (set) => `${notRedirected} ct state new iifname != @engine oifname @engine ${taskTarget} @${set} drop`,
-);
+/** A neighbour can route straight to a container's address. Engines before 28 may accept that, and so does any engine whose rules were flushed. */
+export const directAccessRule = `${notRedirected} ct state new iifname != @engine oifname @engine ip daddr @task_addresses drop`;
+
+/** Replies to a task on a bridge without NAT, which kernel/forward-policies.ts would take for direct access. */
+export const repliesToTasks = 'ct direction reply ct status & snat == 0 ip daddr @task_addresses';
 
 /** Tasks of public ports see the node's address when its user space connects to them: owners list that one among trusted proxies. */
 export function userSpaceSourceRules(self: NetworkPeer | undefined, ingress: IngressConfig): string[] {
@@ -229,7 +229,7 @@ export function userSpaceSourceRules(self: NetworkPeer | undefined, ingress: Ing
   const [first, last] = [peerProbePort.tunnel + 1, taskPortRanges.public.last];
   return [
     `oifname "${tunnelDevice}" ip daddr @nodes meta l4proto { tcp, udp } th dport ${first}-${last}`,
-    `oifname != "${portsNetwork.device}" ${taskTarget} @public_tasks`,
+    `oifname != "${portsNetwork.device}" ip daddr . meta l4proto . th dport @public_tasks`,
   ].map((toTask) => `${notRedirected} ${toTask} fib saddr type local snat to ${self.Address}`);
 }
 

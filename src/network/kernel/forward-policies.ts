@@ -2,7 +2,6 @@ import { messageOf } from '../../model/errors.js';
 import { type AddressFamily, contains, formatBlock, parseIP } from '../../model/network/ip.js';
 import { segmentsOf, subnetsOf } from '../../model/network/subnets.js';
 import type { Runtime } from '../../model/runtime.js';
-import { engineBindings_max } from '../../model/service/published-ports.js';
 import type { Network } from '../../model/types.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { formatMark } from '../tools/nft-ruleset.js';
@@ -25,13 +24,17 @@ export interface ForwardPolicy {
 
 const anyAddress = { 4: '0.0.0.0/0', 6: '::/0' } as const;
 
-/** The policies for the networks on this node. `taskTargets`: `<address> . <protocol> . <port>` of its tasks. Pure. */
+/** The policies for the networks on this node, and for the IPv4 addresses of its tasks. Pure. */
 export function forwardPolicies(
   localNetworks: readonly Network[],
-  taskTargets: readonly string[],
+  taskAddresses: readonly string[],
   families: readonly AddressFamily[],
 ): ForwardPolicy[] {
   const policies: ForwardPolicy[] = [];
+  const overlays = localNetworks.flatMap((network) => subnetsOf(network));
+  const otherTasks = taskAddresses.filter(
+    (address) => !overlays.some(({ block }) => contains(block, parseIP(address)!)),
+  );
   for (const family of families) {
     const any = anyAddress[family];
     const add = (action: ForwardPolicy['action'], from: string, to: string) =>
@@ -47,21 +50,11 @@ export function forwardPolicies(
         if (network.Spec?.Internal) add('block', subnet, any);
       }
     }
+    if (family === 4) for (const address of otherTasks) add('block', any, `${address}/32`);
     if (policies.some(({ selector }) => selector.includes(any))) {
       const mark = `mark ${formatMark(acceptMark)} mask ${formatMark(markMask)}`;
       policies.push({ selector: `src ${any} dst ${any}`, mark, action: 'allow' });
     }
-  }
-  const targets = [...new Set(taskTargets)].map((task) => task.split(' . '));
-  const counts = new Map<string | undefined, number>();
-  for (const [address] of targets) counts.set(address, (counts.get(address) ?? 0) + 1);
-  const blocked = localNetworks.flatMap((network) => subnetsOf(network));
-  for (const [address, protocol, port] of targets) {
-    // The engine has opened none of these ports, and every forwarded packet would be compared with thousands of policies.
-    if (counts.get(address)! > engineBindings_max) continue;
-    if (blocked.some(({ block }) => contains(block, parseIP(address!)!))) continue;
-    const selector = `src ${anyAddress[4]} dst ${address}/32 proto ${protocol} dport ${port}`;
-    policies.push({ selector, mark: '', action: 'block' });
   }
   return policies;
 }

@@ -214,10 +214,8 @@ export class KernelState {
   }
 
   private desiredPolicies(localNetworks: readonly Network[], { ipv4 }: Rulesets): ForwardPolicy[] {
-    const targets = ['local_tasks', 'public_tasks'].flatMap((name) => [
-      ...(ipv4.sets.get(name)?.elements.keys() ?? []),
-    ]);
-    return forwardPolicies(localNetworks, targets, this.hostIPv6.isAvailable ? [4, 6] : [4]);
+    const tasks = [...(ipv4.sets.get('task_addresses')?.elements.keys() ?? [])];
+    return forwardPolicies(localNetworks, tasks, this.hostIPv6.isAvailable ? [4, 6] : [4]);
   }
 
   private overlayInputs(

@@ -4,10 +4,11 @@ import type { Network, NetworkPeer } from '../../model/types.js';
 import { encryptedPort } from '../encryption/encrypting-peers.js';
 import { directRoutingRules, noDirectRoutingRules } from '../ingress/direct-routing/direct-routing-rules.js';
 import {
-  directAccessRules,
+  directAccessRule,
   type IngressConfig,
   ingressChains,
   ingressElements,
+  repliesToTasks,
   userSpaceSourceRules,
 } from '../ingress/ingress-rules.js';
 import { keepAliveCloseElements } from '../ingress/transitions/http-keepalive-close.js';
@@ -132,8 +133,9 @@ function baseChains(self: NetworkPeer | undefined, ingress: IngressConfig | unde
   return {
     ...(ingress === undefined ? chainsWithoutIngress : ingressChains(self, ingress, directRouting)),
     ...sharedChains(4, {
-      before: [...(ingress === undefined ? [] : directAccessRules), ...directRouting.forward.before],
+      before: [...(ingress === undefined ? [] : [directAccessRule]), ...directRouting.forward.before],
       after: directRouting.forward.after,
+      admitted: ingress === undefined ? [] : [repliesToTasks],
     }),
     ...directRouting.chains,
     ...sourceChain(self),

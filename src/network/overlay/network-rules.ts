@@ -124,16 +124,16 @@ const neighbours = `icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ${ac
 /**
  * `forward` decides about all packets from or to overlay networks. Docker's own chains come later, and accept packets with our mark by one rule in
  * DOCKER-USER. Packets to a virtual IP without tasks are rejected first, so that clients get an answer at once. `before` and `after`: rules around
- * the one that accepts published ports.
+ * the one that accepts published ports. `admitted`: further matches for the chain `admit`.
  */
-export function sharedChains(family: AddressFamily, { before, after }: typeof noMore = noMore) {
+export function sharedChains(family: AddressFamily, { before, after, admitted }: typeof noMore = noMore) {
   const { ip } = nftFamily[family];
   const admit = `meta mark & ${formatMark(markMask)} != ${formatMark(acceptMark)} meta mark set ${formatMark(acceptMark)}`;
   return {
     /** Marks packets that `forward` is to decide about. While these rules are missing, the kernel drops them (kernel/forward-policies.ts). */
     admit: {
       hook: 'type filter hook prerouting priority -90; policy accept',
-      rules: [`${ip} daddr @subnets ${admit}`, `iifname @internal ${admit}`],
+      rules: [`${ip} daddr @subnets`, 'iifname @internal', ...admitted].map((match) => `${match} ${admit}`),
     },
     /** Packets to this node itself must not have the mark: firewalls accept it. Probes of peers are answered before a firewall can drop them. */
     delivered: {
@@ -179,4 +179,4 @@ const notAdmitted = `meta mark ${formatMark(acceptMark)} meta mark set 0x0`;
 
 const answerProbe = `iifname "${tunnelDevice}" tcp dport ${peerProbePort.tunnel} reject with tcp reset`;
 
-const noMore: { before: readonly string[]; after: readonly string[] } = { before: [], after: [] };
+const noMore: Record<'before' | 'after' | 'admitted', readonly string[]> = { before: [], after: [], admitted: [] };

@@ -107,7 +107,12 @@ export class TaskContainer {
     const freeRange = (protocol: string, within: PortRange) =>
       this.context.ports.freeRange(this.task, protocol, within);
     const admitsBoundOnly = attached.length === 0 && this.context.filtersByNftables();
-    const reach = { ...this.context.node, freeRange, admitsBoundOnly, opensTaskPorts: this.context.ports.opensTaskPorts };
+    const reach = {
+      ...this.context.node,
+      freeRange,
+      admitsBoundOnly,
+      opensTaskPorts: this.context.ports.opensTaskPorts,
+    };
     const config = containerConfig(task, { ...reach, description: node }, files, attached);
     const { Mounts = [] } = config.HostConfig;
     if (Mounts.some(({ Type }) => Type === 'image'))

@@ -1,6 +1,6 @@
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
-import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
+import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';

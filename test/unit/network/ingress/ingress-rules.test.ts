@@ -129,7 +129,7 @@ describe('published ports in the kernel', () => {
     const keys = (name: string) => [...sets.get(name)!.elements.keys()];
     assert.deepEqual(keys('ports'), []);
     assert.deepEqual(keys('ports_at'), ['192.168.1.5 . tcp . 8080']);
-    assert.deepEqual(keys('local_tasks'), ['172.17.0.2 . tcp . 80']);
+    assert.deepEqual(keys('task_addresses'), ['172.17.0.2']);
     assert.deepEqual(keys('loopback_ports'), ['tcp . 8080', 'tcp . 61000']);
     assert.deepEqual([keys('inside'), keys('inside_tunnel')], [[], ['tcp . 61000']]);
     const all = ipv4Ruleset(items, 'node1', [], ingress([{ ...db, HostIPs: ['0.0.0.0'] }])).sets;

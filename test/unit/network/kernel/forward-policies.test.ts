@@ -13,7 +13,7 @@ const network = (number: number, Spec: object, ...subnets: string[]) =>
     Spec,
     IPAMOptions: { Configs: subnets.map((Subnet) => ({ Subnet, Gateway: Subnet.replace(/0\/\d+$/, '1') })) },
   });
-const localTasks = ['172.17.0.3 . tcp . 80'];
+const localTasks = ['172.17.0.3'];
 const marked = 'mark 0x53000000 mask 0xff000000';
 
 /** As `ip xfrm policy list` shows them, among one of another program and one of an encrypted network. */
@@ -34,7 +34,7 @@ describe('policies that isolate networks while nftables rules are missing', () =
   it('let nothing into a network but its own packets, and nothing out of an internal one', () => {
     const policies = forwardPolicies(
       [network(1, {}, '10.0.0.0/24', '10.1.0.0/24'), network(2, { Internal: true }, '10.0.1.0/24')],
-      ['10.0.0.2 . tcp . 80'], // needs no policy of its own
+      ['10.0.0.2'], // needs no policy of its own
       [4, 6],
     );
     const of = (kind: string) => policies.filter(({ action }) => action === kind).map(({ selector }) => selector);
@@ -56,7 +56,8 @@ describe('policies that isolate networks while nftables rules are missing', () =
 
   it('protect the ports of tasks, and are none without either', () => {
     assert.deepEqual(forwardPolicies([], localTasks, [4]), [
-      { selector: 'src 0.0.0.0/0 dst 172.17.0.3/32 proto tcp dport 80', mark: '', action: 'block' },
+      { selector: 'src 0.0.0.0/0 dst 172.17.0.3/32', mark: '', action: 'block' },
+      { selector: 'src 0.0.0.0/0 dst 0.0.0.0/0', mark: marked, action: 'allow' },
     ]);
     assert.deepEqual(forwardPolicies([], [], [4, 6]), []);
   });
