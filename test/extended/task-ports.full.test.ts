@@ -217,7 +217,8 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
       await outside(['ip', 'route', 'replace', '172.16.0.0/12', 'via', on.address]);
       const commands = entries.flatMap(([, protocol, port, container]) => {
         const client = clients[protocol as 'tcp' | 'udp'];
-        return [client(on.address, Number(port)), client(container!, 80)];
+        const isOnHost = container === on.address; // the removed task's entry lingers, and port 80 is the proxy's
+        return [client(on.address, Number(port)), ...(isOnHost ? [] : [client(container!, 80)])];
       });
       const responses = async () => (await Promise.all(commands.map(outside))).map(({ stdout }) => stdout).join('');
       assert.equal(await responses(), '', on.name);
