@@ -43,7 +43,7 @@ function findClosedPort(chains: readonly Chain[], port: string): FirewallObstacl
     .filter((address) => familyOf(address) === 4 && !isLoopback(formatIP(address)));
   const sources = [anySource, ...new Set(named.map(formatIP))].slice(0, sources_max);
   const blocked = Object.entries(networkInterfaces())
-    .flatMap(([name, all = []]) => (/^(lo$|docker|br-)/.test(name) ? [] : all.slice(0, 1)))
+    .flatMap(([name, all = []]) => (/^(lo$|docker|br-|sh)/.test(name) ? [] : all.slice(0, 1)))
     .flatMap(({ address }) =>
       sources.map((one) => findBlockedPorts(chains, { address, peers: [one], ports: [port] })[0]),
     );
@@ -55,17 +55,16 @@ function findClosedPort(chains: readonly Chain[], port: string): FirewallObstacl
   };
 }
 
-/** The rule that drops this traffic, if the rules tell. */
+/** The rule that drops this traffic, if the rules tell. Without sources: the one that closes the port to every future peer. */
 export async function findFirewallRule(
   { Port, Sources }: FirewallQuery,
   local: LocalAddresses,
+  tools = systemTools,
 ): Promise<FirewallObstacle> {
+  const chains = ofFamily(await listFirewall(tools), 4);
+  if (Sources.length === 0) return findClosedPort(chains, Port) ?? { Effect: '', Rule: '', Command: '' };
   const address = Port.endsWith('/tcp') ? local.address : local.dataPathAddress;
-  const [found] = findBlockedPorts(ofFamily(await listFirewall(systemTools), 4), {
-    address,
-    peers: Sources,
-    ports: [Port],
-  });
+  const [found] = findBlockedPorts(chains, { address, peers: Sources, ports: [Port] });
   return { Effect: '', Rule: found?.rule ?? '', Command: found?.remedy ?? '' };
 }
 

@@ -1,5 +1,6 @@
 import { findClusterProblems, type ManagerFacts } from '../../manager/status/cluster-problems.js';
 import type { Clock } from '../../model/async/clock.js';
+import { waitAtMost } from '../../model/async/pause.js';
 import { withTimeLimit } from '../../model/async/time-limit.js';
 import { messageOf } from '../../model/errors.js';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
@@ -29,8 +30,10 @@ export interface DiagnosedCluster extends Pick<Runtime, 'clock' | 'random'> {
 const nodes_max = 20;
 const inspect_ms_max = 20_000;
 const findRule_ms_max = 2_000;
+const findClosedPorts_ms_max = 8_000;
+const reinspect_ms = 2_000;
 
-/** Checks the nodes and the paths between them within 22 s. With `focus`, only that node and the paths to and from it. */
+/** Checks the nodes and the paths between them within 28 s. With `focus`, only that node and the paths to and from it. */
 export async function diagnoseCluster(cluster: DiagnosedCluster, focus?: Node): Promise<Diagnosis> {
   const { view, clock, random } = cluster;
   const members = [...view.list('Node')];
@@ -44,12 +47,23 @@ export async function diagnoseCluster(cluster: DiagnosedCluster, focus?: Node): 
   const DataPathPort = view.cluster()?.DataPathPort || dataPathPort_default;
   const usesEncryption = [...view.list('Network')].some(isEncrypted);
   const noted = optionalCapabilities.filter((code) => code !== 'no-ipsec' || !usesEncryption);
-  if (members.length === nodes.length) noted.push('peers-unreachable'); // the probes are newer, and name the cause
   const results = new DoctorResults();
+  const deadline_ms = clock.monotonic() + inspect_ms_max;
+  const timeLeft_ms = () => Math.round(deadline_ms - clock.monotonic());
+  const inspect = ({ client }: ProbedNode) =>
+    client && withTimeLimit(clock, timeLeft_ms(), client.Inspect({ DataPathPort })).catch(messageOf);
+  /** A node reports unreachable peers for some seconds after a repair, so that counts only if it lasts. */
+  const confirmFacts = async (one: ProbedNode, facts: MachineFacts | string | undefined) => {
+    if (typeof facts !== 'object' || hasFailedPath(results, one)) return facts;
+    while (facts.Limitations.some(({ Code }) => Code === 'peers-unreachable') && timeLeft_ms() > reinspect_ms) {
+      await waitAtMost(clock, reinspect_ms, () => {});
+      const later = await inspect(one);
+      if (typeof later === 'object') facts.Limitations = later.Limitations;
+    }
+    return facts;
+  };
   try {
-    const inspections = judged.map(
-      ({ client }) => client && withTimeLimit(clock, inspect_ms_max, client.Inspect({ DataPathPort })).catch(messageOf),
-    );
+    const inspections = judged.map(inspect);
     if (pairs.length === 0)
       results.addUnchecked([...pathChecks, 'clock'], 'skipped', '', 'the cluster has only one node');
     else {
@@ -57,8 +71,12 @@ export async function diagnoseCluster(cluster: DiagnosedCluster, focus?: Node): 
       judgePaths(results, pairs, usesEncryption);
       judgeClocks(results, nodes, judged);
     }
+    const facts = await Promise.all(
+      judged.map(async (one, at) => (one.silence ? undefined : confirmFacts(one, await inspections[at]))),
+    );
     for (const [at, one] of judged.entries())
-      judgeNode(results, one, one.silence ? undefined : await inspections[at], noted);
+      judgeNode(results, one, facts[at], hasFailedPath(results, one) ? [...noted, 'peers-unreachable'] : noted);
+    if (members.length === 1) await noteClosedPorts(results, nodes[0]!, DataPathPort, clock);
     judgeClusterState(results, cluster, focus);
     if (members.length > nodes.length) {
       const reason = `only a random sample of ${nodes.length} of ${members.length} nodes was checked; --node selects one`;
@@ -70,6 +88,41 @@ export async function diagnoseCluster(cluster: DiagnosedCluster, focus?: Node): 
   } finally {
     for (const { client } of nodes) client?.close?.();
   }
+}
+
+/** If so, a finding names the cause of its unreachable peers. */
+function hasFailedPath({ diagnosis }: DoctorResults, { name }: ProbedNode): boolean {
+  return diagnosis.Checks.some(
+    ({ Name, State, Node, From }) =>
+      State === 'failed' && ['cluster-port', 'tunnel'].includes(Name) && [Node, From].includes(name),
+  );
+}
+
+/** Nobody can send probes to the only node, so its firewall rules must tell whether a second one could join. */
+async function noteClosedPorts(
+  results: DoctorResults,
+  { name, client, clusterAddress }: ProbedNode,
+  dataPathPort: number,
+  clock: Clock,
+): Promise<void> {
+  const isReadable = results.diagnosis.Checks.some(
+    ({ Name, State }) => Name === 'firewall' && ['ok', 'failed'].includes(State),
+  );
+  if (!client || !isReadable || clusterAddress === '') return;
+  const ports = [`${clusterAddress.split(':').at(-1)}/tcp`, `${dataPathPort}/udp`];
+  const searches = ports.map(async (Port) => ({ Port, ...(await client.FindFirewallRule({ Port, Sources: [] })) }));
+  const found = await withTimeLimit(clock, findClosedPorts_ms_max, Promise.all(searches)).catch(messageOf);
+  if (typeof found === 'string') return results.addCheck('firewall', 'unknown', name, found);
+  const closed = found.filter(({ Rule }) => Rule !== '');
+  if (closed.length === 0) return;
+  results.addFinding(name, {
+    Code: 'firewall-drops',
+    Severity: 'note',
+    Message: `The firewall of ${name} closes ${closed.map(({ Port }) => Port).join(' and ')}, which a second node would need`,
+    Cause: [...new Set(closed.map(({ Rule }) => Rule))].join('; '),
+    Fix: `This matters only if you add a node. ${openFirewallFix}`,
+    Command: closed.map(({ Command }) => Command).join(' && '),
+  });
 }
 
 /** The selected node, this manager and the other managers come first. Nodes that are down come last: they are reported anyway. */

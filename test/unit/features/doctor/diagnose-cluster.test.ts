@@ -1,4 +1,8 @@
 import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
+import type { LocalAddresses } from '../../../../src/daemon/addresses/local-addresses.js';
+import { findFirewallRule } from '../../../../src/daemon/host/inspect-network.js';
 import { diagnoseCluster } from '../../../../src/features/doctor/diagnose-cluster.js';
 import { diagnoseWorker } from '../../../../src/features/doctor/diagnose-worker.js';
 import type { DoctorNode } from '../../../../src/features/doctor/node-client.js';
@@ -8,6 +12,7 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { Diagnosis, Network, Node } from '../../../../src/model/types.js';
+import type { KernelTools } from '../../../../src/network/tools/kernel-tools.js';
 import { mayCall } from '../../../../src/security/access/permissions.js';
 import type { View } from '../../../../src/store/view.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
@@ -22,6 +27,7 @@ class SimulatedCluster {
   readonly networks: Network[] = [];
   readonly probed = new Set<string>();
   facts = {};
+  findRule: DoctorNode['FindFirewallRule'] = async () => complete('FirewallObstacle', {});
   delay_ms = (_node: number, _method: string) => 0;
   offset_ms = (_node: number) => 0;
   isDropped = (_to: number, _kind: number) => false;
@@ -57,7 +63,7 @@ class SimulatedCluster {
         const passed = Kinds.filter((kind) => !this.isDropped(self, kind));
         return respond('FinishCounting', { Arrived: keys([probeKinds.port, ...passed]), Accepted: keys(passed) });
       },
-      FindFirewallRule: () => respond('FindFirewallRule', complete('FirewallObstacle', {})),
+      FindFirewallRule: async (query) => respond('FindFirewallRule', await this.findRule(query)),
     };
   };
 
@@ -157,6 +163,47 @@ describe('the diagnosis of a cluster', () => {
     cluster.facts = { Limitations: [{ Code: 'no-tmpfs', Reason: 'none' }] };
     cluster.nodes[0]!.Spec!.Labels['shoal.accept.no-tmpfs'] = 'true';
     assert.deepEqual(findingsOf(await cluster.diagnose()), ['no-tmpfs n2']);
+  });
+
+  it('warns of unreachable peers that no failed path of the node explains', async () => {
+    const cluster = new SimulatedCluster(2);
+    cluster.facts = { Limitations: [{ Code: 'peers-unreachable', Reason: 'no response' }] };
+    assert.deepEqual(findingsOf(await cluster.diagnose()), ['peers-unreachable n1', 'peers-unreachable n2']);
+    cluster.isDropped = (to) => to === 2;
+    assert.deepEqual(findingsOf(await cluster.diagnose()), ['tunnel-blocked n2']);
+  });
+
+  it('finds nothing if nodes take 15 s to notice that their peers are reachable again', async () => {
+    const cluster = new SimulatedCluster(2);
+    cluster.facts = { Limitations: [{ Code: 'peers-unreachable', Reason: 'no response' }] };
+    cluster.clock.after(15_000, () => {
+      cluster.facts = {};
+    });
+    const { Findings, Notes } = await cluster.diagnose();
+    assert.deepEqual([Findings, Notes], [[], []]);
+  });
+
+  it('notes the ports that the firewall of a single node closes to a second one', async () => {
+    const cluster = new SimulatedCluster(1);
+    const rules = ['-P INPUT DROP', '-A INPUT -i shv0 -j ACCEPT'];
+    const run = async (command: string) => (command === 'iptables-nft' ? rules.join('\n') : '');
+    const tools = { run, legacyTables: () => [] } as unknown as KernelTools;
+    cluster.findRule = (query) => findFirewallRule(query, {} as LocalAddresses, tools);
+    const { networkInterfaces } = os;
+    Object.assign(os, {
+      networkInterfaces: () => ({ eth0: [{ address: '192.0.2.1' }], shv0: [{ address: '198.18.0.1' }] }),
+    });
+    syncBuiltinESMExports();
+    try {
+      const { Findings, Notes } = await cluster.diagnose();
+      assert.deepEqual([Findings, Notes.length], [[], 1]);
+      assert.match(Notes[0]!.Message, /closes 2377.tcp and 4789.udp/);
+      rules.push(...Notes[0]!.Command.split(' && ').map((command) => command.replace(/^\S+ -I/, '-A')));
+      assert.deepEqual((await cluster.diagnose()).Notes, []);
+    } finally {
+      Object.assign(os, { networkInterfaces });
+      syncBuiltinESMExports();
+    }
   });
 
   it('judges the machine of a single node, and skips the paths', async () => {
