@@ -6,7 +6,7 @@ import type { IngressSettings } from '../../network/kernel/kernel-state.js';
 import { type KernelTools, repeatUnfinished, systemTools } from '../../network/tools/kernel-tools.js';
 import type { RequestCounting } from '../../network/traffic/request-rules.js';
 import type { DaemonOptions } from '../options.js';
-import { CapabilityProbes } from './capability-probes.js';
+import { CapabilityProbes, repeatInBackground } from './capability-probes.js';
 import { lockKernelNetworking } from './kernel-lock.js';
 
 const lockedByOtherDaemon =
@@ -24,19 +24,29 @@ export type EncryptionSupport = { tools: KernelTools; epoch: number } | { unsupp
 /** Whether the kernel can encrypt what goes to other nodes. */
 export async function detectEncryptionSupport(
   tools: KernelTools | { missing: string },
-  { random, log, limitations }: Runtime,
+  runtime: Runtime,
 ): Promise<EncryptionSupport> {
-  const obstacle =
-    'missing' in tools
-      ? tools.missing
-      : await repeatUnfinished(() => ipsecUnsupportedReason(tools)).catch(
-          (error) => `its IPsec probe did not finish; restart the daemon (${messageOf(error)})`,
-        );
-  if (obstacle === undefined && !('missing' in tools))
-    return { tools, epoch: await repeatUnfinished(() => currentEpoch(tools, random)) };
-  log.info('encrypted overlay networks are not supported on this node', { reason: obstacle });
-  limitations?.set('no-ipsec', obstacle);
-  return { unsupportedReason: obstacle ?? '' };
+  const { random, log, limitations } = runtime;
+  const reportUnsupported = (reason: string) => {
+    log.info('encrypted overlay networks are not supported on this node', { reason });
+    limitations?.set('no-ipsec', reason);
+    return { unsupportedReason: reason };
+  };
+  if ('missing' in tools) return reportUnsupported(tools.missing);
+  try {
+    return await repeatUnfinished(async () => {
+      const reason = await ipsecUnsupportedReason(tools);
+      return reason === undefined ? { tools, epoch: await currentEpoch(tools, random) } : reportUnsupported(reason);
+    });
+  } catch (error) {
+    // Never assumed: the node would accept tasks whose traffic it may be unable to encrypt.
+    repeatInBackground(runtime, 'ipsec-unverified', error, async () => {
+      const reason = await ipsecUnsupportedReason(tools);
+      limitations?.set('no-ipsec', reason);
+      return reason === undefined ? 'the probe has passed since; restart the daemon' : undefined;
+    });
+    return { unsupportedReason: `its IPsec probe did not finish; restart the daemon (${messageOf(error)})` };
+  }
 }
 
 export interface KernelFeatures {
@@ -63,11 +73,8 @@ export async function selectKernelFeatures(
         : await probes.unsupportedReason('user-space-balancing');
     if (obstacle === undefined) {
       const closesKeepAlive = await probes.check('keep-alive-draining');
-      kernelPlane = {
-        publishAddress,
-        closesKeepAlive,
-        hasLongOffsets: closesKeepAlive && (await probes.hasLongOffsets()),
-      };
+      kernelPlane = { publishAddress, closesKeepAlive, hasLongOffsets: false };
+      if (closesKeepAlive) await probes.detectLongOffsets(kernelPlane);
       log.info('published ports are balanced in the kernel', { endsConnections: closesKeepAlive });
     } else if (dataPlane === 'kernel') {
       throw new ShoalError('failed-precondition', `--data-plane kernel: ${obstacle}. Use "auto" or "user-space"`);

@@ -81,6 +81,10 @@ const rows = {
     fix: 'Run the daemon as root on a kernel with IPsec ESP and AES-GCM, and restart it.',
     affects: never, // a task that finds no node says so itself
   },
+  'ipsec-unverified': {
+    effect: 'gets no tasks on encrypted networks, because its IPsec probe did not finish when it started',
+    fix: 'Check that "ip xfrm state count" responds on the node, and restart the daemon.',
+  },
   'kernel-unverified': {
     effect: 'relies on kernel capabilities that it could not verify when it started',
     fix: 'A probe that timed out is repeated. If the reason is another error, restart the daemon.',
@@ -125,7 +129,7 @@ const rows = {
   },
   'peers-unreachable': {
     effect: 'cannot reach the tasks of some other nodes',
-    fix: 'Allow the data path port (4789/udp by default) between all nodes, also in the firewall of your provider.',
+    fix: 'Allow the data path port (4789/udp by default) between all nodes, also in the firewall of your provider. If it is open, check that no firewall rule or reverse path filter (rp_filter) drops TCP on the interface shv0.',
     isRetried: true,
   },
   'network-rules-failed': {

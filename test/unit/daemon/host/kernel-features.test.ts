@@ -1,19 +1,22 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { createLogger } from 'winston';
 import { detectEncryptionSupport, selectKernelFeatures } from '../../../../src/daemon/host/kernel-features.js';
 import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../src/model/random.js';
+import { ourIDs } from '../../../../src/network/encryption/xfrm-config.js';
 import { ConnectionDraining } from '../../../../src/network/ingress/transitions/connection-draining.js';
 import { type KernelTools, UnfinishedCommand } from '../../../../src/network/tools/kernel-tools.js';
 import { KernelTraffic } from '../../../../src/network/traffic/kernel-traffic.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 /** A node whose next `timeouts` commands time out, and which then fails those that match `refused`. */
-function nodeWith(faults: { refused?: RegExp; timeouts?: number; listing?: string }) {
+function nodeWith(faults: { refused?: RegExp; timeouts?: number; hanging?: RegExp; listing?: string }) {
   const clock = new ManualClock();
   const limitations = new NodeLimitations(clock);
   const run: KernelTools['run'] = async (command, args, input) => {
     if (faults.timeouts && faults.timeouts--) throw new UnfinishedCommand('timed out');
+    if (faults.hanging?.test(`${command} ${input}`)) throw new UnfinishedCommand('timed out');
     if (faults.refused?.test(`${command} ${input}`)) throw new Error('refused');
     return args[0] === 'list' ? (faults.listing ?? '') : '';
   };
@@ -71,6 +74,39 @@ describe('the probes of the kernel', () => {
     node.faults.timeouts = 2;
     await detectEncryptionSupport(node.tools, node);
     assert.match(node.reported().join(), /^no-ipsec: the kernel has no IPsec.*refused$/);
+  });
+
+  it('turn long offsets on after the start if their probe has timed out', async () => {
+    const node = nodeWith({ hanging: /@ih,3200/, listing: '@ih,3200,16 @ih,3280,16' });
+    const { kernelPlane } = await node.start();
+    assert.deepEqual([kernelPlane?.hasLongOffsets, node.reported()], [false, ['kernel-unverified: timed out']]);
+    delete node.faults.hanging;
+    await node.clock.advance(30_000);
+    assert.deepEqual([kernelPlane?.hasLongOffsets, node.reported()], [true, []]);
+  });
+
+  for (const hasIPsec of [true, false]) {
+    it(`keep asking for IPsec after the start, and report that the kernel ${hasIPsec ? 'has' : 'lacks'} it`, async () => {
+      const node = nodeWith({ hanging: /^ip/ });
+      assert.ok('unsupportedReason' in (await detectEncryptionSupport(node.tools, node)));
+      await node.clock.advance(60_000);
+      assert.deepEqual(node.reported(), ['ipsec-unverified: timed out']);
+      const state = `src 192.0.2.1 dst 192.0.2.2\n\tproto esp spi 0x80000000 reqid ${ourIDs} mode transport\n\taead rfc4106(gcm(aes)) 0x${'5a'.repeat(20)} 128\n`;
+      node.tools.run = async () => (hasIPsec ? state : Promise.reject(new Error('refused')));
+      await node.clock.advance(30_000);
+      assert.match(
+        node.reported().join(),
+        hasIPsec ? /^ipsec-unverified: .*restart the daemon$/ : /^no-ipsec: .*refused$/,
+      );
+    });
+  }
+
+  it('end within the start timeout of the systemd unit if every command hangs for its 20 s', async () => {
+    const node = nodeWith({ timeouts: 1_000 });
+    await node.start();
+    await detectEncryptionSupport(node.tools, node);
+    const unit = readFileSync(new URL('../../../../../deploy/shoal.service', import.meta.url), 'utf8');
+    assert.ok((1_000 - node.faults.timeouts!) * 20 < Number(/^TimeoutStartSec=(\d+)$/m.exec(unit)?.[1]));
   });
 
   for (const refused of [undefined, /@ih/]) {
