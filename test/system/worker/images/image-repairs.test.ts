@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { defaultDiskReserve } from '../../../../src/model/node/disks.js';
 import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../src/model/random.js';
+import { DockerImages } from '../../../../src/worker/engine/docker-images.js';
 import { FlushedImages } from '../../../../src/worker/images/flushed-images.js';
 import { ImageCopies } from '../../../../src/worker/images/image-copies.js';
 import type { FetchOptions } from '../../../../src/worker/images/image-receiver.js';
@@ -55,6 +57,7 @@ describe('images after a power cut', () => {
       flushed,
       copies,
       receiver: { fetch },
+      diskReserve: defaultDiskReserve,
       closed: new AbortController().signal,
     });
     await flushed.isSuspect('');
@@ -123,6 +126,52 @@ describe('images after a power cut', () => {
     await store.remove('a:1');
     await clock.advance(30_000);
     assert.deepEqual(limitationCodes(), []);
+  });
+
+  it('are not exported for verification if the copy would use up the disk reserve', async () => {
+    await fetch('a:1');
+    await cutPower();
+    const responses: Record<string, unknown> = { info: { DockerRootDir: directory } };
+    const requests = { run: async (what: string) => responses[what] ?? { Size: 2 ** 52 } };
+    const engine = new DockerImages({} as never, requests as never);
+    store.findDamage = engine.findDamage.bind(engine);
+    await prepare('a:1');
+    assert.deepEqual(limitationCodes(), ['images-unverified']);
+    assert.match(limitations.list()[0]!.Reason, /not enough disk space/);
+  });
+
+  it('do not take a tag back from an image that was built during the repair', async () => {
+    await store.tag(store.add('a:1', layersOf('a:1')), 'mine:1');
+    await cutPower();
+    const discard = store.discard.bind(store);
+    let built = '';
+    store.discard = (id) => {
+      built = store.add('mine:1', [Buffer.from('new')]);
+      return discard(id);
+    };
+    await prepare('a:1');
+    assert.equal((await store.find('mine:1'))?.id, built);
+  });
+
+  describe('whose registry fails after they were removed', () => {
+    async function repair(): Promise<string> {
+      await store.tag(store.add('a:1', layersOf('a:1')), 'mine:1');
+      await cutPower();
+      const find = store.find.bind(store);
+      store.find = (name) => find(name).then((image) => image && { ...image, digest: 'sha256:1', isLocal: false });
+      const pull = async () => store.images.size > 0 || Promise.reject(new Error('too many requests'));
+      return repairs.prepare({ name: 'a:1', reference: 'a:1', pull, onProgress: () => {} });
+    }
+
+    it('come from another node', async () => {
+      await repair();
+      assert.deepEqual([store.damagedLayers, [...store.images.keys()]], [[], ['a:1', 'mine:1']]);
+    });
+
+    it('are reported with their lost tags if no node has them', async () => {
+      hasPeer = false;
+      await assert.rejects(repair(), /removed with its tags a:1, mine:1, and then its pull failed/);
+    });
   });
 
   it('are flushed without a task within five minutes', async () => {
