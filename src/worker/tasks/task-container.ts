@@ -32,6 +32,8 @@ export class TaskContainer {
   private imageName: string | undefined;
   /** What the engine said of options that it ignores. */
   readonly warnings: string[] = [];
+  /** The latest failure that has not failed the task. */
+  toleratedFailure: string | undefined;
   /** As of the last `forwardPorts`. */
   forwarded: ForwardedPorts = new Map();
 
@@ -132,7 +134,9 @@ export class TaskContainer {
         return container;
       });
     const image = new TaskImage(this.task, this.context, signal, onProgress);
-    return image.createContainer({ create, remove: (container) => this.remove(container) });
+    const created = await image.createContainer({ create, remove: (container) => this.remove(container) });
+    this.toleratedFailure = image.refreshFailure;
+    return created;
   }
 
   private option(composeKey: string): string | undefined {
@@ -213,13 +217,20 @@ export class TaskContainer {
     const { clock, engine, log } = this.context;
     for (const hook of hooks) {
       const what = { task: this.task.ID, command: hook.command.join(' ') };
+      let failure: string;
       try {
         const timeout_ms = Math.max(1, end_ms - clock.monotonic());
         const { exitCode, output } = await engine.run(container.id, hook, { timeout_ms, resumes: true });
-        if (exitCode !== 0) log.warn('pre-stop hook failed', { ...what, exitCode, output });
+        if (exitCode === 0) continue;
+        log.warn('pre-stop hook failed', { ...what, exitCode, output });
+        failure = `pre-stop hook failed (${exitCode}): ${what.command}: ${output}`;
       } catch (error) {
         log.warn('pre-stop hook failed', { ...what, reason: messageOf(error) });
+        failure = `pre-stop hook failed: ${what.command}: ${messageOf(error)}`;
       }
+      // A hook that shuts the program down is killed with the container.
+      const after = await engine.inspect(container.id).catch(() => container);
+      if (after?.phase === 'running') this.toleratedFailure = failure;
     }
   }
 

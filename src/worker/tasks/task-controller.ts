@@ -434,10 +434,10 @@ export class TaskController {
 
   private statusAt(state: string, why?: Explanation): TaskStatus {
     const container = this.known === 'unknown' ? undefined : this.known;
-    const { warnings, forwarded } = this.taskContainer;
+    const { warnings, toleratedFailure, forwarded } = this.taskContainer;
     const { task, lacking } = this.taskContainer.portsAt(container);
     const now = { state, why, warnings, container, forwarded, lacking, timestamp: timestamp(this.context.clock) };
-    return buildTaskStatus(task, this.status, now, this.context.node);
+    return buildTaskStatus(task, this.status, { ...now, toleratedFailure }, this.context.node);
   }
 
   /** nextTaskStep only returns the steps that need a container when there is one. */

@@ -17,6 +17,9 @@ export interface ContainerCalls {
 
 /** Gets the image that a task is to run onto its node. Throws what `Engine` throws. */
 export class TaskImage {
+  /** Set if the task gets an older image than its pull policy asks for. */
+  refreshFailure: string | undefined;
+
   /** `onProgress` is told if that takes long. */
   constructor(
     private readonly task: Task,
@@ -97,6 +100,7 @@ export class TaskImage {
       await images.pull(image, this.task.RegistryAuth, this.signal);
     } catch (error) {
       if (age_ms === 0 || this.signal.aborted) throw error;
+      this.refreshFailure = `image not refreshed: ${messageOf(error)}`;
       log.warn('image not refreshed; using the present one', { image, reason: messageOf(error) });
     }
   }

@@ -16,6 +16,9 @@ const messages: Record<string, string> = {
   shutdown: 'shutdown',
 };
 
+/** Managers drop a status that is too large. */
+const warningLength_max = 500;
+
 export const initialStatus: TaskStatus = complete('TaskStatus', { State: 'assigned' });
 
 /** Builds the status to report. `before` is the status reported last. */
@@ -26,6 +29,7 @@ export function buildTaskStatus(
     state: string;
     why: Explanation | undefined;
     warnings: readonly string[];
+    toleratedFailure?: string | undefined;
     container: Container | undefined;
     forwarded: ForwardedPorts;
     /** See `lackingHttpPorts`. */
@@ -36,6 +40,7 @@ export function buildTaskStatus(
 ): TaskStatus {
   const { container, lacking = [] } = now;
   const Image = container?.labels[foundImageLabel];
+  const Warning = now.toleratedFailure?.slice(0, warningLength_max) ?? before.Warning;
   const isRunning = now.state === 'running' && container !== undefined;
   const ports = isRunning ? reportedPorts(task, container, node, now.forwarded) : { addresses: [], published: [] };
   return {
@@ -52,6 +57,7 @@ export function buildTaskStatus(
     Addresses: ports.addresses,
     AppliedBy: node.id,
     ...(Image && { Image }),
+    ...(Warning && { Warning }),
     ...(isRunning && lacking.length > 0 && { Lacking: { Ports: lacking } }),
   };
 }

@@ -53,15 +53,16 @@ export const taskListing: ListFormat<Row> = {
     {
       name: 'Error',
       header: 'ERROR',
-      value({ task, truncates }) {
-        const text = task.Status?.Err ?? '';
-        if (text === '') return '';
-        return `"${truncates ? ellipsis(text, error_chars) : text}"`;
-      },
+      value: ({ task, truncates }) => quoteError(task.Status?.Err ?? '', truncates),
+      cell: ({ task: { Status }, truncates }) => quoteError(Status?.Err || Status?.Warning || '', truncates),
     },
     { name: 'Ports', header: 'PORTS', value: ({ task }) => hostPorts(task.Status?.PortStatus?.Ports ?? []) },
   ],
 };
+
+function quoteError(text: string, truncates: boolean): string {
+  return text === '' ? '' : `"${truncates ? ellipsis(text, error_chars) : text}"`;
+}
 
 function hostPorts(ports: readonly PortConfig[]): string {
   return ports

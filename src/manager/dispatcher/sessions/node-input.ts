@@ -96,6 +96,7 @@ export function validateStatus(
     Timestamp: time.test(received.Timestamp) ? received.Timestamp : timestamp(clock),
     Message: truncate(received.Message),
     Err: truncate(received.Err),
+    ...(received.Warning && { Warning: truncate(received.Warning) }),
     Reasons: replaceControlCharacters(received.Reasons, controls),
     Addresses: validateTaskAddresses(received.Addresses, task, node.Status?.Addr ?? ''),
     AppliedBy: node.ID,

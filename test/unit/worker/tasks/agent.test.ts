@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { taskListing } from '../../../../src/cli/service/output/task-list.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { containerName } from '../../../../src/model/task/task-names.js';
 import type { ContainerSpecInit, TaskInit } from '../../../../src/model/types.js';
@@ -90,6 +91,33 @@ describe('agent', () => {
       node.setDesiredState(id, 'shutdown');
       await clock.advanceUntil(() => node.state(id) === 'shutdown');
       assert.equal(engine.running().length, 0);
+    });
+
+    const errorCellOf = (id: string) => {
+      const { Warning = '', Err } = node.status(id);
+      const row = { task: { Status: { Warning, Err } }, name: '', node: '', now_ms: 0, truncates: false };
+      const column = taskListing.columns.find(({ name }) => name === 'Error')!;
+      assert.equal(column.value(row), '');
+      return column.cell!(row);
+    };
+
+    it('shows a failed pre-stop hook in service ps, unless the container has ended during it', async () => {
+      const stop = async (number: number, container: ContainerSpecInit) => {
+        const id = assign(number, { ...container, OptionLabels: { 'shoal.pre-stop': 'sh -c "sleep 5; exit 3"' } });
+        await clock.advanceUntil(() => node.state(id) === 'running');
+        node.setDesiredState(id, 'shutdown');
+        await clock.advanceUntil(() => node.state(id) === 'shutdown');
+        return errorCellOf(id);
+      };
+      assert.match(await stop(1, {}), /^"pre-stop hook failed \(3\): sh -c sleep 5/);
+      assert.equal(await stop(2, { Command: ['sh', '-c', 'sleep 3; exit 0'] }), '');
+    });
+
+    it('runs with the old image if a refresh fails, and shows that in service ps', async () => {
+      engine.registry = new Set();
+      const id = assign(1, { OptionLabels: { 'shoal.pull-policy': 'daily' } });
+      await clock.advanceUntil(() => node.state(id) === 'running');
+      assert.equal(errorCellOf(id), '"image not refreshed: pull access denied for web"');
     });
 
     it('says what the engine ignores', async () => {
