@@ -159,7 +159,7 @@ export class PeerWatch {
       .sort(([, a], [, b]) => a.round - b.round);
     let started = 0;
     for (const [id, peer] of due) {
-      if (!isUrgent(peer)) {
+      if (!isUrgent(peer) && !this.failing.has(id)) {
         if (this.round - this.quietCheckRound < quietSpacing) continue;
         this.quietCheckRound = this.round;
       }

@@ -65,7 +65,7 @@ export class UnfinishedCommand extends ShoalError {
   }
 }
 
-/** Three timeouts fit into the 90 s that systemd gives a daemon to start. */
+/** Three timeouts fit into the time that systemd gives a daemon to start. */
 const attempts_max = 3;
 
 /** Calls `attempt` again if it throws `UnfinishedCommand`, and throws the third. */

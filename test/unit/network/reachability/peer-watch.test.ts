@@ -126,6 +126,17 @@ describe('a node that cannot reach a peer', () => {
     }
   });
 
+  it('ends the report of many blocked tunnels within 10 s of their repair', async () => {
+    const node = new ProbingNode();
+    node.fate = ({ host }) => (host.startsWith('246.') ? 'lost' : 'answered');
+    await node.receive({ Peers: peersUpTo(20), Routes: [portOn(80, [...Array(21).keys()].slice(1))] });
+    await node.clock.advance(90_000);
+    assert.equal(node.limitations.list().length, 1);
+    node.silence();
+    await node.clock.advance(10_000);
+    assert.deepEqual(node.limitations.list(), []);
+  });
+
   it('notices that only the tunnel has broken', async () => {
     const node = await busy();
     node.fate = ({ host }) => (host === '246.196.0.2' ? 'lost' : 'answered');
