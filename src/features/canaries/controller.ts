@@ -2,7 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadSource } from '../../manager/usage/service-load.js';
+import { levelOf } from '../../model/feature-level.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
+import { canaryLabels } from '../../model/service/canary-labels.js';
 import { canaryPolicyOf } from '../../model/service/canary-policy.js';
 import type { CanaryStatus, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
@@ -56,9 +58,18 @@ export class CanaryController implements Controller {
       const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down').length;
       observation.count(this.load.of(service.ID), stored.TaskIDs, nodes, now);
     }
-    const status = this.load === undefined ? passedCanaries(stored, policy) : observation.judge(stored, policy, now);
+    const status =
+      this.load === undefined
+        ? passedCanaries(stored, policy)
+        : observation.judge(stored, policy, now, needsShare(view, service));
     return status.State === 'promoted' && !mayGoOn(view, service) ? undefined : status;
   }
+}
+
+/** In clusters created by 0.3.0 or earlier, only the label makes canaries wait for requests. */
+function needsShare(view: View, { Spec }: Service): boolean {
+  const isNewCluster = (view.cluster()?.InitialFeatureLevel ?? 0) >= levelOf('canaries-need-share');
+  return isNewCluster && Spec?.Labels[canaryLabels.minRequests.name] === undefined;
 }
 
 function isObserved({ CanaryStatus: status, SpecVersion }: Service): boolean {

@@ -13,6 +13,8 @@ const counted_ms_min = 5_000;
 const gap_ms_max = 20_000;
 /** This many counted requests stand for any number of connections whose requests could not be counted. */
 const sampleRequests_min = 20;
+/** If their share comes to this many requests, getting none is no chance: clients keep their connections. */
+const expectedRequests_min = 5;
 
 /** What this leader has counted of the requests to one set of canaries, on top of what was saved when it began. */
 export class CanaryObservation {
@@ -52,8 +54,8 @@ export class CanaryObservation {
     this.#hadGap ||= now - this.#lastMeasuredAt > gap_ms_max;
   }
 
-  /** The status with the counts so far, and what follows from them. */
-  judge(stored: CanaryStatus, policy: CanaryPolicy, now: number): CanaryStatus {
+  /** The status with the counts so far, and what follows from them. `needsShare`: canaries of a busy service do not pass without a request. */
+  judge(stored: CanaryStatus, policy: CanaryPolicy, now: number, needsShare = false): CanaryStatus {
     const status = { ...stored, ...this.#requests.counts, Message: '', Reasons: [] };
     const since = Date.parse(status.ObservedSince);
     // The requests of a gap may be lost, so having counted none does not show that there were none.
@@ -64,8 +66,12 @@ export class CanaryObservation {
       return { ...status, ObservedSince: new Date(now).toISOString() };
     const isOver = now - since >= policy.duration_ms;
     const isMeasured = now - (this.#measuredSince ?? now) >= counted_ms_min;
-    const isDue =
-      status.State === 'observing' && isOver && isMeasured && !lacksSample && status.Requests >= policy.minRequests;
+    const isBypassed =
+      needsShare &&
+      status.Requests === 0 &&
+      (status.OtherRequests * policy.share_percent) / 100 >= expectedRequests_min;
+    const hasSample = !lacksSample && !isBypassed && status.Requests >= policy.minRequests;
+    const isDue = status.State === 'observing' && isOver && isMeasured && hasSample;
     for (const counted of [status, { ...status, ...this.#connectionsOnly.counts }]) {
       // The only other task may have moved between two counts. Its successor has requests in the next one.
       const mayLackOthers = counted.OtherRequests === 0 && !isMeasured;
@@ -83,6 +89,10 @@ export class CanaryObservation {
     if (this.#measuredSince === undefined && (isOver || this.#hadGap)) {
       const Reasons = [reason('unmeasured', {}, asNodes(this.#silentNodes))];
       return { ...status, Message: 'waiting for nodes to report their requests', Reasons };
+    }
+    if (isOver && isBypassed) {
+      const Message = 'waiting for their first request; all have gone to the other tasks';
+      return { ...status, Message, Reasons: [reason('canaries-bypassed', {})] };
     }
     if (!isOver || status.Requests >= policy.minRequests) return status;
     const Reasons = [reason('canary-requests-awaited', { requests: String(policy.minRequests) })];

@@ -1,5 +1,6 @@
 import { type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
 import { missingLoadRemedy } from '../../manager/status/missing-load.js';
+import { hasReason } from '../../model/reasons/reasons.js';
 import { canaryProgress, describeCanaryRequests, openCanariesOf } from '../../model/service/canary-status.js';
 
 export const canariesStatus: FeatureStatus = {
@@ -23,7 +24,9 @@ export const canariesStatus: FeatureStatus = {
     const Message = `The canaries ${step}. They get ${canaries.Share}% of new connections; ${result}.`;
     const health = { ...found.health, Update: { ...Update, Progress: { ...Update.Progress, Message } } };
     if (canaries.State === 'observing') {
-      const remedy = missingLoadRemedy(canaries.Reasons, view);
+      const remedy = hasReason(canaries, 'canaries-bypassed')
+        ? 'Canaries get only new connections: make the clients reconnect, for example by reloading your proxy.'
+        : missingLoadRemedy(canaries.Reasons, view);
       if (remedy === undefined) return { ...found, health };
       const problem = serviceProblem('canaries-unmeasured', service, {
         Severity: 'warning',

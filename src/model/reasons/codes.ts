@@ -139,6 +139,8 @@ export interface ReasonFacts {
   'canary-requests-failed': never;
   /** They have had fewer requests than this. */
   'canary-requests-awaited': 'requests';
+  /** The other tasks have had many requests, and they none. */
+  'canaries-bypassed': never;
   /** They have passed, and wait for a user. */
   'promotion-awaited': never;
   /** Nodes do not report their figures. Also of autoscaling. */

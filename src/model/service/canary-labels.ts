@@ -37,7 +37,7 @@ export const canaryLabels = labelGroup('replicas', {
   }),
   minRequests: labelRow('shoal.canary.min-requests', integerFrom(0), {
     flag: 'canary-min-requests',
-    help: 'Requests that canaries must have had to pass',
+    help: 'Requests that canaries must have had to pass; if not set, those of a busy service need one in clusters created by 0.4.0 or later',
     default: '0',
   }),
   promote: labelRow('shoal.canary.promote', oneOf('auto', 'manual'), {

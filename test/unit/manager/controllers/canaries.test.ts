@@ -94,6 +94,30 @@ describe('canaries', () => {
     assert.equal(images(), 'web:2 web:2');
   });
 
+  for (const [what, InitialFeatureLevel, Labels, State] of [
+    ['wait, and fail by their first request,', 5, {}, 'failed'],
+    ['pass with a minimum of 0 requests', 5, { 'shoal.canary.min-requests': '0' }, 'promoted'],
+    ['pass with a share of 0%', 5, { 'shoal.canary.share': '0%' }, 'promoted'],
+    ['pass in a cluster of 0.3.0', undefined, {}, 'promoted'],
+  ] as const) {
+    it(`${what} if clients keep their connections to the other tasks`, () => {
+      const stored = cluster.store.cluster();
+      cluster.commit([
+        { Action: stored ? 'update' : 'create', Cluster: { ID: 'c', ...stored, FeatureLevel: 5, InitialFeatureLevel } },
+      ]);
+      start(2, { Labels });
+      deploy();
+      pass(5);
+      const [canary = ''] = status().TaskIDs;
+      tasks.set(cluster.running().find(({ ID }) => ID !== canary)!.ID, { requests: 2_000, failed: 0 });
+      pass(70);
+      if (State === 'failed') assert.equal(status().Reasons[0]?.Code, 'canaries-bypassed');
+      tasks.set(canary, { requests: 1, failed: 1 });
+      controller.plan(cluster.store, cluster.now).transactions.map((one) => cluster.apply(one));
+      assert.equal(status().State, State);
+    });
+  }
+
   it('are observed anew if no node has reported meanwhile', () => {
     start(2);
     let silentNodes = ['node1', 'node2'];
