@@ -181,6 +181,8 @@ class LeasesScenario extends ScriptedScenario {
   private async removeNode(): Promise<void> {
     const { managers, hosts } = this.cluster;
     const worker = hosts.at(-1)!;
+    // A manager that still hangs from the last fault would make it two of three.
+    await this.pass(50_000, () => hosts.every((host) => host.stalledUntil_ms + 5_000 < this.world.now_ms));
     await this.setAvailability(managers, 'drain');
     await this.pass(30_000, () => this.running()[0]?.host === worker);
     await this.setAvailability(managers, 'active');
