@@ -62,7 +62,8 @@ export class CapabilityProbes {
   async detectLongOffsets(settings: IngressSettings): Promise<void> {
     await this.#runOrPostpone(async (tools) => {
       const reason = await longOffsetsUnsupportedReason(tools);
-      if (reason !== undefined) this.runtime.log.info('draining reads the first 240 bytes of HTTP headers', { reason });
+      if (reason !== undefined)
+        this.runtime.log.debug('draining reads the first 240 bytes of HTTP headers', { reason });
       settings.hasLongOffsets = reason === undefined;
       return undefined;
     });

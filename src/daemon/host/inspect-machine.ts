@@ -94,7 +94,8 @@ export async function inspectMachine(machine: InspectedMachine, dataPathPort: nu
         await checkPortFree(listen).catch((error) => {
           facts.UnusablePorts[`${listen.port}/tcp`] = messageOf(error);
         });
-      } else if (dataPathPort === 0) throw new Error("only a manager knows the cluster's ports");
+      } else if (dataPathPort === 0)
+        throw new Error("the cluster's ports are known only while the daemon runs and reaches a manager");
       const conflict = await tunnelPortConflict(tools(), tunnelPort, machine.random);
       if (conflict) facts.UnusablePorts[`${tunnelPort}/udp`] = conflict;
     },
