@@ -132,7 +132,7 @@ for (const [name, start] of Object.entries(shells)) {
       ['service create --label=shoal.schedule.overlap=r', 'service create --label=shoal.schedule.overlap=replace '],
       ['service update --label-add shoal.networks', 'service update --label-add shoal.networks.'],
       ['service update --label-rm shoal.prio', 'service update --label-rm shoal.priority '],
-      ['node update --label-add shoal.a', 'node update --label-add shoal.allow-privileged=true '],
+      ['node update --label-add shoal.al', 'node update --label-add shoal.allow-privileged=true '],
     ]) {
       it(`completes a label: ${typed}`, async () => {
         terminal.type(`shoal ${typed}`);
