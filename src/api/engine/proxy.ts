@@ -1,6 +1,7 @@
 import type http from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { pipeline } from 'node:stream/promises';
+import { readBuffered } from '../../model/async/read-buffered.js';
 import { ShoalError } from '../../model/errors.js';
 import { authorizeEngineRequest } from '../access/permissions.js';
 import { type Api, booleanParameter, type RequestContext } from '../http/request-context.js';
@@ -68,7 +69,7 @@ export async function proxyRequest(
   copyResponseHead(response, answer);
   try {
     if (createdExec(context, answer)) response.end(recordExec(api, engine, await readResponse(answer)));
-    else if (answer.complete) response.end(answer.read() ?? undefined);
+    else if (answer.complete) response.end(readBuffered(answer));
     else await forwardStream(answer, response);
   } catch (thrown) {
     api.log.debug('a proxied engine stream ended early', { path: context.path, error: String(thrown) });

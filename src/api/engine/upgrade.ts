@@ -2,6 +2,7 @@ import type http from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { readBuffered } from '../../model/async/read-buffered.js';
 import type { RequestContext } from '../http/request-context.js';
 import { openRequest, waitForResponse } from './engine-request.js';
 import type { EngineConnections } from './engine-router.js';
@@ -77,7 +78,7 @@ function sendBody(upstream: http.ClientRequest, socket: Duplex, head: Buffer, re
     }
   }
   // What has arrived goes out with the headers, in one piece: the engine would take the end of a body that comes later for the start of the stream.
-  const arrived = Buffer.concat([head, socket.read() ?? Buffer.alloc(0)]);
+  const arrived = Buffer.concat([head, readBuffered(socket)]);
   socket.on('data', take);
   take(arrived);
   return stop;

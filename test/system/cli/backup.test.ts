@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { readSecrets } from '../../../src/cli/base/prompt.js';
 import { describeSwarm } from '../../../src/cli/system/swarm-info.js';
+import { readBuffered } from '../../../src/model/async/read-buffered.js';
 import { cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 
@@ -128,7 +129,7 @@ describe('a prompt for secrets', () => {
     const input = terminal();
     input.write('one\rtwo\r');
     assert.deepEqual(await readSecrets(input, out, ['First: ', 'Second: ']), ['one', 'two']);
-    assert.equal(String(out.read()), 'First: \nSecond: \n');
+    assert.equal(String(readBuffered(out)), 'First: \nSecond: \n');
     const interrupted = terminal();
     interrupted.write('on\x03');
     await assert.rejects(readSecrets(interrupted, out, ['First: ']), /interrupted/);

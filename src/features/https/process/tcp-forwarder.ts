@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../model/async/clock.js';
+import { readBuffered } from '../../../model/async/read-buffered.js';
 import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import type { HttpSettings } from '../../../model/types.js';
 import { descriptorLimit, limitsFor } from '../../../network/user-space/connection-limit.js';
@@ -104,7 +105,7 @@ export class TcpForwarder implements ConnectionServer {
       }
       this.#clients.set(client, address);
       const header = signedProxyHeader(clientAddress, hops + 1, this.#settings!.ForwardingKey);
-      proxy.write(Buffer.concat([header, client.read() ?? Buffer.alloc(0)]));
+      proxy.write(Buffer.concat([header, readBuffered(client)]));
       join(client, proxy, this.options.clock);
     });
     client.once('close', () => {

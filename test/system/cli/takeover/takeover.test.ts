@@ -7,6 +7,7 @@ import { accessClusters } from '../../../../src/features/migration/takeover/clus
 import { planTakeover } from '../../../../src/features/migration/takeover/plan.js';
 import { type ClusterAccess, runSteps } from '../../../../src/features/migration/takeover/run-steps.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
+import { readBuffered } from '../../../../src/model/async/read-buffered.js';
 import { cli } from '../../../helpers/cli.js';
 import { recordedSwarm } from '../../../helpers/docker-swarm.js';
 import { ErrorResponse, startFakeDaemon } from '../../../helpers/fake-daemon.js';
@@ -128,7 +129,7 @@ describe('the steps of a takeover', () => {
       (clusters) => planTakeover(clusters, { names: [], stopFirst: [], socketMount: '' }),
       { delay_ms: 20_000, timeout_ms: 60_000, began: 0, signal: new AbortController().signal },
     );
-    return String(out.read());
+    return String(readBuffered(out));
   }
   const withoutLeader = (until_ms: number) => (_request: string, now: number) => {
     if (now >= 1000 && now < until_ms) throw new CliError('no leader');
