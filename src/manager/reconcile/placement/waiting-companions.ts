@@ -2,6 +2,7 @@ import { hasReason } from '../../../model/reasons/reasons.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
+import { constraintMatcher } from '../../../scheduler/filters.js';
 import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../volumes/task-volumes.js';
 import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -39,6 +40,7 @@ function destinationOf(reconciler: ServiceReconciler, slot: Slot, task: Task): s
   const [nodeID, ...others] = new Set(waiting.flatMap(nodesOfData));
   const node = view.get('Node', nodeID ?? '');
   if (node === undefined || others.length > 0 || nodeID === task.NodeID) return undefined;
+  if (!waiting.some(({ Spec }) => constraintMatcher(Spec?.Placement?.Constraints ?? [])(node))) return undefined;
   return reconciler.matchesConstraints(node) && isFreeToLeave(reconciler, task) ? nodeID : undefined;
 }
 

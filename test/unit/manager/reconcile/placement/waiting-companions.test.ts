@@ -5,10 +5,10 @@ import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manage
 
 describe('a service that runs before another one comes to share its network, with data on another node', () => {
   let cluster: VolumeHarness;
-  const share = (name: string, volume: string) => {
+  const share = (name: string, volume: string, Constraints: string[] = []) => {
     const OptionLabels = { 'shoal.network-mode': 'service:vpn' };
     const ContainerSpec = { Image: 'db:1', Mounts: [volumeMount(volume)], OptionLabels };
-    cluster.create(name, 1, { TaskTemplate: { ContainerSpec } });
+    cluster.create(name, 1, { TaskTemplate: { ContainerSpec, Placement: { Constraints } } });
   };
   /** Starts `vpn` on node1, while node2 has the volume `data`. Returns the id of its task. */
   const start = (spec: ServiceSpecInit = {}): string => {
@@ -108,6 +108,18 @@ describe('a service that runs before another one comes to share its network, wit
       cluster.settle();
       assert.deepEqual([liveIDs(), places()], [[id], [['node1'], []]]);
     }
+  });
+
+  it('replaces each task once in an update, although the other one may run beside none of them', () => {
+    cluster = new VolumeHarness();
+    for (const id of ['node1', 'node2']) cluster.addNode(id);
+    cluster.create('vpn', 2);
+    cluster.settle();
+    share('db', 'data', ['node.id==node3']);
+    cluster.settle();
+    cluster.setImage('vpn', 'vpn:2');
+    cluster.settle();
+    assert.deepEqual([cluster.tasks('vpn').length, places()], [4, [['node1', 'node2'], []]]);
   });
 
   it('stays if a third one has its data elsewhere', () => {
