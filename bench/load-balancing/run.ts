@@ -26,6 +26,8 @@ const downloadScript = (where: string, seconds: string) => `
   echo $((after - before)) $((ended - began))`;
 /** Ports of the server: for small and for large answers. */
 const target = { small: 7801, large: 7802 };
+/** Its ports in host mode, above those of all balancers: the first host has both. */
+const hostPort = { small: 7921, large: 7922 };
 const kinds = ['small', 'large'] as const;
 const hops = ['near', 'far'] as const;
 type Kind = (typeof kinds)[number];
@@ -164,7 +166,7 @@ async function startCluster(lab: Lab, folder: string) {
   const program = ['chroot', '/host', 'sh', '-c', servers];
   const mount = ['--mount', 'type=bind,source=/,target=/host,readonly', 'shoal/web:1'];
   // For the other balancers: the engine binds no port of its own for the mesh.
-  const onHost = kinds.flatMap((kind) => ['-p', `mode=host,published=${target[kind] + 100},target=${target[kind]}`]);
+  const onHost = kinds.flatMap((kind) => ['-p', `mode=host,published=${hostPort[kind]},target=${target[kind]}`]);
   await service('near', first, '-p', '7811:7801', '-p', '7812:7802', ...onHost, ...mount, ...program);
   await service('far', second, '-p', '7821:7801', '-p', '7822:7802', ...onHost, ...mount, ...program);
   await service('client', first, 'shoal/web:1');
@@ -191,7 +193,7 @@ async function startCluster(lab: Lab, folder: string) {
       ways['user space'][hop][kind] = `${first.address}:${7831 + number}`;
       ways.HAProxy[hop][kind] = `${first.address}:${7851 + number}`;
       ways['docker-proxy'][hop][kind] = `${on.address}:${7871 + number}`;
-      const bound = `${on.address}:${target[kind] + 100}`;
+      const bound = `${on.address}:${hostPort[kind]}`;
       ways['published by Docker'][hop][kind] = bound;
       const forwarded = { address: first.address, port: 7891 + number };
       ways.forwarded[hop][kind] = `${forwarded.address}:${forwarded.port}`;
