@@ -15,6 +15,8 @@ const gap_ms_max = 20_000;
 const sampleRequests_min = 20;
 /** If their share comes to this many requests, getting none is no chance: clients keep their connections. */
 const expectedRequests_min = 5;
+/** The time in which a request usually shows in the leader's counts. */
+const reportDelay_ms = 3_000;
 
 /** What this leader has counted of the requests to one set of canaries, on top of what was saved when it began. */
 export class CanaryObservation {
@@ -29,6 +31,8 @@ export class CanaryObservation {
   #silentNodes: readonly string[] = [];
   /** A canary has had a connection whose requests were not counted. */
   #wasUncounted: boolean;
+  /** Requests to the others that were reported at the very beginning: they may be older than the canaries. */
+  #earlyRequests = 0;
 
   constructor(stored: CanaryStatus) {
     this.since = stored.ObservedSince;
@@ -43,6 +47,7 @@ export class CanaryObservation {
   count(load: ServiceLoad, canaryIDs: readonly string[], nodes: number, now: number): void {
     const { silentNodes } = load;
     this.#requests.add(load.tasks, canaryIDs);
+    if (now - Date.parse(this.since) <= reportDelay_ms) this.#earlyRequests = this.#requests.counts.OtherRequests;
     this.#connectionsOnly.add(load.connectionsOnly, canaryIDs);
     for (const id of load.connectionsOnlyNodes) this.#connectionsOnlyNodes.add(id);
     this.#wasUncounted ||= canaryIDs.some((id) => load.connectionsOnly.has(id));
@@ -69,7 +74,7 @@ export class CanaryObservation {
     const isBypassed =
       needsShare &&
       status.Requests === 0 &&
-      (status.OtherRequests * policy.share_percent) / 100 >= expectedRequests_min;
+      ((status.OtherRequests - this.#earlyRequests) * policy.share_percent) / 100 >= expectedRequests_min;
     const hasSample = !lacksSample && !isBypassed && status.Requests >= policy.minRequests;
     const isDue = status.State === 'observing' && isOver && isMeasured && hasSample;
     for (const counted of [status, { ...status, ...this.#connectionsOnly.counts }]) {

@@ -40,6 +40,12 @@ describe('canaries', () => {
       cluster.advanceClock(1_000);
     }
   };
+  const beginAtLevel = (InitialFeatureLevel: number | undefined) => {
+    const stored = cluster.store.cluster();
+    cluster.commit([
+      { Action: stored ? 'update' : 'create', Cluster: { ID: 'c', ...stored, FeatureLevel: 5, InitialFeatureLevel } },
+    ]);
+  };
   const deploy = (image = 'web:2') => {
     cluster.setImage('web', image);
     pass(1);
@@ -101,10 +107,7 @@ describe('canaries', () => {
     ['pass in a cluster of 0.3.0', undefined, {}, 'promoted'],
   ] as const) {
     it(`${what} if clients keep their connections to the other tasks`, () => {
-      const stored = cluster.store.cluster();
-      cluster.commit([
-        { Action: stored ? 'update' : 'create', Cluster: { ID: 'c', ...stored, FeatureLevel: 5, InitialFeatureLevel } },
-      ]);
+      beginAtLevel(InitialFeatureLevel);
       start(2, { Labels });
       deploy();
       pass(5);
@@ -117,6 +120,16 @@ describe('canaries', () => {
       assert.equal(status().State, State);
     });
   }
+
+  it('pass without traffic though requests from before their start are reported late', () => {
+    beginAtLevel(5);
+    start(2);
+    deploy();
+    pass(1);
+    tasks.set(cluster.running().find(({ ID }) => !status().TaskIDs.includes(ID))!.ID, { requests: 2_000, failed: 0 });
+    pass(70);
+    assert.deepEqual([status().State, status().OtherRequests], ['promoted', 2_000]);
+  });
 
   it('are observed anew if no node has reported meanwhile', () => {
     start(2);
