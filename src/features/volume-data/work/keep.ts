@@ -13,6 +13,9 @@ const journal_bytes_min = 256 * 1024 ** 2;
 /** Feeds a standby copy on another node until the order is withdrawn: a consistent state for each round that the leader orders. */
 export async function keepCopy(context: WorkContext): Promise<void> {
   const { machine, order, work, signal, clock } = context;
+  // The receiver would refuse to fill a committed copy again, but only after megabytes have been sent.
+  if (work.Status && work.Status.Round > work.Status.SkippedRounds)
+    throw new ShoalError('unavailable', 'the daemon of its node has restarted');
   let [Round, heard_ms] = [work.Round, clock.monotonic()];
   const peer = { nodeID: work.PeerNodeID, address: order.PeerAddr, name: order.PeerName };
   const request = { workID: work.ID, copyID: work.CopyID, volumes: volumeNamesOf(work), peer, rate: work.Rate };
