@@ -126,6 +126,25 @@ describe('rules in DOCKER-USER under Shoal', function () {
     await clientsGet('-+++ -+++');
   });
 
+  it('apply to the clients that would wake a service from zero after the command that status suggests', async () => {
+    // Without a task, only the daemon's listener can accept a connection.
+    await must(
+      'service create -d --name idle -p 8090:80 --scale-min 0 --scale-max 1 --constraint node.hostname==none shoal/web:1',
+    );
+    const connects = (source: string) => {
+      const script = `import socket; socket.create_connection(("${first().address}", 8090), 1.5, ("${source}", 0))`;
+      return onClient(lab(), 'python3', '-c', script).then(
+        () => true,
+        () => false,
+      );
+    };
+    await setRules([`-I ! -s ${office} -p tcp --dport 8090 -j DROP`]);
+    await eventually(() => connects(stranger), 'the stranger to get in');
+    await followAdvice(/IPv4 clients of port 8090.*Affects idle/);
+    await eventually(async () => (await connects(office)) && !(await connects(stranger)), 'only the office to get in');
+    await must('service rm idle');
+  });
+
   it('apply to IPv6 clients and to the HTTP proxy after the commands that status suggests', async () => {
     await must('service create -d --name site -l shoal.http.host=site.test -l shoal.http.port=80 shoal/web:1');
     const ipv6 = await addIPv6(lab(), first());

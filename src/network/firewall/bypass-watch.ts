@@ -56,15 +56,20 @@ export class BypassWatch {
   private servedPorts(): ServedPort[] {
     const { nodeID, publishAddress, balancesInKernel, routes, httpPorts } = this.options;
     const addresses = publishAddress === '' ? [] : [publishAddress];
-    const published = routes().map(({ ServiceID, Protocol, PublishedPort, TargetPort, HostIPs, Endpoints }) => ({
-      owner: ServiceID,
-      protocol: Protocol,
-      port: PublishedPort,
-      addresses: HostIPs.length > 0 ? HostIPs : addresses,
-      ...(balancesInKernel && {
-        forwarding: { targetPort: TargetPort, hasRemoteTasks: Endpoints.some(({ NodeID }) => NodeID !== nodeID) },
-      }),
-    }));
+    const published = routes().flatMap((route) => {
+      const { ServiceID, Protocol, PublishedPort, TargetPort, HostIPs, Endpoints } = route;
+      const listener = {
+        owner: ServiceID,
+        protocol: Protocol,
+        port: PublishedPort,
+        addresses: HostIPs.length > 0 ? HostIPs : addresses,
+      };
+      if (!balancesInKernel) return [listener];
+      const hasRemoteTasks = Endpoints.some(({ NodeID }) => NodeID !== nodeID);
+      const forwarded = { ...listener, forwarding: { targetPort: TargetPort, hasRemoteTasks } };
+      // The daemon itself accepts the clients that wake a service from zero.
+      return route.StartsOnDemand ? [forwarded, listener] : [forwarded];
+    });
     return [...published, ...httpPorts().map((port) => ({ owner: 'http', protocol: 'tcp', port, addresses }))];
   }
 }

@@ -73,7 +73,10 @@ function listensAt({ addresses }: ServedPort, address: string): boolean {
 function portRanges(chains: readonly Chain[], ports: readonly ServedPort[]): PortRange[] {
   const conditions = chains.flatMap(({ rules }) => rules.flatMap((rule) => rule.conditions));
   const named = new Set(conditions.flatMap(({ text }) => (/port/.test(text) && text.match(/\d+/g)) || []).map(Number));
-  const alike = groupBy(ports, ({ owner, protocol, addresses }) => `${owner} ${protocol} ${addresses}`);
+  const alike = groupBy(
+    ports,
+    ({ owner, protocol, addresses, forwarding }) => `${owner} ${protocol} ${addresses} ${!forwarding}`,
+  );
   return [...alike.values()].flatMap((group) => {
     const ranges: PortRange[] = [];
     for (const served of group.sort((a, b) => a.port - b.port)) {
