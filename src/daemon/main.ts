@@ -18,6 +18,7 @@ import { type Runtime, runtimeOf } from '../model/runtime.js';
 import { askWeb } from '../security/ask-web.js';
 import { setDefaultProxy } from '../security/outbound-connection.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
+import { MachinePortProbe } from '../worker/readiness/machine-port-probe.js';
 import { proxyWait_ms_max } from '../worker/tasks/proxied-tasks.js';
 import { apiAddresses, tokenTLS } from './api-addresses.js';
 import { Daemon } from './daemon.js';
@@ -189,6 +190,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
           retention_ms: options.imageRetention_ms,
         },
         startedFeatures,
+        portProbe: new MachinePortProbe(clock),
         disks: {
           reserve: options.diskReserve,
           stateDirectory: resolve(options.stateDirectory),

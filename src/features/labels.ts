@@ -4,6 +4,7 @@
 export { recoveryLabels } from '../model/recovery.js';
 export { canaryLabels } from '../model/service/canary-labels.js';
 export { leaseLabels } from '../model/service/lease-labels.js';
+export { listenLabels } from '../model/service/listen-labels.js';
 export { scheduleLabels } from '../model/service/schedule-labels.js';
 export { scaleLabels } from './autoscaling/labels.js';
 export { httpClusterLabels, httpLabels, httpNodeLabels } from './https/labels.js';

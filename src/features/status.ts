@@ -6,6 +6,7 @@ export { httpsStatus } from './https/status.js';
 export { imageUpdatesStatus } from './image-updates/status.js';
 export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
+export { readinessStatus } from './readiness/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';
 export { backupsStatus } from './volume-data/backups/status.js';

@@ -76,6 +76,8 @@ const features = {
   'volume-recovery': 5,
   /** Nodes take part in the checks of `shoal doctor`. */
   doctor: 5,
+  /** Nodes report the ports on which tasks listen. */
+  readiness: 5,
   /** In a cluster that began at this level, canaries of a busy service wait for a request. */
   'canaries-need-share': 5,
   /** The store has what each node cannot do. */

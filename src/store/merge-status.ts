@@ -1,3 +1,4 @@
+import { awaitsPorts } from '../model/task/readiness.js';
 import { isFinal, isLaterState } from '../model/task/task-states.js';
 import type { Node, NodeStatus, Task, TaskStatus } from '../model/types.js';
 
@@ -12,12 +13,15 @@ export function mergeTaskStatus(task: Task, reported: TaskStatus, time: string):
   const forward = isLaterState(reported.State, state);
   if (!forward && (reported.State !== state || isOlder(reported, current) || !addsDetail(current, reported)))
     return undefined;
+  const isNowReady = awaitsPorts(task) && reported.State === 'running' && !awaitsPorts({ Status: reported });
+  const ReadyAt = isNowReady ? time : current?.ReadyAt;
   const Status: TaskStatus = {
     ...reported,
     ContainerStatus: reported.ContainerStatus ?? current?.ContainerStatus ?? null,
     PortStatus: reported.PortStatus ?? current?.PortStatus ?? null,
     AppliedAt: forward ? time : (current?.AppliedAt ?? time),
     RunningAt: current?.RunningAt || (reported.State === 'running' ? time : ''),
+    ...(ReadyAt && { ReadyAt }),
   };
   return { ...task, Status };
 }
@@ -41,6 +45,7 @@ function addsDetail(current: TaskStatus | null, reported: TaskStatus): boolean {
       status.PortStatus,
       status.Addresses,
       status.Lacking,
+      status.Listening,
       status.AppliedBy,
     ]);
   return shown(current) !== shown(reported);

@@ -89,6 +89,7 @@ export class NodeWorker {
       volumes: this.#volumes,
       features: options.features,
       host: options.host,
+      portProbe: options.portProbe,
       send: (message) => this.#session.send(message),
       attachNetwork: (request) => this.#session.attachNetwork(request),
     });

@@ -33,7 +33,7 @@ export interface WorkerEvents {
 export interface NodeWorkerOptions
   extends Runtime,
     Pick<SessionOptions, 'raftSilence_ms'>,
-    Pick<AgentOptions, 'host' | 'features'> {
+    Pick<AgentOptions, 'host' | 'features' | 'portProbe'> {
   /**
    * `address`: where other nodes reach its tasks. `clusterAddress`: host:port of its cluster port. `dataPathAddress`: '' means `address`.
    * The local ones are the machine's own behind these, which differ behind NAT.

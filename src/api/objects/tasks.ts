@@ -6,6 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
+import { asShownInProgress } from '../../model/task/readiness.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
 import { taskStates } from '../../model/task/task-states.js';
 import type { Task, TaskSpec } from '../../model/types.js';
@@ -49,7 +50,7 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     if (!filters.matches('desired-state', task.DesiredState)) continue;
     if (!filters.matches('runtime', task.Spec?.Runtime || 'container')) continue;
     if (upToDate !== undefined && isUpToDate(view, current, task) !== upToDate) continue;
-    found.push(task);
+    found.push(upToDate ? asShownInProgress(task, view.get('Service', task.ServiceID)) : task); // the filter of Docker's progress display
   }
   await sendJSONList(context, found, (task) => taskToJSON(view, task));
 }

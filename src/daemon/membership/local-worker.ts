@@ -75,7 +75,7 @@ export interface WorkerDependencies
   extends Runtime,
     Pick<NodeHost, 'backUpState'>,
     Pick<NodeUsageOptions, 'usageFromEngine'>,
-    Pick<NodeWorkerOptions, 'sockets' | 'disks'> {
+    Pick<NodeWorkerOptions, 'sockets' | 'disks' | 'portProbe'> {
   engine: Engine;
   /** See NodeHost. */
   engineAccess?: EngineAccess | undefined;
@@ -286,6 +286,7 @@ export function startLocalWorker(
     publicPorts: publicPortRange(systemTools.sysctl('net/ipv4/ip_local_port_range')),
     sockets: parts.sockets,
     disks: parts.disks,
+    portProbe: parts.portProbe,
     tmpfsDirectory,
     tlsInfo: () => credentials.tlsInfo,
     onTLSChange: (call) => credentials.onSwap(call),

@@ -5,7 +5,7 @@ import { VolumePlacement } from '../../manager/reconcile/placement/volumes.js';
 import { hasExited } from '../../manager/reconcile/restarts/restart-attempts.js';
 import { ServiceReconciler } from '../../manager/reconcile/service-reconciler.js';
 import type { Slot } from '../../manager/reconcile/slots/slot.js';
-import { isOlder, isTaskRunning } from '../../manager/reconcile/slots/task-state.js';
+import { isOlder } from '../../manager/reconcile/slots/task-state.js';
 import { parseTime } from '../../manager/reconcile/time.js';
 import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
 import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../manager/volumes/task-volumes.js';
@@ -13,6 +13,7 @@ import { explained } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import { isTaskReady } from '../../model/task/readiness.js';
 import type { Service, Task } from '../../model/types.js';
 import { computePlacement } from '../../scheduler/compute-placement.js';
 import type { Candidate, NodePool } from '../../scheduler/nodes.js';
@@ -67,8 +68,7 @@ export function chooseMoves(
     const slots = [...reconciler.slots.values()];
     const successors = slots.flatMap(({ live }) => live.filter(isSuccessor));
     const isBusy =
-      slots.some(({ live }) => live.length > 1) ||
-      successors.some((task) => task.NodeID !== '' && !isTaskRunning(task));
+      slots.some(({ live }) => live.length > 1) || successors.some((task) => task.NodeID !== '' && !isTaskReady(task));
     if (isBusy) continue;
     if (slots.some((slot) => hasFailedLately(slot, context.now))) {
       settled.push(service.ID);

@@ -79,6 +79,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
     if (!context.plan.hasRoom()) return reconciler;
     if (!slot.awaitsAdoption && !held.has(slot)) releaseReadyTasks(reconciler, slot);
     reconciler.updateHttpPorts(slot);
+    reconciler.expectedPorts.followLabels(slot);
     markOrphaned(reconciler, slot);
     trimHistory(
       reconciler,

@@ -24,6 +24,7 @@ import { routedPortsOf } from './routed-ports.js';
 import { groupBySlot, mayStillRun, Slot } from './slots/slot.js';
 import { isOlder } from './slots/task-state.js';
 import { canariesAwaitedBy } from './updates/canary-slots.js';
+import { ExpectedPorts } from './updates/expected-ports.js';
 import { SpecMatch } from './updates/spec-match.js';
 
 /**
@@ -53,6 +54,7 @@ export class ServiceReconciler {
   readonly historyLimit: number;
   /** Whether new tasks are the first of an update that had none to replace. */
   isTrial = false;
+  readonly expectedPorts = new ExpectedPorts(this);
   readonly #httpPorts: LabelledPorts;
   readonly #newTasks = new Set<Task>();
 
@@ -204,6 +206,8 @@ export class ServiceReconciler {
       IsTrial: this.isTrial,
       ...((canaries && this.#httpPortsOfVersion(SpecVersion)) ?? newHttpPorts(this.#httpPorts)),
     };
+    const readiness = this.expectedPorts.ofNewTask(task, slot);
+    if (readiness !== undefined) task.Readiness = readiness;
     slot.live.push(task);
     this.#newTasks.add(task);
     this.plan.addTask({

@@ -3,6 +3,7 @@ import { factsOf } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import { hasTaskFailed, measureRollout, type Rollout } from '../../model/status/rollout.js';
+import { asShownInProgress } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
 import { explainFailure } from './advice.js';
@@ -39,6 +40,7 @@ export function judgeRollout(of: JudgedService): Rollout {
   const judgement = judgeSlots(slots, []);
   const tasks = slots.tasks
     .filter((task) => slots.hasPresentSpec(task))
+    .map((task) => asShownInProgress(task, of.service))
     .map((task) => (task.NodeID === '' ? { ...task, NodeID: task.TargetNodeID } : task));
   const measured = measureRollout(of.service, tasks, (id) => isNodeUp(of.view, id));
   // With a task history limit of 0 or 1, only its successor knows of a task that failed.

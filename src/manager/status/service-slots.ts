@@ -1,7 +1,7 @@
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
-import { isSpared } from '../../model/task/spared-tasks.js';
+import { isSpared, nodeReturn_ms } from '../../model/task/spared-tasks.js';
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -13,8 +13,6 @@ import { withReasons } from './unstored-reasons.js';
 
 /** Older failures say nothing about how a service runs now. */
 const recentFailure_ms = 15 * 60_000;
-/** A task that gets no successor counts as failed once its node has been down for so long: commands must not wait for ever. */
-const nodeReturn_ms = 2 * 60_000;
 
 /** The tasks of one replica, or of one node of a global service: the one that is wanted first, then the newest. */
 export type SlotHistory = readonly [present: Task, ...earlier: Task[]];

@@ -1,6 +1,7 @@
 import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem, UpdateReport } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
+import { asShownInProgress } from '../../model/task/readiness.js';
 import type { Service, Task, UpdateStatus } from '../../model/types.js';
 import { explainFailure, stepWords } from './advice.js';
 import { serviceProblem } from './judgement.js';
@@ -44,7 +45,9 @@ function findCulprit({ view, service, tasks }: ServiceSlots, update: UpdateStatu
 }
 
 function measureUpdate(slots: ServiceSlots): UpdateReport['Progress'] {
-  const updated = slots.all.flatMap(([task]) => (isTaskWanted(task) && slots.hasPresentSpec(task) ? [task] : []));
+  const updated = slots.all.flatMap(([task]) =>
+    isTaskWanted(task) && slots.hasPresentSpec(task) ? [asShownInProgress(task, slots.service)] : [],
+  );
   const Ready = updated.filter((task) => runsOnLiveNode(slots.view, task)).length;
   const Desired = Math.max(slots.desiredCount(), Ready);
   const next = updated.find((task) => !runsOnLiveNode(slots.view, task));

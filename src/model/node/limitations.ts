@@ -285,6 +285,12 @@ const rows = {
     fix: 'Start its daemon with --tlscert and --tlskey.',
     isRetried: true,
   },
+  'ports-not-observed': {
+    effect: 'cannot see whether tasks listen, so they get traffic and count as updated as soon as they run',
+    fix: 'If the daemon runs in a container, start that with --pid host. Otherwise give the service a health check and the label shoal.listen=off.',
+    affects: isNamedService,
+    isRetried: true,
+  },
   'disk-not-monitored': {
     effect: 'notices a full engine disk only when a task fails',
     fix: "If the daemon runs in a container, mount the engine's data directory into it at the same path.",

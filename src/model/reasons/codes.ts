@@ -106,6 +106,10 @@ export interface ReasonFacts {
   'start-failed': never;
   /** After another reason: the engine had no space left for it. */
   'no-space': never;
+  /** It runs, but does not listen on these TCP ports. The sockets are what it listens on instead. */
+  'not-listening': 'ports' | 'sockets';
+  /** The node's HTTP check has failed, or has not passed yet. */
+  'http-check-failed': 'port' | 'result';
   /** A post-start hook has failed. */
   'hook-failed': never;
   /** Its health check has failed. */
@@ -127,6 +131,8 @@ export interface ReasonFacts {
 
   /** This task has failed or ended early; its own reasons follow. Also of a run. */
   'task-failed': 'task';
+  /** This task lost its node before it ran, and the restart condition is `none`. */
+  'task-lost': 'task';
   /** A user has paused it. */
   'by-user': never;
   /** The nodes run different images of this name. */

@@ -8,3 +8,6 @@ import { isFinal } from './task-states.js';
 export function isSpared(task: Task): task is Task & { SparedAs: string } {
   return task.SparedAs !== undefined && task.DesiredState === 'shutdown' && !isFinal(task.Status?.State ?? '');
 }
+
+/** A task that gets no successor counts as failed once its node has been down for so long: commands must not wait for ever. */
+export const nodeReturn_ms = 2 * 60_000;

@@ -9,6 +9,7 @@ import { externalLinksOf } from '../../model/service/external-links.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isSticky, keepsHttpUntouched } from '../../model/service/shoal-labels.js';
 import { stackLabel } from '../../model/service/stack-label.js';
+import { isPortWithheld } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type {
   Cluster,
@@ -277,15 +278,15 @@ function endpointOf(task: Task, networkID: string, cidrs: readonly string[], vie
   const attached = Spec?.NetworkAttachmentSpec;
   const reaches =
     Status?.Addresses.some((one) => one.Protocol === directAddressProtocol && one.Host === Address) ?? false;
-  // A task with a process is still starting only while its health check has not passed.
-  const awaitsHealth =
-    DesiredState === 'running' && Status?.State === 'starting' && (Status.ContainerStatus?.PID ?? 0) > 0;
+  // A task with a process is still starting only while its health check has not passed, or its ports are closed.
+  const isStarting = Status?.State === 'starting' || isPortWithheld(task);
+  const awaitsHealth = DesiredState === 'running' && isStarting && (Status?.ContainerStatus?.PID ?? 0) > 0;
   return {
     TaskID: task.ID,
     NodeID: task.NodeID,
     Address,
     Address6: addressPart(cidrs.find(looksLikeIPv6) ?? ''),
-    Serving: reaches && DesiredState === 'running' && Status?.State === 'running',
+    Serving: reaches && DesiredState === 'running' && Status?.State === 'running' && !isStarting,
     ...(awaitsHealth && { AwaitsHealth: true }),
     Hostname: attached?.Hostname ?? hostnameOf(task, view),
     Aliases: Spec?.Networks.find(({ Target }) => Target === networkID)?.Aliases ?? [],

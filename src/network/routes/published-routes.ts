@@ -4,6 +4,7 @@ import { trafficOptions } from '../../model/labels/label-table.js';
 import { httpBackendID, httpTargetFor, type LabelledPorts } from '../../model/service/http-backends.js';
 import { isPublishedInIngress, publishedPortKey } from '../../model/service/published-ports.js';
 import { isSticky, keepsHttpUntouched, takesBusyPorts, usesSourceNat } from '../../model/service/shoal-labels.js';
+import { isPortWithheld } from '../../model/task/readiness.js';
 import type { PortConfig, Route, RouteEndpoint, Service, Task, TaskAddress } from '../../model/types.js';
 import { canaryShareOf } from './canary-share.js';
 
@@ -76,7 +77,7 @@ export function endpointOf(task: Task, { Protocol, TargetPort, httpPorts }: Rout
 }
 
 function addressOf(task: Task, protocol: string, targetPort: number): TaskAddress | undefined {
-  if (!isServing(task)) return undefined;
+  if (!isServing(task) || (protocol === 'tcp' && isPortWithheld(task, targetPort))) return undefined;
   const { Addresses } = task.Status;
   if (Addresses.length <= searched_max)
     return Addresses.find((address) => protocolOf(address.Protocol) === protocol && address.TargetPort === targetPort);

@@ -114,7 +114,8 @@ export class RouteTable {
     const known = tasks.get(after.ID);
     tasks.set(after.ID, after);
     const same = known?.NodeID === after.NodeID && isDeepStrictEqual(known.Status?.Addresses, after.Status.Addresses);
-    if (!same || !isDeepStrictEqual(known.Http, after.Http)) this.markTaskChanged(after);
+    if (!same || !isDeepStrictEqual([known.Http, known.Status?.Listening], [after.Http, after.Status.Listening]))
+      this.markTaskChanged(after);
   }
 
   private markTaskChanged({ ServiceID, ID }: Task): void {

@@ -100,6 +100,11 @@ export function isForwardable(task: Task, container: Container, node: NodeReacha
   return kernelForwards(node) && containerAddressOf(task, container) !== '';
 }
 
+/** Where the node itself reaches the ports of the container. */
+export function localAddressOf(task: Task, container: Container, node: NodeReachability): string {
+  return usesHostNetwork(task) ? (node.localAddress ?? node.address) : containerAddressOf(task, container);
+}
+
 function containerAddressOf(task: Task, { networks, address }: Container): string {
   return networks.find(({ name }) => name === portsNetwork.name)?.address || (networkAddresses(task)[0] ?? address);
 }
@@ -210,10 +215,10 @@ export function reportedPorts(
   node: NodeReachability,
   forwarded: ForwardedPorts = new Map(),
 ): { addresses: TaskAddress[]; published: PortConfig[] } {
-  const { address: nodeAddress, localAddress = nodeAddress, acceptsTunnelTraffic } = node;
+  const { address: nodeAddress, acceptsTunnelTraffic } = node;
   const onHostNetwork = usesHostNetwork(task);
   const addresses = [...new Set(networkAddresses(task))].map(directTaskAddress);
-  const containerAddress = onHostNetwork ? localAddress : containerAddressOf(task, container);
+  const containerAddress = localAddressOf(task, container, node);
   const bindings = ingressBindings(task, container, node);
   for (const [target, ports] of ingressTargets(task)) {
     const [{ TargetPort }, binding] = [ports[0]!, bindings.get(target)];

@@ -21,6 +21,8 @@ import { AttachedContainers } from '../networks/attached-containers.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
 import { UnmanagedContainers } from '../networks/unmanaged-containers.js';
 import { nodeDescription } from '../node-description.js';
+import { PortObservation } from '../readiness/port-observation.js';
+import type { PortProbe } from '../readiness/port-probe.js';
 import { defaultFileAccess, TaskFiles } from '../secrets/task-files.js';
 import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { CleanupFailures } from './cleanup-failures.js';
@@ -83,6 +85,8 @@ export interface AgentOptions extends Omit<NodeContext, 'nodeID'> {
   networks: NodeNetworks;
   /** Undefined: images come from registries only. */
   images?: ClusterImages | undefined;
+  /** Undefined: the ports of tasks are not observed. */
+  portProbe?: PortProbe | undefined;
   volumes?: TaskContext['volumes'];
   /** Requests an address for an unmanaged container from the managers: Dispatcher.AttachNetwork. */
   attachNetwork(request: AttachNetworkRequestInit): Promise<Task>;
@@ -157,6 +161,7 @@ class NodeAgent implements Agent {
         (start) => start({ ...options, nodeID: node.id, engine }) ?? [],
       ),
       ports: this.ports,
+      observation: new PortObservation(options.portProbe, options.limitations),
       cleanupFailures: new CleanupFailures(options.limitations),
       reportStatus: (taskID, status, isAwaited) => {
         for (const feature of this.features) feature.recordStatus?.(taskID, status);
@@ -198,6 +203,7 @@ class NodeAgent implements Agent {
     if (this.stopped) return;
     const { files } = this.context;
     this.ports.opensTaskPorts = !assignments.ClosesTaskPorts;
+    if (assignments.Full || assignments.ObservesPorts) this.setPortObservation(assignments.ObservesPorts === true);
     files.assigned.assign(assignments.Full, assignments.Secrets, assignments.Configs);
     for (const task of assignments.Tasks) this.assignTask(task, assignments.Full);
     for (const id of assignments.RemovedTaskIDs) {
@@ -276,6 +282,13 @@ class NodeAgent implements Agent {
   }
 
   // ---------------------------------------------------------------- tasks
+
+  private setPortObservation(isEnabled: boolean): void {
+    const { observation } = this.context;
+    if (observation.probe === undefined || observation.isEnabled === isEnabled) return;
+    observation.isEnabled = isEnabled;
+    for (const controller of this.controllers.values()) controller.reviewPorts();
+  }
 
   private assignTask(task: Task, isFull: boolean): void {
     if (task.NodeID !== this.options.node.id) {

@@ -5,6 +5,7 @@ import type { NodeSockets } from '../container/docker-socket.js';
 import type { NodeReachability } from '../container/ports.js';
 import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
+import type { PortObservation } from '../readiness/port-observation.js';
 import type { FileAccess, TaskFiles } from '../secrets/task-files.js';
 import type { NodeVolumes } from '../volumes/node-volumes.js';
 import type { CleanupFailures } from './cleanup-failures.js';
@@ -32,6 +33,7 @@ export interface TaskContext extends Runtime {
   volumes?: Pick<NodeVolumes, 'require'> | undefined;
   features: readonly NodeFeature[];
   ports: NodePorts;
+  observation: PortObservation;
   cleanupFailures: CleanupFailures;
   /** `isAwaited`: see StatusReportBatcher.add. */
   reportStatus(taskID: string, status: TaskStatus, isAwaited?: boolean): void;

@@ -7,7 +7,11 @@ import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskStatus } from '../../model/types.js';
+import { localAddressOf } from '../container/ports.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
+import { HttpCheck } from '../readiness/http-check.js';
+import type { ProbedContainer } from '../readiness/port-probe.js';
+import { PortWatch } from '../readiness/port-watch.js';
 import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { OutsideChanges } from './outside-changes.js';
 import { StepFailures } from './step-failures.js';
@@ -35,6 +39,8 @@ const retry_ms_max = 30_000;
 export class TaskController {
   private readonly taskContainer: TaskContainer;
   private readonly outside: OutsideChanges;
+  private readonly portWatch: PortWatch;
+  private readonly httpCheck: HttpCheck;
   private status: TaskStatus;
   private goal: TaskGoal;
   private known: KnownContainer;
@@ -61,6 +67,8 @@ export class TaskController {
   ) {
     this.taskContainer = new TaskContainer(task, context);
     this.outside = new OutsideChanges(task, context);
+    this.portWatch = new PortWatch(task, context, () => this.reportListening());
+    this.httpCheck = new HttpCheck(task, context, () => this.followHttpCheck());
     this.status = task.Status ?? initialStatus;
     this.goal = goalOf(task);
     if (!shouldRun(this.goal)) this.beginToEnd();
@@ -90,6 +98,7 @@ export class TaskController {
       this.context.files.removeFiles(task.ID);
     }
     if (this.taskContainer.setHttpPorts(task)) this.mustReviewPorts = true;
+    if (this.portWatch.update(task)) this.mustReviewPorts = true;
     if (this.task.VolumesWithData && !task.VolumesWithData) this.task = task; // it may start empty
     this.setGoal(goalOf(task));
   }
@@ -142,6 +151,7 @@ export class TaskController {
   async stop(): Promise<void> {
     this.ended = true;
     this.startAborted.abort();
+    this.endChecks();
     this.cancelRetry?.();
     await this.loop;
   }
@@ -160,7 +170,13 @@ export class TaskController {
     this.startLoop();
   }
 
+  private endChecks(): void {
+    this.portWatch.end();
+    this.httpCheck.end();
+  }
+
   private beginToEnd(): void {
+    this.endChecks();
     this.startAborted.abort();
     for (const feature of this.context.features) feature.recordEnding?.(this.task.ID);
   }
@@ -212,10 +228,11 @@ export class TaskController {
       this.known = 'unknown';
     }
     if (this.awaitsPostStartHooks()) return 'post-start';
-    return this.outside.revise(
+    const step = this.outside.revise(
       nextTaskStep(this.status.State, this.goal, this.known, this.failure?.text ?? ''),
       this.known,
     );
+    return step === 'report-running' && this.httpCheck.health === 'starting' ? 'wait' : step;
   }
 
   /** After a restart of the agent they run again, as nobody knows whether they had ended. */
@@ -361,9 +378,12 @@ export class TaskController {
     this.checkHealth();
     if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure || isListedOnly) return;
     const { State: state } = this.status;
+    this.httpCheck.begin(this.probed(this.known));
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
-      state === 'running' ? await this.forwardPorts() : state === 'starting' && this.known.health === 'starting';
+      state === 'running'
+        ? await this.forwardPorts()
+        : state === 'starting' && [this.known.health, this.httpCheck.health].includes('starting');
     const { lasting } = this.stepFailures;
     if (mayHaveNews && hasNewInformation(this.statusAt(state, lasting), this.status)) this.reportState(state, lasting);
   }
@@ -372,7 +392,9 @@ export class TaskController {
   private async forwardPorts(): Promise<boolean> {
     this.eventsDuringInspect = [];
     try {
-      await this.taskContainer.forwardPorts(this.existingContainer());
+      const container = this.existingContainer();
+      await this.taskContainer.forwardPorts(container);
+      await this.portWatch.observe(this.probed(container), this.status.State === 'running');
     } catch (error) {
       if (shouldRun(this.goal)) this.failure = explainError(error, reason('ports-unavailable', {}));
       return false;
@@ -382,6 +404,25 @@ export class TaskController {
     // The engine may have restarted meanwhile, and lost the container without an event.
     if (!this.eventsDuringInspect.every((agree) => agree(known))) this.known = 'unknown';
     return this.known === known && known?.phase === 'running' && !this.ended && !isFinal(this.status.State);
+  }
+
+  private probed(container: Container): ProbedContainer {
+    return { id: container.id, pid: container.pid, address: localAddressOf(this.task, container, this.context.node) };
+  }
+
+  private followHttpCheck(): void {
+    const { health, failure } = this.httpCheck;
+    if (health === 'unhealthy') this.failure ??= failure;
+    else this.reportProgress(failure ?? explained(''));
+    this.startLoop();
+  }
+
+  private reportListening(): void {
+    if (this.status.State !== 'running') return;
+    // Managers order reports by their time, even if the clock has been set back.
+    const Timestamp = new Date(Date.parse(this.status.Timestamp) + 1).toISOString();
+    this.status = { ...this.status, Timestamp, Listening: this.portWatch.listening };
+    this.context.reportStatus(this.task.ID, this.status);
   }
 
   /** Takes a failing task out of load balancing before it is stopped, which may take its whole stop grace period. */
@@ -400,6 +441,7 @@ export class TaskController {
   private reportState(state: string, why?: Explanation): void {
     this.status = this.statusAt(state, why);
     if (isFinal(state)) {
+      this.endChecks();
       this.context.files.removeFiles(this.task.ID);
       this.context.ports.release(this.task.ID);
     }
@@ -420,6 +462,7 @@ export class TaskController {
   }
 
   private async reportContainerEnd(container: Container | undefined): Promise<void> {
+    this.endChecks();
     const plain = this.outside.plainEnd(container);
     if (plain !== undefined) return this.reportEnd(plain);
     this.clearAddresses(); // the engine may take its time
@@ -437,7 +480,12 @@ export class TaskController {
     const { warnings, toleratedFailure, forwarded } = this.taskContainer;
     const { task, lacking } = this.taskContainer.portsAt(container);
     const now = { state, why, warnings, container, forwarded, lacking, timestamp: timestamp(this.context.clock) };
-    return buildTaskStatus(task, this.status, { ...now, toleratedFailure }, this.context.node);
+    return buildTaskStatus(
+      task,
+      this.status,
+      { ...now, toleratedFailure, listening: this.portWatch.listening },
+      this.context.node,
+    );
   }
 
   /** nextTaskStep only returns the steps that need a container when there is one. */

@@ -34,6 +34,7 @@ export function buildTaskStatus(
     forwarded: ForwardedPorts;
     /** See `lackingHttpPorts`. */
     lacking?: number[];
+    listening?: TaskStatus['Listening'];
     timestamp: string;
   },
   node: { id: string } & NodeReachability,
@@ -56,6 +57,7 @@ export function buildTaskStatus(
     PortStatus: ports.published.length > 0 ? { Ports: ports.published } : null,
     Addresses: ports.addresses,
     AppliedBy: node.id,
+    ...(now.listening && { Listening: now.listening }),
     ...(Image && { Image }),
     ...(Warning && { Warning }),
     ...(isRunning && lacking.length > 0 && { Lacking: { Ports: lacking } }),
@@ -70,7 +72,7 @@ function reasonsOf(why: Explanation | undefined): Reason[] {
 
 /** Whether `after` contains anything the managers do not know from `before`. */
 export function hasNewInformation(after: TaskStatus, before: TaskStatus): boolean {
-  const what = ({ State, Err, ContainerStatus, PortStatus, Addresses, Lacking }: TaskStatus) =>
-    JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses, Lacking]);
+  const what = ({ State, Err, ContainerStatus, PortStatus, Addresses, Lacking, Listening }: TaskStatus) =>
+    JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses, Lacking, Listening]);
   return what(after) !== what(before);
 }

@@ -55,3 +55,6 @@ export interface CertificateRow {
 export interface PrivateRootAnswer {
   CertificatePEM: string;
 }
+
+/** A route that is served has a message only if it does not work. */
+export const shownStateOf = ({ State, Message }: RouteRow) => (State === 'served' && Message ? 'failing' : State);

@@ -4,6 +4,7 @@ import type { HttpMatch, HttpRoute, HttpStep } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { certificateSources } from '../certificates/served.js';
 import { httpRoutesOf } from '../routes/http-routes.js';
+import { backendPortOf, RouteFailures } from '../status/failing-routes.js';
 import type { RouteRow } from './answers.js';
 import { issuerText } from './certificate-rows.js';
 
@@ -19,12 +20,13 @@ export function routeRows(view: View, now_ms: number, routes = httpRoutesOf(view
   const sources = certificateSources(view.all ?? view, routes);
   const hasCertificate = (name: string) =>
     now_ms < Date.parse((sources.get(name) ?? sources.get(wildcardOver(name) ?? ''))?.NotAfter ?? '');
+  const failures = new RouteFailures(view);
   return visibleRoutes(view, routes)
-    .map((route) => rowOf(route, hasCertificate))
+    .map((route) => rowOf(route, hasCertificate, failures))
     .sort((a, b) => compareCodeUnits(a.Hosts[0] ?? '', b.Hosts[0] ?? '') || compareCodeUnits(a.Match, b.Match));
 }
 
-function rowOf(route: HttpRoute, hasCertificate: (name: string) => boolean): RouteRow {
+function rowOf(route: HttpRoute, hasCertificate: (name: string) => boolean, failures: RouteFailures): RouteRow {
   const { ID, ServiceID, ServiceName, Stack, Source, Hosts, Backend, Certificates, Refusal } = route;
   const lacking = Certificates.map(({ Name }) => Name).filter((name) => !hasCertificate(name));
   return {
@@ -36,12 +38,13 @@ function rowOf(route: HttpRoute, hasCertificate: (name: string) => boolean): Rou
     Hosts,
     Match: route.Match ? describeMatch(route.Match) : '',
     Schemes: [...(route.Plain ? ['http'] : []), ...(route.Secure ? ['https'] : [])],
-    Port: Number(Backend?.RouteID.split('/').at(-1) ?? 0),
+    Port: backendPortOf(route),
     Protocol: Backend?.Protocol ?? '',
     Steps: route.Steps.flatMap(kindOf),
     Issuers: [...new Set(Certificates.map(issuerText))],
     State: Refusal !== '' ? 'refused' : lacking.length > 0 ? 'no-certificate' : 'served',
-    Message: Refusal || (lacking.length > 0 ? `no valid certificate for ${lacking.join(', ')}` : ''),
+    Message:
+      Refusal || (lacking.length > 0 ? `no valid certificate for ${lacking.join(', ')}` : failures.describe(route)),
   };
 }
 

@@ -2,9 +2,9 @@ import { encodeFilters, filterFlag } from '../../../cli/base/client/filter.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../../../cli/base/output/list-format.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
-import type { RouteRow } from '../api/answers.js';
+import { type RouteRow, shownStateOf } from '../api/answers.js';
 
-const states = { served: 'Served', refused: 'Refused', 'no-certificate': 'No certificate' };
+const states = { served: 'Served', failing: 'Failing', refused: 'Refused', 'no-certificate': 'No certificate' };
 
 const listing: ListFormat<RouteRow> = {
   table: ['Hosts', 'Match', 'Service', 'Port', 'Certificate', 'State', 'Error'],
@@ -26,7 +26,7 @@ const listing: ListFormat<RouteRow> = {
     { name: 'Steps', header: 'STEPS', value: ({ Steps }) => Steps.join(', ') },
     { name: 'Source', header: 'SOURCE', value: ({ Source }) => Source },
     { name: 'Certificate', header: 'CERTIFICATE', value: ({ Issuers }) => Issuers.join(', ') },
-    { name: 'State', header: 'STATE', value: ({ State }) => states[State] },
+    { name: 'State', header: 'STATE', value: (row) => states[shownStateOf(row)] },
     { name: 'Error', header: 'ERROR', value: ({ Message }) => Message },
   ],
 };

@@ -11,6 +11,7 @@ import { type ControlReport, type EntranceIdentity, portsOfIdentity } from '../p
 import { type HostTraffic, type ProxyConfiguration, proxyLimitationCodes } from '../proxy/configuration.js';
 import { EntranceProcesses } from './entrance-processes.js';
 import { EntranceLog, portProblem } from './entrance-reports.js';
+import { FailingHosts, failureWindow_ms } from './failing-hosts.js';
 import { HostMetrics } from './host-metrics.js';
 import { ResolvedBackends } from './resolved-backends.js';
 import { UnreadTraffic } from './unread-traffic.js';
@@ -27,6 +28,7 @@ const defaultLimits = {
   answer_ms: 20_000,
   window_ms: restartWindow_ms,
 };
+const checksOfWindow = failureWindow_ms / defaultLimits.check_ms;
 /** For requests in progress when the node leaves or shuts down. */
 const closing_ms = 3_000;
 
@@ -64,6 +66,8 @@ export class ProcessEntrance implements HostEntrance {
   readonly #log: EntranceLog;
   readonly #hostMetrics: HostMetrics;
   readonly #traffic = new UnreadTraffic();
+  readonly #failing = new FailingHosts();
+  #checks = 0;
   readonly #changes = new SerialQueue();
   readonly #readings = new SerialQueue();
   readonly #drainListeners = new Set<() => void>();
@@ -166,6 +170,10 @@ export class ProcessEntrance implements HostEntrance {
     if (isIdle || this.#isClosed || this.#cancelCheck !== undefined) return;
     this.#cancelCheck = this.options.clock.after(this.#limits.check_ms, async () => {
       await Promise.allSettled([...this.#processes.all].map((one) => one.request({ kind: 'status' })));
+      if (++this.#checks % checksOfWindow === 0) {
+        await this.#readings.run(() => this.#askForTraffic());
+        this.#failing.closeWindow();
+      }
       this.#cancelCheck = undefined;
       await this.#change(() => this.#converge());
     });
@@ -198,6 +206,7 @@ export class ProcessEntrance implements HostEntrance {
     if (status) this.#updateDraining();
     if (!traffic) return;
     this.#traffic.add(traffic);
+    this.#failing.add(traffic.hosts);
     this.#countHosts(traffic.hosts);
   }
 
@@ -237,6 +246,7 @@ export class ProcessEntrance implements HostEntrance {
       this.#controlFailure,
       ...failedPorts.map((failed) => portProblem(failed, this.options.publishAddress)),
     ];
+    const failing = this.#failing.list();
     const [closed] = this.#closedPorts;
     return {
       Role: identity?.role ?? role,
@@ -246,6 +256,7 @@ export class ProcessEntrance implements HostEntrance {
       ...(closed && {
         Firewall: { Rule: closed.rule, Command: this.#closedPorts.map(({ remedy }) => remedy).join(' && ') },
       }),
+      ...(failing.length > 0 && { Failing: { Hosts: failing } }),
       ChallengeTokens: current?.configuration?.settings.Challenges.map(({ Token }) => Token) ?? [],
     };
   }

@@ -2,11 +2,13 @@ import { Links } from '../../../dashboard/components/links.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { Table } from '../../../dashboard/components/table.js';
 import type { RouteRow } from '../api/answers.js';
+import { shownStateOf } from '../api/answers.js';
 import { Reasons } from './reasons.js';
 
-const states: Readonly<Record<RouteRow['State'], readonly [Tone, string]>> = {
+const states: Readonly<Record<ReturnType<typeof shownStateOf>, readonly [Tone, string]>> = {
   served: ['good', 'served'],
   refused: ['bad', 'refused'],
+  failing: ['bad', 'Failing'],
   'no-certificate': ['warning', 'no certificate'],
 };
 
@@ -43,8 +45,8 @@ export function HttpRouteTable({
           { title: 'Port', isSecondary: true, render: portOf },
           {
             title: 'State',
-            render: ({ State }) => <Status tone={states[State][0]}>{states[State][1]}</Status>,
-            sortBy: ({ State }) => State,
+            render: (row) => <Status tone={states[shownStateOf(row)][0]}>{states[shownStateOf(row)][1]}</Status>,
+            sortBy: shownStateOf,
           },
           { title: 'Rules', isWide: true, render: (route) => <span title={rulesOf(route)}>{rulesOf(route)}</span> },
         ]}
@@ -52,7 +54,7 @@ export function HttpRouteTable({
       <Reasons
         of={routes.map(({ Hosts, ServiceName, State, Message }) => [
           Hosts[0] ?? ServiceName,
-          State === 'refused' ? Message : '',
+          State === 'no-certificate' ? '' : Message,
         ])}
       />
     </>

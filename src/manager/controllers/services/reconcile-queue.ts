@@ -7,6 +7,7 @@ import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
+import { awaitsPorts } from '../../../model/task/readiness.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import type { Cluster, Node, Service, Task, Volume, VolumeChange } from '../../../model/types.js';
 import { isHeldBack } from '../../../model/volume/overlap.js';
@@ -206,7 +207,8 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is) || lacksHttpPort(before) !== lacksHttpPort(after)) return true;
   if (is === 'pending' && hasReason(after.Status, 'address-in-use')) return true; // a spared task may have to give it up
-  if (awaitingProgress && (isHeldBack(after) || hasReason(after.Status, 'lease-held'))) return true;
+  if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))
+    return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
   return awaitingProgress && is === awaited && was !== awaited && (after.ReplacesTaskID !== '' || after.IsTrial);
 }

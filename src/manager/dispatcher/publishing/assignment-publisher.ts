@@ -33,9 +33,10 @@ export class AssignmentPublisher {
     }
   }
 
-  /** New keys of encrypted networks may concern every node. */
+  /** New keys of encrypted networks, and a new feature level, may concern every node. */
   recordClusterChange(before: Cluster | undefined, after: Cluster | undefined): void {
-    if (isDeepStrictEqual(before?.DataPathKeys, after?.DataPathKeys)) return;
+    if (before?.FeatureLevel === after?.FeatureLevel && isDeepStrictEqual(before?.DataPathKeys, after?.DataPathKeys))
+      return;
     for (const nodeID of this.nodeSessions.keys()) if (!this.changed.has(nodeID)) this.changed.set(nodeID, new Set());
   }
 

@@ -1,3 +1,4 @@
+import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
@@ -40,6 +41,7 @@ export class AssignmentLedger {
   private keys: string | undefined;
   /** Whether one of its tasks is on an encrypted network; undefined until that is asked. */
   private needsKeys: boolean | undefined;
+  private observesPorts = false;
 
   constructor(
     private readonly nodeID: string,
@@ -52,6 +54,7 @@ export class AssignmentLedger {
     this.secrets.clear();
     this.configs.clear();
     this.keys = undefined;
+    this.observesPorts = false;
     this.needsKeys = undefined;
     return {
       ...this.changes(
@@ -88,7 +91,21 @@ export class AssignmentLedger {
     const files = hasChanged && dependsOnFiles ? this.dependencies(view) : noFiles();
     if (hasChanged) this.needsKeys = undefined;
     const ports = clusterSetting(taskPortsLabel, view.cluster()) === 'closed' && { ClosesTaskPorts: true };
-    return { Full: false, Tasks, RemovedTaskIDs, ...files, ...ports, ...this.dataPathKeys(view) };
+    return {
+      Full: false,
+      Tasks,
+      RemovedTaskIDs,
+      ...files,
+      ...ports,
+      ...this.dataPathKeys(view),
+      ...this.portObservation(view),
+    };
+  }
+
+  private portObservation(view: View): Pick<AssignmentsInit, 'ObservesPorts'> {
+    if (this.observesPorts || !isEnabled('readiness', view.cluster())) return {};
+    this.observesPorts = true;
+    return { ObservesPorts: true };
   }
 
   private asShown(task: Task): Task {
@@ -147,7 +164,7 @@ function usesFiles(spec: TaskSpec | null): boolean {
 }
 
 export function isEmptyAssignment(assignments: AssignmentsInit): boolean {
-  if (assignments.DataPathKeys) return false;
+  if (assignments.DataPathKeys || assignments.ObservesPorts) return false;
   return [
     assignments.Tasks,
     assignments.RemovedTaskIDs,

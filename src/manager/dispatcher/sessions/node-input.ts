@@ -102,6 +102,8 @@ export function validateStatus(
     AppliedBy: node.ID,
     AppliedAt: '', // set by the store
     RunningAt: '',
+    ...(received.ReadyAt && { ReadyAt: undefined }),
+    ...(received.Listening && { Listening: replaceControlCharacters(received.Listening, controls) }),
   };
   const size_bytes = encode('TaskStatus', status).length;
   const ports = (task.Spec?.EndpointPorts.length ?? 0) + httpTargetsOf(task).length;

@@ -1,3 +1,4 @@
+import { isTaskReady } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
@@ -119,16 +120,22 @@ function isKept(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean 
 }
 
 /**
- * Stops live tasks of the slot that are one too many. An up-to-date task that runs is enough; while there is none, the best successor
+ * Stops live tasks of the slot that are one too many. An up-to-date task that is ready is enough; while there is none, the best successor
  * stays, and one that runs meanwhile. Where all are outdated, one that runs stays until the rolling update gets to the slot: others would
  * only take the room that the successors need.
  */
 export function stopRedundantTasks(reconciler: ServiceReconciler, slot: Slot): void {
   if (slot.live.length < 2) return;
   const upToDate = slot.live.filter((task) => isKept(reconciler, slot, task));
-  const kept = upToDate.find(isTaskRunning) ?? upToDate[0] ?? slot.live.findLast(isTaskRunning);
+  const kept =
+    upToDate.find(isTaskReady) ??
+    upToDate.find(isTaskRunning) ??
+    upToDate[0] ??
+    slot.live.findLast(isTaskReady) ??
+    slot.live.findLast(isTaskRunning);
   if (kept === undefined) return;
-  const meanwhile = isTaskRunning(kept) ? undefined : slot.live.find((task) => task !== kept && isTaskRunning(task));
+  const standsIn = isTaskRunning(kept) ? isTaskReady : isTaskRunning;
+  const meanwhile = isTaskReady(kept) ? undefined : slot.live.find((task) => task !== kept && standsIn(task));
   // A successor that failed stays until its restart delay is over: see restartEndedTask.
   const awaitsRetry = (task: Task) =>
     upToDate.length === 0 && isTaskEnded(task) && reconciler.specMatch.isUpToDate(task);

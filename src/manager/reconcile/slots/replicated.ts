@@ -1,6 +1,7 @@
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { isBinpacked } from '../../../model/service/placement-labels.js';
+import { isTaskReady } from '../../../model/task/readiness.js';
 import { removeSlot } from '../cleanup/task-history.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -78,7 +79,7 @@ function scaleDownCandidates(slots: readonly Slot[], count: number, emptiesNodes
   for (const slot of slots) load.set(nodeOf(slot), (load.get(nodeOf(slot)) ?? 0) + 1);
   for (const running of [false, true]) {
     const byNode = new Map<string, Slot[]>();
-    const group = slots.filter((slot) => slot.live.some(isTaskRunning) === running).sort((a, b) => a.number - b.number);
+    const group = slots.filter((slot) => slot.live.some(isTaskReady) === running).sort((a, b) => a.number - b.number);
     for (const slot of group) {
       const here = byNode.get(nodeOf(slot));
       if (here === undefined) byNode.set(nodeOf(slot), [slot]);

@@ -9,6 +9,7 @@ import {
   promoted,
   untriedCanaries,
 } from '../../../model/service/canary-status.js';
+import { isTaskReady } from '../../../model/task/readiness.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { CanaryStatus, Task } from '../../../model/types.js';
 import { exclusiveVolumeOf } from '../../volumes/overlap.js';
@@ -16,6 +17,7 @@ import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import { isTaskRunning } from '../slots/task-state.js';
+import { explainListenTimeout, hasListenTimedOut } from './listen-timeout.js';
 import { idleSlotsFirst, stopUpdate } from './rolling-update.js';
 import { differenceBetween } from './spec-match.js';
 
@@ -47,7 +49,7 @@ export function recordCanaries(reconciler: ServiceReconciler): void {
   const tasks = unpromotedTasks(reconciler, open);
   const status = { ...open, TaskIDs: tasks.map(({ ID }) => ID) };
   const running = new Set(
-    tasks.filter((task) => isTaskRunning(task) && reconciler.specMatch.hasPresentSpec(task)).map(({ Slot }) => Slot),
+    tasks.filter((task) => isTaskReady(task) && reconciler.specMatch.hasPresentSpec(task)).map(({ Slot }) => Slot),
   );
   const doAllRun = running.size > 0 && running.size === open.Slots.length;
   if (open.State === 'failed') writeStatus(reconciler, status);
@@ -134,6 +136,8 @@ function nextStatus(reconciler: ServiceReconciler, open: OpenCanaries, policy: C
   // A slot that scaling has removed comes back with the stable spec.
   if (status.State === 'failed')
     return { ...status, Slots: status.Slots.filter((number) => reconciler.slots.has(String(number))) };
+  const overdue = current.find((task) => hasListenTimedOut(reconciler, task));
+  if (overdue !== undefined) return failedCanaries(status, explainListenTimeout(overdue));
   const ended = current.find(hasExited);
   if (ended !== undefined)
     return failedCanaries(

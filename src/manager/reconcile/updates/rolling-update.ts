@@ -5,6 +5,8 @@ import { type Explanation, explained, hasReason, reason, taskFailure } from '../
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
+import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
 import type { FeaturePlanning } from '../feature-planning.js';
 import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
@@ -12,9 +14,10 @@ import { hasExited, shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
-import { isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
+import { explainListenTimeout, hasListenTimedOut } from './listen-timeout.js';
+import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
 import { mixedImages } from './mixed-images.js';
 import { forceUpdateOf, hasUntriedUpdate, withForceUpdate } from './own-changes.js';
 
@@ -59,6 +62,8 @@ export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   if (policy.failureAction === 'continue') return false;
   const { failed, attempted } = countFailures(reconciler, policy);
   if (failed.length === 0 || failed.length / attempted <= policy.maxFailureRatio) return false;
+  if (hasListenTimedOut(reconciler, failed[0]!)) return stopUpdate(reconciler, explainListenTimeout(failed[0]!));
+  if (!hasExited(failed[0]!)) return stopUpdate(reconciler, explainLoss(failed[0]!));
   return stopUpdate(reconciler, taskFailure(failed[0]!, `failure or early termination of task ${failed[0]!.ID}`));
 }
 
@@ -92,22 +97,33 @@ function countFailures(reconciler: ServiceReconciler, policy: UpdatePolicy): { f
   let attempted = 0;
   for (const slot of reconciler.slots.values()) {
     const attempts = [...slot.tasks()].filter((task) => isUpdateTask(reconciler, task));
-    if (attempts.length > 0 || isSlotOutdated(reconciler, slot)) attempted++;
+    const lasting = lastingFailureOf(reconciler, slot);
+    if (attempts.length > 0 || lasting || isSlotOutdated(reconciler, slot)) attempted++;
     // Resuming a paused update resets the count. A rollback needs no start time: its spec version is its own.
     const counted = attempts.filter((task) => rollingBack || (parseTime(task.CreatedAt) ?? since) >= since);
-    const failure = counted.find(
-      (task) => failedEarly(task, policy) && !(mayComplete && task.Status?.State === 'complete'),
-    );
+    const failure =
+      lasting ??
+      counted.find((task) => failedEarly(task, policy) && !(mayComplete && task.Status?.State === 'complete'));
     if (failure !== undefined) failed.push(failure);
   }
   return { failed, attempted };
 }
 
-/** Whether the task ended by itself within the monitoring period after it started. */
+/** A new task that neither works nor is replaced. It also counts after the update is resumed. */
+function lastingFailureOf(reconciler: ServiceReconciler, slot: Slot): Task | undefined {
+  const lost = lostSuccessorOf(reconciler, slot);
+  if (lost === undefined) return slot.live.find((task) => hasListenTimedOut(reconciler, task));
+  // One that this plan stops is judged by the next plan.
+  return isDesiredUp(lost) || mayReturn(reconciler, lost) ? undefined : lost;
+}
+
+/** Whether the task ended by itself before it listened, or within the monitoring period after that. */
 function failedEarly(task: Task, policy: UpdatePolicy): boolean {
   const status = task.Status;
   if (status === null || !hasExited(task)) return false;
-  const runningAt = parseTime(status.RunningAt);
+  const mustListen = task.Readiness?.IsRequired;
+  if (mustListen && awaitsPorts(task) && status.State !== 'complete') return true;
+  const runningAt = parseTime((mustListen && status.ReadyAt) || status.RunningAt);
   const endedAt = parseTime(status.AppliedAt);
   return runningAt === undefined || endedAt === undefined || endedAt - runningAt <= policy.monitor_ms;
 }
@@ -159,17 +175,17 @@ function canTakeNewTask(reconciler: ServiceReconciler, slot: Slot): boolean {
   return node !== undefined && isSchedulable(node) && reconciler.matchesConstraints(node);
 }
 
-/** Slots without a running task first, as replacing those interrupts nothing; then by number. */
+/** Slots without a ready task first, as replacing those interrupts nothing; then by number. */
 export function idleSlotsFirst(a: Slot, b: Slot): number {
   return (
-    Number(a.live.some(isTaskRunning)) - Number(b.live.some(isTaskRunning)) ||
+    Number(a.live.some(isTaskReady)) - Number(b.live.some(isTaskReady)) ||
     a.number - b.number ||
     (a.key < b.key ? -1 : 1)
   );
 }
 
 /**
- * `inProgress`: slots whose new task does not run yet, or whose update delay is not over. `monitoredUntil`: when the monitoring period of the
+ * `inProgress`: slots whose new task is not ready yet, or whose update delay is not over. `monitoredUntil`: when the monitoring period of the
  * last of the others ends.
  */
 function measureProgress(
@@ -180,16 +196,21 @@ function measureProgress(
   let monitoredUntil = Number.NEGATIVE_INFINITY;
   for (const slot of reconciler.slots.values()) {
     if (canariesAwaitedBy(reconciler.service, slot.number)) continue;
+    if (lastingFailureOf(reconciler, slot)) continue; // the policy tolerates it
     const attempt = slot.live.find((task) => isUpdateTask(reconciler, task));
     if (attempt === undefined) {
-      if (slot.live.some((task) => isStillStarting(reconciler, slot, task))) inProgress++;
+      if (lostSuccessorOf(reconciler, slot) || slot.live.some((task) => isStillStarting(reconciler, slot, task)))
+        inProgress++;
       continue;
     }
-    if (!isTaskRunning(attempt)) {
+    if (!isTaskReady(attempt)) {
       inProgress++;
       continue;
     }
-    const stamped = parseTime(attempt.Status?.RunningAt) ?? parseTime(attempt.Status?.Timestamp) ?? reconciler.now;
+    const stamped =
+      parseTime(attempt.Status?.ReadyAt ?? attempt.Status?.RunningAt) ??
+      parseTime(attempt.Status?.Timestamp) ??
+      reconciler.now;
     const runningAt = Math.max(stamped, parseTime(attempt.UpdatedAt) ?? 0); // not before it was released, whatever the node's clock said
     if (isInTheFuture(runningAt, reconciler.now)) continue; // its clock was wrong, so how long it has run is unknown
     if (runningAt + policy.delay_ms > reconciler.now) {
@@ -206,7 +227,7 @@ function measureProgress(
  * one again, or because its node takes no new tasks; until it runs the slot is without a running task all the same.
  */
 function isStillStarting(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  return isSuccessor(task) && !isTaskRunning(task) && !isSlotOutdated(reconciler, slot);
+  return isSuccessor(task) && !isTaskReady(task) && !isSlotOutdated(reconciler, slot);
 }
 
 /** The running task goes on until its successor is prepared, or with start-first until that runs: see releaseReadyTasks. */

@@ -1,10 +1,11 @@
 import { formatItems } from '../../labels/label-values.js';
 import { containerOptionOf, containerOptions, optionLabel, refusedOptions } from './container-options.js';
+import { httpCheckKey } from './http-check.js';
 
 /** The keys of a compose file's service that become labels. */
 export const labelledComposeKeys: readonly string[] = [
   ...new Set(containerOptions.map(({ composeKey }) => composeKey.split('.')[0]!)),
-];
+].filter((key) => key !== httpCheckKey);
 
 /**
  * The labels for one key of a compose file's service, from its value as in the file (`devices: [/dev/kvm]`, `privileged: true`). For GPUs use the key

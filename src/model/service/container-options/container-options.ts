@@ -16,6 +16,7 @@ import { parseDeviceRequests } from './device-requests.js';
 import { parseDeviceRates, parseDeviceRules, parseDevices, parseDeviceWeights } from './devices.js';
 import type { EngineHostOptions, EngineOptions } from './engine-options.js';
 import { parseHooks } from './hooks.js';
+import { httpCheckConflict, httpCheckKey, parseHttpCheck } from './http-check.js';
 import { quotaConflict, singleTaskConflict, swapLimitConflict, swappinessConflict } from './option-conflicts.js';
 import { parsePullPolicy } from './pull-policy.js';
 import { isRestriction, opensSystemPaths, parseSecurityOptions } from './security-options.js';
@@ -304,6 +305,14 @@ export const containerOptions: readonly ContainerOption[] = [
   agentOption('pull_policy', parsePullPolicy, {
     flag: 'pull',
     help: 'When nodes pull the image ("always", "missing", "never", "daily", "weekly", "every_12h")',
+  }),
+  agentOption(httpCheckKey, parseHttpCheck, {
+    flag: 'health-http',
+    help: 'Health check that the node makes by an HTTP GET request (/health, :8080/health)',
+    example: '/health',
+    level: 5,
+    nodeLevel: 5,
+    conflict: httpCheckConflict,
   }),
   agentOption('post_start', parseHooks, {
     flag: 'post-start',

@@ -1,5 +1,6 @@
 import type { World } from '../../world.js';
 import { type ComposeKeys, features } from './features.js';
+import { listenSettings } from './listening.js';
 import { commandOf, type Quality } from './versions.js';
 
 export const stackName = 'mix';
@@ -85,7 +86,12 @@ export class DrawnStack {
 
   keysOf({ image, replicas, features: drawn }: DrawnService): ComposeKeys {
     const ends = [...drawn.keys()].some((name) => features[name]!.ends);
-    const base = { image, command: commandOf(image, ends), stop_grace_period: '2s', deploy: { replicas } };
+    const base = {
+      image,
+      command: commandOf(image, ends),
+      stop_grace_period: '2s',
+      deploy: { replicas, labels: listenSettings },
+    };
     return [...drawn.values()].reduce(merged, base);
   }
 

@@ -1,9 +1,11 @@
 import type { Mutant } from '../../mutants.js';
 import { imageMutants } from './images/mutants.js';
+import { listeningMutants } from './listening.js';
 import { notificationMutants } from './notifications/mix.js';
 
 export const featureMutants: Mutant[] = [
   ...notificationMutants,
+  ...listeningMutants,
   ...imageMutants,
   {
     name: 'routes that are acknowledged before the entrance has them',

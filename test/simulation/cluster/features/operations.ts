@@ -53,7 +53,7 @@ export interface Operation {
   run(stage: Stage, service: Service, name: string): Promise<unknown>;
 }
 
-const qualities: readonly Quality[] = ['good', 'good', 'missing', 'crashing', 'erring'];
+const qualities: readonly Quality[] = ['good', 'good', 'missing', 'crashing', 'erring', 'deaf'];
 const failing: readonly Quality[] = ['missing', 'crashing'];
 const hosts_max = 6;
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import type { Host } from '../hosts/host.js';
+import { listeningPromises } from './listening.js';
 import { httpPromises } from './promises/http.js';
 import { ownWritePromises } from './promises/own-writes.js';
 import { placementPromises } from './promises/placement.js';
@@ -26,6 +27,7 @@ import {
 const promises = [
   ...ownWritePromises,
   ...updatePromises,
+  ...listeningPromises,
   ...scalingPromises,
   ...runPromises,
   ...placementPromises,

@@ -14,6 +14,7 @@ import { DrawnStack, stackName } from './drawn-stack.js';
 import { features, requestsOfReplica } from './features.js';
 import { FollowedImages } from './images/followed-images.js';
 import { SimulatedRegistry } from './images/registry.js';
+import { checkEndpointsListen, serverOfVersion } from './listening.js';
 import { SimulatedReceivers } from './notifications/receivers.js';
 import { operations, type Stage } from './operations.js';
 import { PromiseChecker } from './promise-checker.js';
@@ -52,6 +53,7 @@ class FeaturesScenario extends ScriptedScenario {
       this.tell(`${service.name} ${JSON.stringify(this.stack.keysOf(service))}`);
     const { cluster } = this;
     for (const { engine } of cluster.hosts) engine.registry = this.stack.registry;
+    for (const host of cluster.hosts) host.server = serverOfVersion;
     this.registry = new SimulatedRegistry(world, cluster, this.stack.registry);
     this.images = new FollowedImages(world, this.registry);
     cluster.traffic.demand = (service) => this.promises.pastOf(service).load;
@@ -188,6 +190,7 @@ class FeaturesScenario extends ScriptedScenario {
   private async addNode(): Promise<void> {
     const host = this.cluster.addHost(`w${this.cluster.hosts.length - 2}`);
     this.tell(`${host.name} joins`);
+    host.server = serverOfVersion;
     host.engine.registry = this.stack.registry;
     const Node = { ID: host.nodeID, Spec: { Role: 'worker', Availability: 'active' }, Status: { State: 'unknown' } };
     await this.propose(() => [{ Action: 'create', Node }]);
@@ -198,6 +201,7 @@ class FeaturesScenario extends ScriptedScenario {
 
   private committed(commit: Commit, view: View): void {
     for (const line of describeCommit(commit)) this.cluster.trace.add(line);
+    checkEndpointsListen(this.cluster.hosts);
     this.images.check(commit);
     this.promises.check(commit, view);
     this.deployments.note(commit);

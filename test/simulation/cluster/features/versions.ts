@@ -1,7 +1,7 @@
 import type { Service, ServiceSpec, TaskSpec } from '../../../../src/model/types.js';
 
-/** What a version does is the name of its image: it works, cannot be pulled, exits a second after its start, or answers with errors. */
-export type Quality = 'good' | 'missing' | 'crashing' | 'erring';
+/** What a version does is the name of its image: it works, cannot be pulled, exits a second after its start, answers with errors, or does not listen. */
+export type Quality = 'good' | 'missing' | 'crashing' | 'erring' | 'deaf';
 
 /** Such as `good:3.0`; after an update by the leader also `good:3.2@sha256:…`. */
 export const imageOf = (spec: TaskSpec | null | undefined) => spec?.ContainerSpec?.Image ?? '';
@@ -9,7 +9,7 @@ export const versionOf = (spec: ServiceSpec | null) => imageOf(spec?.TaskTemplat
 /** What a file or a user has named, if the leader has come to this image from there. */
 export const namedVersionOf = (image: string) => image.replace(/\.\d+(?:@.*)?$/, '.0');
 
-const qualities: readonly Quality[] = ['good', 'missing', 'crashing', 'erring'];
+const qualities: readonly Quality[] = ['good', 'missing', 'crashing', 'erring', 'deaf'];
 /** Its first digit tells the quality, and its last ones the number. */
 export const digestOf = (quality: Quality, number: number) =>
   `sha256:${qualities.indexOf(quality)}${String(number).padStart(63, '0')}`;

@@ -22,15 +22,20 @@ export function taskOf(container: Pick<SimulatedContainer, 'labels'>): string {
 export class WatchedEngine extends SimulatedEngine {
   /** Tasks whose containers it has stopped on its way down. */
   readonly interrupted = new Set<string>();
+  private readonly started_ms = new Map<string, number>();
 
   constructor(
-    world: World,
+    private readonly world: World,
     private readonly witness: EngineWitness,
   ) {
     super(
       processClock(world, 1, () => true),
       ['web', 'db'],
     );
+  }
+
+  age_ms(containerID: string): number {
+    return this.world.now_ms - (this.started_ms.get(containerID) ?? this.world.now_ms);
   }
 
   override shutDown(): void {
@@ -47,6 +52,7 @@ export class WatchedEngine extends SimulatedEngine {
 
   override async start(id: string): Promise<void> {
     await super.start(id);
+    if (!this.started_ms.has(id)) this.started_ms.set(id, this.world.now_ms);
     const container = this.containers.get(id);
     if (container?.phase === 'running') this.witness.started(taskOf(container));
   }

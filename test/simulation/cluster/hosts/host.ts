@@ -6,6 +6,7 @@ import { type LeveledStateMachine, ManagerRuntime } from '../../../../src/manage
 import type { Clock } from '../../../../src/model/async/clock.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { buildLabels, newestLevel, oldestLevel } from '../../../../src/model/feature-level.js';
+import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { Route, TransactionInit } from '../../../../src/model/types.js';
 import type { RaftCore } from '../../../../src/raft/core/core.js';
@@ -27,6 +28,7 @@ import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
 import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
 import { SimulatedEntrance } from './entrance.js';
+import { type SimulatedServer, simulatedPortProbe } from './port-probe.js';
 import { VolumeDisk } from './volume-disk.js';
 import { SimulatedVolumeMachine } from './volume-machine.js';
 import { simulatedProtection } from './volume-protection.js';
@@ -96,6 +98,8 @@ export class Host {
   /** By how much its clock is wrong. */
   readonly error = { wall_ms: 0, monotonic_ms: 0 };
   diskDelay_ms = 2;
+  /** Undefined: the ports of its containers are not observed. */
+  server: SimulatedServer | undefined;
   /** No timer of its daemon fires before this time of the world. */
   stalledUntil_ms = 0;
   process: Process | undefined;
@@ -260,6 +264,8 @@ export class Host {
       encryption: { unsupportedReason: 'there is no kernel' },
       acceptsTunnelTraffic: false,
       tmpfsDirectory: undefined,
+      limitations: this.server && new NodeLimitations(clock),
+      portProbe: this.server && simulatedPortProbe(this.engine, this.server),
       features: {
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
         startVolumeWorker: (node) => {

@@ -1,4 +1,5 @@
 import type { Host } from '../../hosts/host.js';
+import { isDeaf } from '../listening.js';
 import { cannotRun, isPaused, labelOf, versionOf } from '../versions.js';
 import { type GuidePromise, isServing, isUnplaced } from './promise.js';
 
@@ -11,7 +12,9 @@ export const httpPromises = (hosts: readonly Host[]): readonly GuidePromise[] =>
       // Simulated nodes cannot forward a port to a running task, and these updates replace no more tasks.
       const isStuck = cannotRun(versionOf(service.Spec)) || tasks.some(isUnplaced);
       const isHeld = isStuck || isPaused(service) || service.CanaryStatus?.StableSpec;
-      const serving = tasks.filter(isServing).filter(({ Status }) => !(isHeld && Status?.Lacking));
+      const serving = tasks
+        .filter((task) => isServing(task) && !isDeaf(task))
+        .filter(({ Status }) => !(isHeld && Status?.Lacking));
       for (const { name, raftID, process } of hosts) {
         if (process === undefined) continue;
         const { desired, backends } = process.entrance;

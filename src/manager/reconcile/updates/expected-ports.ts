@@ -1,0 +1,123 @@
+import { isEnabled } from '../../../model/feature-level.js';
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
+import { listenLabels } from '../../../model/service/listen-labels.js';
+import { declaredPorts, hasWaited, usualStart_ms } from '../../../model/task/readiness.js';
+import type { Service, Task, TaskReadiness } from '../../../model/types.js';
+import type { ReconcileContext } from '../context.js';
+import type { UpdatePolicy } from '../policy.js';
+import type { Slot } from '../slots/slot.js';
+import { isOlder } from '../slots/task-state.js';
+
+// A new task is expected to listen where the tasks before it did.
+
+interface PlannedService {
+  context: ReconcileContext;
+  service: Service;
+  slots: ReadonlyMap<string, Slot>;
+  updatePolicy: UpdatePolicy;
+  isNew(task: Task): boolean;
+}
+
+const nothingExpected: TaskReadiness = {
+  ExpectedPorts: [],
+  IsRequired: false,
+  IsAlone: false,
+  IsOff: false,
+  TimeoutMilliseconds: 0,
+};
+
+/** Decides on Task.Readiness for one service in one plan. */
+export class ExpectedPorts {
+  readonly #bySpecVersion = new Map<number, number[]>();
+
+  constructor(private readonly reconciler: PlannedService) {}
+
+  /** Call before the task is added to its slot. Undefined where the defaults apply. */
+  ofNewTask(task: Task, slot: Slot): TaskReadiness | undefined {
+    const { service, context, slots, updatePolicy } = this.reconciler;
+    const cluster = context.view.cluster();
+    if (!isEnabled('readiness', cluster)) return undefined;
+    const settings = settingsOf(service);
+    const ports = this.#bySpecVersion.get(task.SpecVersion) ?? (settings.IsOff ? [] : this.#commonPorts(task));
+    this.#bySpecVersion.set(task.SpecVersion, ports);
+    if (ports.length === 0) return hasSettings(task, settings) ? undefined : { ...nothingExpected, ...settings };
+    const isOnTrial = ['updating', 'paused'].includes(service.UpdateStatus?.State ?? '');
+    return {
+      ...settings,
+      ExpectedPorts: ports,
+      IsRequired: isOnTrial && (isStrict(service) || clusterSetting(listenLabels.onTimeout, cluster) === 'fail'),
+      IsAlone: slots.size === 1 && !(updatePolicy.startFirst && slot.runningTask),
+    };
+  }
+
+  /** A change of the labels reaches running tasks, without a restart. */
+  followLabels({ live }: Slot): void {
+    const { service, context } = this.reconciler;
+    const settings = settingsOf(service);
+    for (const task of live) {
+      if (hasSettings(task, settings) || !isEnabled('readiness', context.view.cluster())) continue;
+      context.plan.changeTask(task, { Readiness: { ...(task.Readiness ?? nothingExpected), ...settings } });
+    }
+  }
+
+  /** Only what all replicas have: others are random, or belong to a role such as the leader's. */
+  #commonPorts(successor: Task): number[] {
+    let common: number[] | undefined;
+    for (const slot of this.reconciler.slots.values()) {
+      const witness = slot.runningTask ?? this.#newestStored(slot);
+      const known = witness && knownPorts(witness);
+      if (known === undefined) continue;
+      const ports = movedPorts(known, witness!, successor);
+      common = (common ?? ports).filter((port) => ports.includes(port));
+      if (common.length === 0) break;
+    }
+    return common?.length && !this.#lendsItsNetwork() ? common : [];
+  }
+
+  #newestStored(slot: Slot): Task | undefined {
+    const stored = [...slot.tasks()].filter((task) => !this.reconciler.isNew(task));
+    return stored.sort((a, b) => (isOlder(a, b) ? 1 : -1))[0];
+  }
+
+  /** Its ports may be those of a sidecar, which follows only once the old task has stopped. */
+  #lendsItsNetwork(): boolean {
+    const { context, service } = this.reconciler;
+    const mode = `service:${service.Spec?.Name}`;
+    return [...context.view.list('Service')].some(({ Spec }) => Spec?.Labels['shoal.network-mode'] === mode);
+  }
+}
+
+type Settings = Pick<TaskReadiness, 'IsOff' | 'TimeoutMilliseconds'>;
+
+function settingsOf({ Spec }: Service): Settings {
+  const { mode, timeout } = listenLabels;
+  return {
+    IsOff: mode.read(Spec?.Labels) === 'off',
+    TimeoutMilliseconds: Spec?.Labels[timeout.name] ? Math.ceil(timeout.read(Spec.Labels)) : 0,
+  };
+}
+
+function hasSettings({ Readiness }: Task, { IsOff, TimeoutMilliseconds }: Settings): boolean {
+  return (Readiness?.IsOff ?? false) === IsOff && (Readiness?.TimeoutMilliseconds ?? 0) === TimeoutMilliseconds;
+}
+
+const isStrict = ({ Spec }: Service) => listenLabels.mode.read(Spec?.Labels) === 'required';
+
+/** A broken release passes on what was expected of it. Undefined: unknown. */
+function knownPorts(task: Task): readonly number[] | undefined {
+  const { Status, Readiness } = task;
+  if (!Status?.Listening)
+    return Readiness?.ExpectedPorts.length && !Status?.RunningAt ? Readiness.ExpectedPorts : undefined;
+  const mayBeStandby = !Readiness?.IsRequired && hasWaited(task, usualStart_ms);
+  return [...Status.Listening.Ports, ...(mayBeStandby ? [] : Status.Listening.Awaited)];
+}
+
+/** A declared port moves with its route or published port, and is dropped with it. */
+function movedPorts(ports: readonly number[], from: Task, to: Task): number[] {
+  const [before, after] = [[...declaredPorts(from)], declaredPorts(to)];
+  const moved = ports.flatMap((port) => {
+    const keys = before.filter(([, target]) => target === port).map(([key]) => key);
+    return keys.length === 0 || [...after.values()].includes(port) ? port : keys.flatMap((key) => after.get(key) ?? []);
+  });
+  return [...new Set(moved)];
+}

@@ -1,0 +1,27 @@
+import { labelRow } from '../labels/label-row.js';
+import { durationFrom, oneOf } from '../labels/label-values.js';
+
+const shared = { guide: 'readiness.md', level: 5 };
+
+export const listenLabels = {
+  mode: labelRow('shoal.listen', oneOf('auto', 'required', 'off'), {
+    ...shared,
+    flag: 'listen-check',
+    help: 'Whether traffic and updates wait until a task listens on its ports ("auto", "required", "off")',
+    default: 'auto',
+  }),
+  timeout: labelRow('shoal.listen.timeout', durationFrom('1s'), {
+    ...shared,
+    flag: 'listen-timeout',
+    help: 'How long an update waits for a new task to listen on the ports of the old tasks',
+    default: '5m',
+  }),
+  onTimeout: labelRow('shoal.listen.on-timeout', oneOf('fail', 'continue'), {
+    ...shared,
+    on: 'cluster',
+    flag: 'on-listen-timeout',
+    help: 'What an update does when a new task does not listen in time: "fail" or "continue"',
+    default: 'continue',
+    inNewClusters: 'fail',
+  }),
+};

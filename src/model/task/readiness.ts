@@ -1,0 +1,72 @@
+import { type Explanation, explained, reason } from '../reasons/reasons.js';
+import { httpTargetsOf } from '../service/http-backends.js';
+import type { Service, Task } from '../types.js';
+
+// What follows from TaskStatus.Listening. A task without it was not observed, and counts as ready once it runs.
+
+/** A port that is closed for this long needs attention. */
+export const lateListening_ms = 25_000;
+/** After this time a closed port that nobody expects gets traffic again: its program may open it on demand. */
+export const usualStart_ms = 60_000;
+
+/** Whether it has yet to listen on a port of the tasks before it, or has ended without. */
+export const awaitsPorts = ({ Status }: Pick<Task, 'Status'>): boolean => Boolean(Status?.Listening?.Awaited.length);
+
+export const isTaskReady = (task: Task): boolean => task.Status?.State === 'running' && !awaitsPorts(task);
+
+export const hasWaited = ({ Status }: Task, time_ms: number): boolean =>
+  (Status?.Listening?.WaitedMilliseconds ?? 0) >= time_ms;
+
+/** Whether a TCP port of the container gets no traffic yet. Without `port`: whether virtual IPs, which lead to all ports, send it none. */
+export function isPortWithheld(task: Task, port?: number): boolean {
+  const listening = task.Status?.Listening;
+  if (!listening) return false;
+  const isStarting = !hasWaited(task, usualStart_ms);
+  if (port === undefined) return awaitsPorts(task) && (isStarting || !task.Readiness?.IsAlone);
+  return (isStarting ? listening.Closed : listening.Awaited).includes(port);
+}
+
+/** Whether it is worth holding a connection for the task. */
+export function isAboutToListen(task: Task, port?: number): boolean {
+  return task.Status?.State === 'running' && isPortWithheld(task, port) && !hasWaited(task, usualStart_ms);
+}
+
+/** The container's TCP ports that clients are sent to, by what leads there: the label of a route, or a published port. */
+export function declaredPorts({ Spec, Http }: Pick<Task, 'Spec' | 'Http'>): Map<string, number> {
+  const ports = new Map(Http?.Ports.map(({ Label, Port }) => [Label, Port]));
+  for (const { Protocol, PublishedPort, TargetPort } of Spec?.EndpointPorts ?? []) {
+    if ((Protocol || 'tcp') === 'tcp') ports.set(String(PublishedPort || `any:${TargetPort}`), TargetPort);
+  }
+  return ports;
+}
+
+/** What a running task listens on instead of the ports that it should. The text follows the task's name. */
+export function explainNotListening(task: Task): Explanation | undefined {
+  const { Closed = [], Sockets = [] } = task.Status?.Listening ?? {};
+  if (task.Status?.State !== 'running' || Closed.length === 0) return undefined;
+  const found = Sockets.length > 0 ? `listens on ${Sockets.join(', ')}` : 'listens on no TCP port';
+  return explained(
+    `${found}, but ${describeNeed(task, Closed[0]!)}`,
+    reason('not-listening', { ports: Closed.join(','), sockets: Sockets.join(',') }),
+  );
+}
+
+function describeNeed(task: Task, port: number): string {
+  const isOnOtherAddress = task.Status?.Listening?.Sockets.some((socket) => socket.endsWith(`:${port}`));
+  const target = `port ${port}${isOnOtherAddress ? " of the container's own address" : ''}`;
+  if (httpTargetsOf(task).includes(port)) return `the route leads to ${target}`;
+  const published = task.Spec?.EndpointPorts.find(({ TargetPort }) => TargetPort === port)?.PublishedPort;
+  if (published === undefined) return `earlier tasks listened on ${target}`;
+  return `${published ? `published port ${published}` : 'a published port'} leads to ${target}`;
+}
+
+/** Whether a routed or expected port is closed. A service may never have used one that is only published. */
+export const lacksNeededPort = (task: Task) =>
+  awaitsPorts(task) || httpTargetsOf(task).some((port) => task.Status?.Listening?.Closed.includes(port));
+
+/** Clients take a service for converged once its tasks run. So for their progress, a task that its update waits for is still starting. */
+export function asShownInProgress(task: Task, service: Service | undefined): Task {
+  const isAwaited = awaitsPorts(task) && ['updating', 'rollback_started'].includes(service?.UpdateStatus?.State ?? '');
+  const why = isAwaited ? explainNotListening(task) : undefined;
+  return why ? { ...task, Status: { ...task.Status!, State: 'starting', Err: why.text, Reasons: why.reasons } } : task;
+}

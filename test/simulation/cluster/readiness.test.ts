@@ -1,0 +1,264 @@
+import assert from 'node:assert/strict';
+import { judgeService } from '../../../src/manager/status/judge-service.js';
+import { seededRandom } from '../../../src/model/random.js';
+import { firstSeed } from '../../helpers/seeds.js';
+import type { SimulatedContainer } from '../../helpers/worker/simulated-container.js';
+import { World } from '../world.js';
+import { SimulatedCommand } from './features/command-line.js';
+import { taskOf } from './hosts/engine.js';
+import type { SimulatedServer } from './hosts/port-probe.js';
+import { ScriptedScenario } from './scripted-scenario.js';
+import { runSeed } from './turns.js';
+
+const variablesOf = ({ config }: SimulatedContainer): Record<string, string | undefined> =>
+  Object.fromEntries((config.Env ?? []).map((text) => text.split('=')));
+
+/** One service, `web`, whose environment says how it listens. */
+class Owner extends ScriptedScenario {
+  status = 200;
+  /** The fewest tasks that were in rotation since the service was created. */
+  fewestEndpoints = Number.POSITIVE_INFINITY;
+  hasRoutedToClosedPort = false;
+
+  private readonly server: SimulatedServer = (container, age_ms) => {
+    const { ADDRESS: address = '0.0.0.0', PORT = '80', START = '0', LOCK, NAT, HIDDEN } = variablesOf(container);
+    if (HIDDEN) throw new Error('it is in a sandbox');
+    const isLockedOut =
+      LOCK && this.hosts.some(({ engine }) => engine.running().some(({ id }) => engine.age_ms(id) > age_ms));
+    const listening = isLockedOut || age_ms < Number(START) * 1000 ? [] : [{ address, port: Number(PORT) }];
+    return { listening, hasConnections: Boolean(LOCK), redirected: NAT ? [80] : [], status: this.status };
+  };
+
+  get hosts() {
+    return this.cluster.hosts;
+  }
+  get view() {
+    return this.cluster.checks.latest()!;
+  }
+  get service() {
+    return this.view.byName('Service', 'web')!;
+  }
+  get tasks() {
+    return [...this.view.tasksOfService(this.service.ID)].filter(({ DesiredState }) => DesiredState === 'running');
+  }
+  get endpoints(): string[] {
+    return this.hosts.at(-1)!.kernelRoutes[0]?.Endpoints.map(({ TaskID }) => TaskID) ?? [];
+  }
+  get problems(): string {
+    const { problems } = judgeService({ view: this.view, service: this.service, now_ms: this.now() });
+    return problems.map(({ Severity, Message, Details }) => `${Severity}: ${Message}. ${Details}`).join('\n');
+  }
+
+  async found(): Promise<void> {
+    for (const host of this.hosts) host.server = this.server;
+    for (const { engine } of this.hosts) engine.registry?.add('web:1');
+    this.world.after(900_000, () => this.cluster.failed(new Error(`a command does not end: ${this.problems}`)));
+    await this.cluster.found({ hasNewDefaults: true });
+  }
+
+  async shoal(line: string, expectedCode = 0): Promise<string> {
+    const { code, output } = await new SimulatedCommand(this.world, this.hosts[0]!, '').run(line.trim().split(/ +/));
+    assert.equal(code, expectedCode, output);
+    return output;
+  }
+
+  async create(flags = ''): Promise<void> {
+    await this.shoal(`service create --name web --no-resolve-image --stop-grace-period 1s -p 8080:80 ${flags} web:1`);
+    const watch = () => {
+      this.check();
+      this.world.after(100, watch);
+    };
+    watch();
+  }
+
+  update = (flags: string, expectedCode = 0) => this.shoal(`service update ${flags} web`, expectedCode);
+  wait = (time_s: number) => this.pass(time_s * 1000);
+
+  protected check(): void {
+    this.fewestEndpoints = Math.min(this.fewestEndpoints, this.endpoints.length);
+    for (const { engine } of this.hosts) {
+      for (const one of engine
+        .running()
+        .filter((one) => this.endpoints.includes(taskOf(one)) && !variablesOf(one).HIDDEN))
+        this.hasRoutedToClosedPort ||= this.server(one, engine.age_ms(one.id)).listening[0]?.address !== '0.0.0.0';
+    }
+  }
+}
+
+function story(title: string, play: (owner: Owner) => Promise<void>, cluster = {}): void {
+  it(title, () =>
+    runSeed('readiness', firstSeed, async (turns) => {
+      const owner = new Owner(new World(seededRandom(firstSeed), () => turns.settled()), { managers: 1, ...cluster });
+      await owner.found();
+      await play(owner);
+    }).catch((error: Error) => Promise.reject(error.cause)),
+  );
+}
+
+describe('a service without a health check', function () {
+  this.timeout(120_000);
+  const loopback = '--env-add ADDRESS=127.0.0.1';
+  const cause = /listens on 127.0.0.1:80, but published port 8080 leads to port 80/;
+
+  for (const [flags, fewest] of [
+    ['--replicas 3', 2],
+    ['--update-order start-first', 1],
+  ] as const) {
+    story(`keeps serving through an update with a start of 20 s (${flags})`, async (owner) => {
+      await owner.create(flags);
+      await owner.update('--env-add START=20');
+      assert.deepEqual([owner.fewestEndpoints, owner.hasRoutedToClosedPort, owner.problems], [fewest, false, '']);
+    });
+
+    story(
+      `shows within 30 s why a release does not listen, and pauses it after 5 minutes (${flags})`,
+      async (owner) => {
+        await owner.create(flags);
+        await owner.update(`-d ${loopback}`);
+        await owner.wait(30);
+        assert.match(owner.problems, cause);
+        await owner.wait(260);
+        assert.equal(owner.service.UpdateStatus?.State, 'updating');
+        await owner.wait(20);
+        assert.match(owner.problems, /stopped half-way.*listens on 127.0.0.1:80/);
+        await owner.update('--listen-timeout 10s --env-add ADDRESS=127.0.0.2', 1);
+        await owner.update('--env-rm ADDRESS');
+        assert.deepEqual([owner.fewestEndpoints, owner.hasRoutedToClosedPort, owner.problems], [fewest, false, '']);
+      },
+    );
+  }
+
+  story('rolls back its only replica, and exits with 1 and the cause', async (owner) => {
+    await owner.create('--listen-timeout 10s --update-failure-action rollback');
+    assert.match(await owner.update(loopback, 1), cause);
+    await owner.wait(10);
+    assert.deepEqual([owner.service.UpdateStatus?.State, owner.endpoints.length], ['rollback_completed', 1]);
+  });
+
+  story('fails a release that crashes after the monitor period, but before it listens', async (owner) => {
+    await owner.create('--replicas 3');
+    await owner.update('-d --env-add START=60');
+    await owner.wait(20);
+    for (const { engine } of owner.hosts)
+      for (const one of engine.running()) if (variablesOf(one).START) engine.exit(one.id, 1);
+    await owner.wait(10);
+    assert.deepEqual([owner.service.UpdateStatus?.State, owner.fewestEndpoints], ['paused', 2]);
+  });
+
+  story('fails canaries that do not listen', async (owner) => {
+    await owner.create('--replicas 3 --listen-timeout 10s --label shoal.canary.replicas=1');
+    assert.match(await owner.update(loopback, 1), cause);
+    assert.equal(owner.service.CanaryStatus?.State, 'failed');
+  });
+
+  story('keeps a broken release out of rotation through restarts of all daemons', async (owner) => {
+    await owner.create('--replicas 3 --listen-timeout 40s');
+    await owner.update(`-d ${loopback}`);
+    await owner.wait(30);
+    for (const host of owner.hosts) void host.restart('stop', 500);
+    await owner.wait(30);
+    assert.deepEqual([owner.service.UpdateStatus?.State, owner.hasRoutedToClosedPort], ['paused', false]);
+  });
+
+  story('keeps its task on a drained node until the successor listens', async (owner) => {
+    await owner.create('--update-order start-first -e START=3');
+    await owner.shoal(`node update --availability drain ${owner.tasks[0]!.NodeID}`);
+    await owner.wait(10);
+    assert.deepEqual([owner.fewestEndpoints, owner.tasks.length], [1, 1]);
+  });
+
+  for (const [what, created, changed] of [
+    ['never listens', '-e START=9999', '--force'],
+    ['has an optional port and a UDP port', '-p 9229:9229 -p 9053:53/udp', '--force'],
+    ['moves its port along with the published one', '', '--env-add PORT=3000 --publish-rm 80 --publish-add 8080:3000'],
+    ['redirects its port by NAT', '', '--env-add PORT=3000 --env-add NAT=1'],
+    ['listens only once the old task has released a lock', '--update-order start-first -e LOCK=1', '--force'],
+    ['listens on one replica at a time', '--replicas 3 -e LOCK=1', '--force'],
+    ['has the check switched off', '--listen-check off', loopback],
+    ['continues after failures', '--replicas 2 --update-failure-action continue', loopback],
+  ] as const) {
+    story(`is updated with exit code 0 if it ${what}`, async (owner) => {
+      await owner.create(`--listen-timeout 20s ${created}`);
+      await owner.update(changed);
+      assert.equal(owner.service.UpdateStatus?.State, 'completed');
+    });
+  }
+
+  story('never gives up the old task for a lock if listening is required', async (owner) => {
+    await owner.create('--listen-timeout 10s --listen-check required --update-order start-first -e LOCK=1');
+    await owner.update('--force', 1);
+    assert.equal(owner.fewestEndpoints, 1);
+  });
+
+  story('loses its problem by the label that the problem names, without a restart', async (owner) => {
+    await owner.create('-e START=9999');
+    const [{ ID } = { ID: '' }] = owner.tasks;
+    await owner.wait(25);
+    assert.match(owner.problems, /^warning: web.1 listens on no TCP port/);
+    await owner.update('--label-add shoal.listen=off');
+    assert.deepEqual([owner.problems, owner.endpoints], ['', [ID]]);
+  });
+
+  story('gets traffic at once where its sockets cannot be seen, and its node says so', async (owner) => {
+    await owner.create();
+    await owner.update('--env-add HIDDEN=1');
+    await owner.wait(20);
+    const { Limitations } = owner.view.get('Node', owner.tasks[0]!.NodeID)!.Description!;
+    assert.ok(Limitations.some(({ Code, Reason }) => Code === 'ports-not-observed' && /sandbox/.test(Reason)));
+    assert.deepEqual([owner.endpoints.length, owner.problems], [1, '']);
+  });
+
+  story(
+    'is observed after an upgrade, and fails by a timeout only once it asks for that',
+    async (owner) => {
+      await owner.create('--replicas 2');
+      assert.ok(owner.tasks.every(({ Status }) => !Status?.Listening));
+      for (const host of [...owner.hosts].reverse()) {
+        host.installed = 5;
+        void host.restart('stop', 500);
+        await owner.wait(15);
+      }
+      assert.deepEqual(
+        owner.tasks.map(({ Status }) => Status?.Listening?.Ports),
+        [[80], [80]],
+      );
+      await owner.update('--listen-timeout 10s --env-add START=12');
+      await owner.wait(15);
+      await owner.update('--force --listen-check required', 1);
+    },
+    { level: 4 },
+  );
+
+  story('with the restart condition none does not complete an update onto a node that has just died', async (owner) => {
+    await owner.create('--restart-condition none --constraint node.role==worker');
+    owner.hosts[1]!.powerOff();
+    assert.match(await owner.update('--force', 1), /lost its node before it ran/);
+    assert.equal(owner.service.UpdateStatus?.State, 'paused');
+  });
+
+  story('with an HTTP check keeps the old task while the new one fails the check', async (owner) => {
+    await owner.create('--update-order start-first');
+    owner.status = 503;
+    const output = await owner.update('--health-http /up?key=secret --health-interval 2s', 1);
+    assert.match(output, /HTTP check of \/up on port 80: status 503/);
+    assert.equal(owner.fewestEndpoints, 1);
+  });
+
+  story('with an HTTP check is replaced after three failures in a row, not after two', async (owner) => {
+    await owner.shoal(
+      'service create --name web --no-resolve-image --health-http /up --health-interval 2s -e START=3 web:1',
+    );
+    const { ID } = owner.tasks[0]!;
+    for (const [status, time_s, state] of [
+      [500, 4, 'running'],
+      [302, 4, 'running'],
+      [500, 4, 'running'],
+      [500, 4, 'failed'],
+    ] as const) {
+      owner.status = status;
+      await owner.wait(time_s);
+      assert.equal(owner.view.get('Task', ID)?.Status?.State, state);
+    }
+    assert.match(await owner.update('--label-add shoal.health-http=http://other/up', 1), /expected a path/);
+  });
+});

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer, type RequestListener, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { systemClock } from '../../../src/model/async/clock.js';
+import { MachinePortProbe } from '../../../src/worker/readiness/machine-port-probe.js';
+
+describe("the probe of a machine's ports", () => {
+  const container = { id: 'c0ffee', pid: 7, address: '127.0.0.1' };
+  const servers: Server[] = [];
+  let proc: string;
+  let probe: MachinePortProbe;
+  beforeEach(() => {
+    proc = mkdtempSync(`${tmpdir()}/shoal-proc-`);
+    mkdirSync(`${proc}/7`);
+    symlinkSync('/proc/self/net', `${proc}/7/net`);
+    writeFileSync(`${proc}/7/cgroup`, '0::/system.slice/docker-c0ffee.scope\n');
+    writeFileSync(`${proc}/7/cmdline`, 'nginx\0');
+    probe = new MachinePortProbe(systemClock, proc);
+  });
+  afterEach(() => {
+    for (const server of servers.splice(0)) server.close().closeAllConnections();
+    rmSync(proc, { recursive: true });
+  });
+
+  async function listen(host: string, respond?: RequestListener): Promise<number> {
+    const server = createServer(respond).listen(0, host);
+    servers.push(server);
+    await once(server, 'listening');
+    return (server.address() as AddressInfo).port;
+  }
+
+  it("reads the kernel's tables, without the engine's DNS server", async () => {
+    const port = await listen('127.0.0.2');
+    const mapped = await listen(existsSync('/proc/net/tcp6') ? '::ffff:127.0.0.3' : '127.0.0.3');
+    await listen('127.0.0.11');
+    const found = (await probe.readSockets(container)).listening.map((one) => `${one.address}:${one.port}`);
+    assert.ok(found.includes(`127.0.0.2:${port}`) && found.includes(`127.0.0.3:${mapped}`), String(found));
+    assert.ok(!found.some((one) => one.startsWith('127.0.0.11:')));
+  });
+
+  it('takes neither another process nor a sandbox for the container', async () => {
+    await assert.rejects(probe.readSockets({ ...container, id: 'other' }), /does not see/);
+    await assert.rejects(probe.readSockets({ ...container, pid: 8 }), /does not see/);
+    writeFileSync(`${proc}/7/cmdline`, 'runsc-sandbox\0boot\0');
+    await assert.rejects(probe.readSockets(container), /sandbox/);
+  });
+
+  it('tells an accepted connection from a refused one', async () => {
+    const port = await listen('127.0.0.1');
+    assert.equal(await probe.accepts(container, port), true);
+    assert.equal(await probe.accepts({ ...container, address: '127.0.0.9' }, port), false);
+    await assert.rejects(probe.accepts({ ...container, address: '' }, port), /no IPv4 address/);
+  });
+
+  it('gets the status of a response, follows no redirect, and gives up on a silent server', async () => {
+    const port = await listen('127.0.0.1', ({ url }, response) => {
+      if (url === '/up') response.writeHead(302, { Location: '/silent' }).end('x'.repeat(3 << 20));
+    });
+    assert.equal(await probe.requestStatus(container, port, '/up', 30_000), 302);
+    await assert.rejects(probe.requestStatus(container, port, '/silent', 50), /no response within/);
+  });
+});
