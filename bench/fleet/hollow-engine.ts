@@ -43,6 +43,10 @@ export class HollowEngine implements Engine {
     return { cause: 'request', exitCode: 0 };
   }
 
+  async evidenceOf() {
+    return { wasOutOfMemory: false, log: '' };
+  }
+
   async imageTaggedAt(): Promise<number> {
     return 0;
   }

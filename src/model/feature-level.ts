@@ -74,6 +74,8 @@ const features = {
   'cluster-upgrades': 4,
   /** Backups cover the whole cluster and are verified, and tasks wait for data that can be recovered. */
   'volume-recovery': 5,
+  /** The store has the last output of failed tasks. In a cluster that began at this level, new receivers get it by default. */
+  'task-output': 5,
   /** Nodes take part in the checks of `shoal doctor`. */
   doctor: 5,
   /** Nodes report the ports on which tasks listen. */

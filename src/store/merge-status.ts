@@ -41,6 +41,7 @@ function addsDetail(current: TaskStatus | null, reported: TaskStatus): boolean {
       status.Message,
       status.Err,
       status.State === 'pending' && status.Reasons, // a node's change with its texts
+      status.Output,
       status.ContainerStatus,
       status.PortStatus,
       status.Addresses,

@@ -8,6 +8,7 @@ import { openCanariesOf } from '../../model/service/canary-status.js';
 import { serviceMode } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { ServiceHealth } from '../../model/status/report.js';
+import { explainNotListening } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Config, Network, Node, Secret, Service, Task } from '../../model/types.js';
 import { shortImage } from '../../model/wording.js';
@@ -117,7 +118,7 @@ function taskRow(task: Task): TaskRow {
     desired: task.DesiredState,
     since: stateTimeOf(task),
     image: optional(shortImage(task.Spec?.ContainerSpec?.Image ?? '')),
-    error: optional(Status?.Err),
+    error: optional(Status?.Err || explainNotListening(task)?.text || Status?.Warning),
     isMoved: isBeingMoved(task) || undefined,
     preemptedBy: optional(task.PreemptedBy),
     exitCode: isFinal(state) ? Status?.ContainerStatus?.ExitCode || undefined : undefined,

@@ -1,10 +1,11 @@
 import { abbreviatedList } from '../../model/node/node-names.js';
-import type { ClusterSummary, Problem, StatusReport } from '../../model/status/report.js';
+import type { ClusterSummary, StatusReport } from '../../model/status/report.js';
 import { countOf } from '../../model/wording.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { CliError, isUnknownToDaemon } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
+import { describeProblem } from '../base/output/problem.js';
 import { oneLine } from '../base/output/table.js';
 import { ago } from '../base/output/units.js';
 
@@ -30,7 +31,7 @@ export const status: CommandSpec = {
   },
 };
 
-function describe({ Summary, Services, Problems }: StatusReport, now_ms: number): string {
+function describe({ Summary, Services, Problems, Notices = [] }: StatusReport, now_ms: number): string {
   const others = Services.filter(({ IsUp }) => !IsUp).map(({ Name, State }) => `${Name} (${State})`);
   const summary = [
     `Nodes:     ${Summary.NodesActive} of ${Summary.Nodes} take tasks`,
@@ -41,9 +42,9 @@ function describe({ Summary, Services, Problems }: StatusReport, now_ms: number)
     ...(Summary.BackupChecks ? [`Verified:  ${describeChecks(Summary.BackupChecks, now_ms)}`] : []),
     ...(Summary.Upgrade ? [`Upgrade:   ${describeUpgrade(Summary.Upgrade)}`] : []),
   ].join('\n');
-  return [summary, ...(Problems.length === 0 ? ['Nothing needs your attention'] : Problems.map(describeProblem))].join(
-    '\n\n',
-  );
+  const problems =
+    Problems.length === 0 ? ['Nothing needs your attention'] : Problems.map((one) => describeProblem(one));
+  return [summary, ...Notices.map((one) => describeProblem(one, 'note')), ...problems].join('\n\n');
 }
 
 function describeBackups(
@@ -64,12 +65,3 @@ function describeChecks({ Checked, Verified }: NonNullable<ClusterSummary['Backu
 
 const describeUpgrade = ({ ToVersion, NodesDone, Nodes, Node }: NonNullable<ClusterSummary['Upgrade']>) =>
   oneLine(`to ${ToVersion}; ${NodesDone} of ${Nodes} nodes are done${Node && `, now at ${Node}`}`);
-
-function describeProblem({ Severity, Message, Details, Remedy, Command, Alternatives = [], Facts }: Problem): string {
-  const commands = [Command, Facts.task ? `shoal service logs --tail 10 ${Facts.task}` : ''];
-  const lines = [`${Severity}: ${Message}`, Details, Remedy, ...commands.map((command) => command && `$ ${command}`)];
-  return [...lines, ...Alternatives.flatMap((one) => [one.Remedy, one.Command && `$ ${one.Command}`])]
-    .filter((line) => line !== '')
-    .map(oneLine)
-    .join('\n  ');
-}

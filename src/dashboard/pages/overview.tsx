@@ -10,7 +10,7 @@ import { countOf } from '../data/format.js';
 import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
 import type { FeaturePanels } from '../feature-panels.js';
-import { LastLines } from '../service/logs/last-lines.js';
+import { TaskOutput } from '../service/logs/task-output.js';
 
 function problemsOf(cluster: ClusterState): readonly Problem[] {
   return cluster.derive('problems', () => cluster.list('problems').toSorted(worstFirst));
@@ -59,7 +59,7 @@ export function OverviewPage() {
 }
 
 function ProblemItem({ problem, isFirst }: { problem: Problem; isFirst: boolean }) {
-  const { Severity, Message, Details, Alternatives = [], Facts } = problem;
+  const { Severity, Message, Details, Alternatives = [], Facts, Excerpts } = problem;
   const tone = Severity === 'error' ? 'bad' : 'warning';
   const address = addressOf(problem);
   const failedTask = Facts.task;
@@ -77,8 +77,8 @@ function ProblemItem({ problem, isFirst }: { problem: Problem; isFirst: boolean 
             {Remedy} {Command && <code>{Command}</code>}
           </p>
         ))}
-      {failedTask !== undefined && showsLog && <LastLines task={failedTask} />}
-      {failedTask !== undefined && !showsLog && (
+      {showsLog && <TaskOutput task={failedTask} excerpts={Excerpts} />}
+      {(failedTask ?? Excerpts) && !showsLog && (
         <button type="button" class="plain" onClick={() => setShowsLog(true)}>
           Show its last lines
         </button>

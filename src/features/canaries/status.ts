@@ -16,6 +16,7 @@ export const canariesStatus: FeatureStatus = {
         Details: Update.Culprit?.Message ?? result,
         Remedy: 'Its other tasks are as they were. Roll it back:',
         Command: `shoal service rollback ${Name}`,
+        Facts: Update.Culprit ? { task: Update.Culprit.TaskID } : {},
       });
       return { ...found, problems: [problem, ...found.problems.filter(({ Code }) => Code !== 'update-paused')] };
     }

@@ -6,6 +6,7 @@ import { imageVerdictOf } from './verdict.js';
 export const imageUpdatesStatus: FeatureStatus = {
   // Not `judge`: its result is kept until the service changes, which a registry's answer does not make it do.
   problems: imageProblems,
+  refines: { 'image-rolled-back': 'update-rolled-back', 'image-pull-failed': 'update-rolled-back' },
   gauges: {
     shoal_service_image_state: {
       help: 'Services that follow their image by their state, such as up-to-date, reported, rolled-back or check-failed',

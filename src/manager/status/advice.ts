@@ -1,7 +1,7 @@
 import { constrainedValue, parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { ReasonCode } from '../../model/reasons/codes.js';
-import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
+import { type HasReasons, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
@@ -45,23 +45,37 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'address-in-use': 'Another task has the address that it asks for.',
   'addresses-exhausted': 'The network has no address left.',
   'image-unavailable': 'Check the name of the image, and that the nodes may pull it.',
+  unhealthy: 'Fix the program or its health check. If it needs more time to start, raise --health-start-period.',
+  'hook-failed': 'Fix the post-start hook, or remove it.',
+  'outside-change': 'Another program or a user on its node has stopped, killed or changed its container.',
+  'out-of-memory': 'The kernel killed one of its processes for lack of memory.',
+  'wrong-platform': 'Build the image for the platform of the node, or for several platforms.',
+  'command-missing':
+    "Check that the image has the command. If it does, its interpreter is missing: check a script's #! line and line endings, or a program's C library.",
+  'command-not-executable':
+    'The command must be a file with execute permission: a program for this platform, or a script that starts with #!.',
+  'user-missing': 'The image has no such user or group. Use one that it has, or a numeric ID.',
+  'bind-source-missing': 'Create the path on every node that may run the task, or correct the source of the mount.',
+  'mount-failed':
+    'Check the source and the options of the mount. A file cannot be mounted on a directory, nor a directory on a file.',
   'image-damaged':
     'On that node, remove the image, other images that share its damaged layers, and the build cache. Then build, load or pull it again.',
   'container-damaged': 'A power cut or a disk error may have damaged its files. The next task gets a new container.',
 };
 
-const adviceByExitCode: Readonly<Record<number, string>> = {
-  125: 'The engine could not start its container.',
-  126: 'The command of the container cannot be executed.',
-  127: 'The command of the container does not exist in the image.',
-  137: 'It was killed, mostly because it used more memory than its limit allows.',
-  139: 'It crashed with a memory error.',
-};
-
-function adviceByReason({ Status }: Task): string {
+/** The code of the reason that says most. */
+export function causeOf(status: HasReasons): ReasonCode | undefined {
   // The node with its data may be fine, and its volume not.
-  const causes = ['volume-unconfirmed', 'volume-missing', 'no-space', 'disk-space'] as const;
-  const code = causes.find((one) => hasReason(Status, one)) ?? reasonCodeOf(Status);
+  const causes = ['volume-unconfirmed', 'volume-missing', 'no-space', 'disk-space', 'out-of-memory'] as const;
+  const isGeneral = hasReason(status, 'exited', 'create-failed', 'start-failed');
+  return (
+    causes.find((one) => hasReason(status, one)) ??
+    reasonCodeOf(isGeneral ? { Reasons: status?.Reasons?.slice(-1) } : status)
+  );
+}
+
+export function adviceByReason({ Status }: { Status: HasReasons }): string {
+  const code = causeOf(Status);
   return (code && adviceByCode[code]) ?? '';
 }
 
@@ -92,20 +106,6 @@ function explainConstraints(view: View, { Status }: Task): string {
     return `${constraint} fails on ${shown.join(', ')}${others}.`;
   });
   return sentences.join(' ');
-}
-
-/** What is known about the last of `count` failures of a task. `mayBeMore`: earlier ones are no longer known. */
-export function explainFailure(task: Task, count = 1, mayBeMore = false): { Message: string; Remedy: string } {
-  const times = count > 1 ? `failed ${mayBeMore ? 'at least ' : ''}${count} times, last` : 'failed';
-  const { State, Err = '', ContainerStatus } = task.Status ?? {};
-  const advice = adviceByReason(task);
-  if (State === 'rejected' || advice !== '') {
-    const Remedy = advice || 'The engine could not make its container.';
-    return { Message: `${times}: ${Err || 'rejected by its node'}`, Remedy };
-  }
-  const exitCode = ContainerStatus?.ExitCode ?? 0;
-  const cause = exitCode ? `with exit code ${exitCode}` : Err ? `with ${Err}` : 'because it ended';
-  return { Message: `${times} ${cause}`, Remedy: adviceByExitCode[exitCode] ?? 'Its last lines may say why.' };
 }
 
 /** What a task does on its way to run. */

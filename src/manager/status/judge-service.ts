@@ -2,13 +2,14 @@ import * as features from '../../features/status.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
-import { hasTaskFailed, measureRollout, type Rollout } from '../../model/status/rollout.js';
+import { measureRollout, type Rollout } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
-import { explainFailure } from './advice.js';
+import { adviceByReason } from './advice.js';
 import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
 import { retriedStepProblem } from './retried-steps.js';
+import { closedPortWarning, rolloutProblems } from './rollout-problems.js';
 import {
   isNodeUp,
   isTaskWanted,
@@ -18,14 +19,15 @@ import {
   stateTimeOf,
 } from './service-slots.js';
 import { findShortages } from './shortages.js';
-import { pausedUpdateProblem, reportUpdate } from './update-report.js';
+import { healthCheckNotices, overdueProblem, stalledUpdateProblem } from './slow-starts.js';
+import { explainFailure, failureRemedy, withTaskEvidence } from './task-failures.js';
+import { taskWarningProblem } from './task-warnings.js';
+import { pausedUpdateProblem, reportUpdate, rolledBackProblem } from './update-report.js';
 
 export const featureStatuses: readonly FeatureStatus[] = Object.values(features);
 
 /** Of a service that has all of its replicas: fewer may be chance. */
 const failures_min = 3;
-/** Time enough to get an image, and to become healthy. */
-const start_ms_max = 10 * 60_000;
 /** What a service waits for changes without it. */
 const dependencyCheck_ms = 1_000;
 
@@ -48,7 +50,13 @@ export function judgeRollout(of: JudgedService): Rollout {
   const forgotten = tasks.flatMap((task) =>
     known.has(slots.keyOf(task)) ? [] : task.Failures.slice(-1).map(({ At }) => ({ Slot: slots.keyOf(task), At })),
   );
-  const found = { ...measured, Failures: [...measured.Failures, ...forgotten], FinalFailure: judgement.finalFailure };
+  const found = {
+    ...measured,
+    Failures: [...measured.Failures, ...forgotten],
+    FinalFailure: judgement.finalFailure,
+    Warning: closedPortWarning(slots, judgement),
+    Problems: rolloutProblems(slots, judgement, measured.Waiting?.For === 'node'),
+  };
   return featureStatuses.reduce<Rollout>((last, { rollout }) => rollout?.(last, of, judgement) ?? last, found);
 }
 
@@ -82,16 +90,21 @@ function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgeme
     finalFailure ? finalProblem(slots, finalFailure) : failureProblem(slots, health),
     retriedStepProblem(slots, health.IsUp),
   ].filter((problem) => problem !== undefined);
-  const isUnexplained = !health.IsUp && problems.length + waiting.length === 0;
+  const overdue = health.IsUp ? stalledUpdateProblem(slots, health) : overdueProblem(slots, health, lacking);
+  if (overdue && problems.length + waiting.length === 0) problems.push(overdue);
+  const past = [rolledBackProblem(slots, health.Update), taskWarningProblem(slots)];
   const found: Judgement = {
-    health,
-    problems: isUnexplained ? overdueProblems(slots, health, lacking) : problems,
+    health: overdue && health.State === 'starting' ? { ...health, State: 'waiting' } : health,
+    problems: [...problems, ...past.filter((problem) => problem !== undefined)],
+    notices: problems.length === 0 ? healthCheckNotices(slots) : [],
     finalFailure,
     waiting,
     runningTasks: [...view.tasksOfService(service.ID)].filter((task) => runsOnLiveNode(view, task)).length,
     validUntil_ms: slots.validUntil_ms,
   };
-  return featureStatuses.reduce((last, { judge }) => judge?.(last, slots) ?? last, found);
+  const judged = featureStatuses.reduce((last, { judge }) => judge?.(last, slots) ?? last, found);
+  const withEvidence = (problem: Problem) => withTaskEvidence(view, problem);
+  return { ...judged, problems: judged.problems.map(withEvidence), notices: judged.notices.map(withEvidence) };
 }
 
 /** A task that has ended badly and gets no successor, or such a task of a service that this one waits for. */
@@ -127,13 +140,17 @@ function findFinalFailure(
   return { Message: `waits for ${awaited.service} in vain: ${finalFailure.Message}` };
 }
 
-function finalProblem({ service }: ServiceSlots, { Message, Task }: NonNullable<Rollout['FinalFailure']>): Problem {
+function finalProblem(
+  { view, service }: ServiceSlots,
+  { Message, Task }: NonNullable<Rollout['FinalFailure']>,
+): Problem {
   const name = service.Spec?.Name;
+  const advice = adviceByReason({ Status: view.get('Task', Task?.ID ?? '')?.Status });
   return serviceProblem('service-failed', service, {
     Severity: 'error',
     Message: `${name} ${Task ? 'has failed' : 'cannot start'}`,
     Details: Message,
-    Remedy: Task ? 'Mend the cause, and start it again:' : 'Mend the service that it waits for.',
+    Remedy: Task ? `${advice} Fix the cause, and start it again:`.trim() : 'Mend the service that it waits for.',
     ...(Task && { Command: `shoal service update --force ${name}`, Facts: { task: Task.ID } }),
   });
 }
@@ -141,10 +158,12 @@ function finalProblem({ service }: ServiceSlots, { Message, Task }: NonNullable<
 /** One problem, whether its tasks happen to run now or not. */
 function failureProblem(slots: ServiceSlots, { Name, Shortages: [worst] }: ServiceHealth): Problem | undefined {
   if (worst?.State === 'failing') {
+    const task = slots.view.get('Task', worst.TaskID ?? '');
     return serviceProblem('tasks-failing', slots.service, {
       Severity: 'error',
       Message: `${worst.Tasks} ${worst.Message}`,
       Remedy: worst.Remedy,
+      ...(task && slots.hasPresentSpec(task) && failureRemedy(task)),
       Facts: worst.TaskID ? { task: worst.TaskID } : {},
     });
   }
@@ -153,32 +172,17 @@ function failureProblem(slots: ServiceSlots, { Name, Shortages: [worst] }: Servi
   );
   const count = failing.flatMap((slot) => slots.recentFailures(slot)).length;
   if (count < failures_min) return undefined;
-  const failed = failing.flatMap((slot) => slot.filter(hasTaskFailed));
+  const failed = failing.flatMap((slot) => slot.filter((task) => slots.hasFailed(task, slot)));
   const [last] = failed.sort((a, b) => (stateTimeOf(a) < stateTimeOf(b) ? 1 : -1));
   const atLeast = failing.some((slot) => slots.isHistoryFull(slot)) ? 'at least ' : '';
   return serviceProblem('tasks-failing', slots.service, {
     Severity: 'warning',
     Message: `Tasks of ${Name} ended ${atLeast}${count} times within 15 minutes`,
     Remedy: 'What it wrote last may say why it does not stay up.',
-    ...(last && { Details: `The last one ${explainFailure(last).Message}.`, Facts: { task: last.ID } }),
-  });
-}
-
-/** Replicas that are on their way are no problem, unless they never arrive. */
-function overdueProblems(
-  slots: ServiceSlots,
-  { Name, Shortages }: ServiceHealth,
-  lacking: readonly SlotHistory[],
-): Problem[] {
-  const times = lacking.length === 0 ? [slots.service.UpdatedAt] : lacking.map(([task]) => stateTimeOf(task));
-  if (times.every((time) => slots.isWithin(time, start_ms_max))) return [];
-  return [
-    serviceProblem('replicas-missing', slots.service, {
-      Severity: 'warning',
-      Message: `${Name} has lacked replicas for more than 10 minutes`,
-      Details: Shortages.map(({ Tasks, Message }) => `${Tasks}: ${Message}`).join('; '),
-      Remedy: 'See what its tasks do:',
-      Command: `shoal service ps ${Name}`,
+    ...(last && {
+      Details: `The last one ${explainFailure(last).Message}.`,
+      ...failureRemedy(last),
+      Facts: { task: last.ID },
     }),
-  ];
+  });
 }

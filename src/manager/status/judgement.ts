@@ -9,6 +9,8 @@ import type { View } from '../../store/view.js';
 export interface Judgement {
   health: ServiceHealth;
   problems: readonly Problem[];
+  /** See `StatusReport.Notices`. */
+  notices: readonly Problem[];
   finalFailure?: Rollout['FinalFailure'];
   /** Its tasks that cannot get a node. Those of all services that lack the same are one problem. */
   waiting: readonly Task[];
@@ -37,6 +39,8 @@ export interface FeatureStatus {
   rollout?(found: Rollout, of: JudgedService, judgement: Judgement): Rollout;
   /** Problems of something else than a service. Asked every second while a dashboard is open. */
   problems?(view: View, now_ms: number): Problem[];
+  /** By the code of one of these: the general problem of the same service that it replaces, and whose cause it shows. */
+  refines?: Readonly<Record<string, string>>;
   /** Its part of the summary. Asked as often. */
   summary?(view: View, now_ms: number): Partial<ClusterSummary>;
   /** Metrics of each service that has a value, by their names. With `isState` the value is a text, which becomes the label `state`. */

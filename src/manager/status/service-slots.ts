@@ -5,6 +5,7 @@ import { isSpared, nodeReturn_ms } from '../../model/task/spared-tasks.js';
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { runTime_ms, startup_ms } from '../reconcile/restarts/crash-loop.js';
 import { isOlder } from '../reconcile/slots/task-state.js';
 import { isInTheFuture, parseTime } from '../reconcile/time.js';
 import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
@@ -12,7 +13,7 @@ import type { JudgedService } from './judgement.js';
 import { withReasons } from './unstored-reasons.js';
 
 /** Older failures say nothing about how a service runs now. */
-const recentFailure_ms = 15 * 60_000;
+export const recentFailure_ms = 15 * 60_000;
 
 /** The tasks of one replica, or of one node of a global service: the one that is wanted first, then the newest. */
 export type SlotHistory = readonly [present: Task, ...earlier: Task[]];
@@ -113,9 +114,20 @@ export class ServiceSlots implements JudgedService {
     );
   }
 
+  /** Whether the task has failed, or is one of several that have exited with 0 right after their start. A longer restart delay says that this is intended. */
+  hasFailed(task: Task, slot: SlotHistory): boolean {
+    const hasQuit = (one: Task) => one.Status?.State === 'complete' && runTime_ms(one) < startup_ms;
+    if (!hasQuit(task) || mayComplete(this.service)) return hasTaskFailed(task);
+    return (
+      (task.Spec?.RestartPolicy?.Delay ?? 0) / 1e6 < startup_ms && slot.some((one) => one !== task && hasQuit(one))
+    );
+  }
+
   /** When tasks with the spec of `task` have failed in the slot, also those that the history no longer has. */
   recentFailures(slot: SlotHistory, task = slot[0]): string[] {
-    const known = slot.filter((one) => hasTaskFailed(one) && one.SpecVersion === task.SpecVersion).map(stateTimeOf);
+    const known = slot
+      .filter((one) => this.hasFailed(one, slot) && one.SpecVersion === task.SpecVersion)
+      .map(stateTimeOf);
     const forgotten = task.Failures.map(({ At }) => At).filter((time) => !known.includes(time));
     return [...known, ...forgotten].filter((time) => this.isWithin(time, recentFailure_ms));
   }

@@ -4,10 +4,14 @@ import type { Shortage } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
 import { countOf } from '../../model/wording.js';
-import { adviceByCode, adviceFor, explainFailure, stepWords } from './advice.js';
+import { adviceByCode, adviceFor, stepWords } from './advice.js';
 import { isNodeUp, isTaskWanted, type ServiceSlots, type SlotHistory } from './service-slots.js';
+import { failsHealthCheck } from './slow-starts.js';
+import { excerptsOf, explainFailure } from './task-failures.js';
 
 const worstStates: readonly Shortage['State'][] = ['failing', 'waiting', 'starting'];
+/** Errors that name a container make each slot a shortage of its own. */
+const withOutput_max = 5;
 
 /** Why the slots `lacking` have no task that runs, grouped by cause, the worst first. `missing`: how many replicas that service lacks. */
 export function findShortages(slots: ServiceSlots, lacking: readonly SlotHistory[], missing: number): Shortage[] {
@@ -33,7 +37,12 @@ export function findShortages(slots: ServiceSlots, lacking: readonly SlotHistory
       Remedy: '',
     });
   }
-  return shortages.sort((a, b) => worstStates.indexOf(a.State) - worstStates.indexOf(b.State));
+  shortages.sort((a, b) => worstStates.indexOf(a.State) - worstStates.indexOf(b.State));
+  return shortages.map((shortage, at) => {
+    const task = at < withOutput_max ? slots.view.get('Task', shortage.TaskID ?? '') : undefined;
+    const Excerpts = task && excerptsOf(slots.view, task);
+    return Excerpts ? { ...shortage, Excerpts } : shortage;
+  });
 }
 
 /** Undefined if the slot says nothing about it. */
@@ -60,6 +69,8 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
   if (failure !== undefined) return failure;
   if (State === 'running')
     return { State: 'starting', Message: `on ${node}, which is down`, Remedy: 'It is replaced on another node.' };
+  if (failsHealthCheck(present))
+    return { State: 'starting', Message: `not healthy yet on ${node}`, Remedy: '', TaskID: present.ID };
   const before = slot[1]?.NodeID ?? '';
   const why = before === '' || isNodeUp(slots.view, before) ? '' : `, after ${slots.nodeName(before)} went down`;
   const Message = `${stepWords[State] ?? State}${node && ` on ${node}`}${why}${Err && `: ${Err}`}`;
@@ -68,7 +79,7 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
 
 /** Undefined unless the slot's task has failed, or takes the place of one with its spec that has. */
 function explainFailures(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Tasks'> | undefined {
-  const last = slot.slice(0, 2).find((task) => hasTaskFailed(task) && task.SpecVersion === slot[0].SpecVersion);
+  const last = slot.slice(0, 2).find((task) => slots.hasFailed(task, slot) && task.SpecVersion === slot[0].SpecVersion);
   const count = slots.recentFailures(slot).length;
   if (last) return { State: 'failing', ...explainFailure(last, count, slots.isHistoryFull(slot)), TaskID: last.ID };
   if (count === 0 || slot.length > 1) return undefined;

@@ -1,18 +1,15 @@
 import { isSchedulable } from '../../model/node/availability.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
-import { abbreviatedList } from '../../model/node/node-names.js';
-import { reasonCodeOf } from '../../model/reasons/reasons.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { type ClusterSummary, type Problem, type StatusReport, worstFirst } from '../../model/status/report.js';
 import type { Node, Service, Task } from '../../model/types.js';
-import { countOf } from '../../model/wording.js';
 import type { Change, View } from '../../store/view.js';
-import { adviceFor } from './advice.js';
 import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
 import { flappingProblems } from './flapping-nodes.js';
 import { featureStatuses, judgeService } from './judge-service.js';
-import { type Judgement, newProblem } from './judgement.js';
+import type { Judgement } from './judgement.js';
 import { limitationProblems } from './limited-nodes.js';
+import { waitingProblems } from './waiting-tasks.js';
 
 /** Answers what is up, and what needs attention. Remembers what it has found of each service, and judges again only what `forget` was told of. */
 export class StatusBoard {
@@ -61,6 +58,7 @@ export class StatusBoard {
       {},
       ...featureStatuses.map(({ summary }) => summary?.(view, now_ms)),
     );
+    const Notices = judgements.flatMap(({ notices }) => notices);
     return {
       Summary: {
         Nodes: nodes.length,
@@ -71,14 +69,14 @@ export class StatusBoard {
         Stacks: new Set(services.flatMap(({ Spec }) => Spec?.Labels[stackLabel] || [])).size,
         ...ofFeatures,
       },
-      Problems: [
+      Problems: withRefinements([
         ...findClusterProblems(view, facts, now_ms, Boolean(ofFeatures.Upgrade)),
         ...nodes.flatMap((node) => flappingProblems(node, now_ms)),
         ...limitationProblems(view, nodes, services),
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),
         ...featureStatuses.flatMap(({ problems }) => problems?.(view, now_ms) ?? []),
-      ].sort(worstFirst),
+      ]).sort(worstFirst),
       Services: judgements.map(({ health: { ID, Name, State, IsUp, Ready, Desired } }) => ({
         ID,
         Name,
@@ -87,38 +85,21 @@ export class StatusBoard {
         Ready,
         Desired,
       })),
+      ...(Notices.length > 0 && { Notices }),
     };
   }
 }
 
-/** Tasks of any services that wait for the same reason have the same remedy. */
-function waitingProblems(view: View, judgements: readonly Judgement[]): Problem[] {
-  const groups = new Map<string, { count: number; services: Map<string, Task> }>();
-  for (const { health, waiting } of judgements) {
-    for (const task of waiting) {
-      const reason = reasonCodeOf(task.Status) ?? 'unknown';
-      const group = groups.get(reason) ?? { count: 0, services: new Map() };
-      groups.set(reason, group);
-      group.count++;
-      group.services.set(health.Name, task);
-    }
-  }
-  return Array.from(groups, ([reason, { count, services }]) => {
-    const names = [...services.keys()].sort();
-    const first = services.get(names[0]!)!;
-    const isAlike = [...services.values()].every(({ Status }) => Status?.Err === first.Status?.Err);
-    const causes = names.slice(0, 3).map((name) => `${name}: ${services.get(name)?.Status?.Err}`);
-    return newProblem('tasks-waiting', reason, {
-      Severity: 'warning',
-      Message: `${countOf(count, 'task')} of ${abbreviatedList(names)} cannot get a node`,
-      Details: isAlike ? (first.Status?.Err ?? '') : causes.join('. '),
-      Remedy: adviceFor(view, first),
-      Facts: {
-        reason,
-        tasks: String(count),
-        services: names.join(','),
-        ...(names.length === 1 && { serviceID: first.ServiceID }),
-      },
-    });
+/** See `FeatureStatus.refines`. */
+function withRefinements(problems: readonly Problem[]): Problem[] {
+  const refines: Record<string, string> = Object.assign({}, ...featureStatuses.map((one) => one.refines));
+  const replaced = new Set<Problem>();
+  const refined = problems.map((problem) => {
+    const code = refines[problem.Code];
+    const general = code && problems.find(({ ID }) => ID === `${code}:${problem.Facts.serviceID}`);
+    if (!general) return problem;
+    replaced.add(general);
+    return { ...general, ...problem, Details: general.Details, Facts: { ...general.Facts, ...problem.Facts } };
   });
+  return refined.filter((problem) => !replaced.has(problem));
 }

@@ -3,9 +3,13 @@ import type { Problem, UpdateReport } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import type { Service, Task, UpdateStatus } from '../../model/types.js';
-import { explainFailure, stepWords } from './advice.js';
+import { adviceByReason, causeOf, stepWords } from './advice.js';
 import { serviceProblem } from './judgement.js';
 import { isTaskWanted, runsOnLiveNode, type ServiceSlots, stateTimeOf } from './service-slots.js';
+import { excerptsOf, explainFailure } from './task-failures.js';
+
+/** The service runs, and a better version may never come. */
+export const rollbackShown_ms = 24 * 3_600_000;
 
 export function reportUpdate(slots: ServiceSlots): UpdateReport | undefined {
   const update = slots.service.UpdateStatus;
@@ -14,6 +18,7 @@ export function reportUpdate(slots: ServiceSlots): UpdateReport | undefined {
   const isStopped = State !== 'updating' && State !== 'completed';
   const task = isStopped ? findCulprit(slots, update) : undefined;
   const image = task?.Spec?.ContainerSpec?.Image.replace(/(?<=.)@sha256:.*/, '');
+  const Excerpts = task && excerptsOf(slots.view, task);
   const saysMore =
     hasReason(update, 'stop-first') ||
     (reasonCodeOf(update) ?? 'task-failed') !== 'task-failed' ||
@@ -27,6 +32,7 @@ export function reportUpdate(slots: ServiceSlots): UpdateReport | undefined {
       TaskID: task.ID,
       State: task.Status?.State ?? '',
       Message: `${slots.nameOf(task)}${image ? ` of ${image}` : ''} ${explainFailure(task).Message}`,
+      ...(Excerpts && { Excerpts }),
     },
     Progress: State.endsWith('completed') ? undefined : measureUpdate(slots),
   };
@@ -64,12 +70,55 @@ export function pausedUpdateProblem(service: Service, update: UpdateReport | und
   if (update?.State !== 'paused' && update?.State !== 'rollback_paused') return undefined;
   const name = service.Spec?.Name;
   const isRollback = update.State === 'rollback_paused';
+  const { Details, advice, Facts } = explainStop(service, update);
   return serviceProblem('update-paused', service, {
     Severity: update.IsByUser ? 'warning' : 'error',
     Message: `The ${isRollback ? 'rollback' : 'update'} of ${name} stopped half-way`,
-    Details: update.Culprit?.Message ?? update.Message,
-    Remedy: `${update.IsByUser ? 'Continue it in the dashboard' : 'Update it to a version that works'}${isRollback ? '.' : ', or roll it back:'}`,
+    Details,
+    Remedy: `${advice}${update.IsByUser ? 'Continue it in the dashboard' : 'Update it to a version that works'}${isRollback ? '.' : ', or roll it back:'}`,
     Command: isRollback ? '' : `shoal service rollback ${name}`,
-    Facts: { state: update.State },
+    Facts: { state: update.State, ...Facts },
   });
+}
+
+/** Nobody may have waited for the update. A rollback that a user asked for has no cause, and is no problem. */
+export function rolledBackProblem(slots: ServiceSlots, update: UpdateReport | undefined): Problem | undefined {
+  const { service } = slots;
+  if (update?.State !== 'rollback_started' && update?.State !== 'rollback_completed') return undefined;
+  if ((reasonCodeOf(service.UpdateStatus) ?? 'stop-first') === 'stop-first') return undefined;
+  if (!slots.isWithin(update.StartedAt, rollbackShown_ms)) return undefined;
+  const { Details, advice, Facts } = explainStop(service, update);
+  const name = service.Spec?.Name;
+  const isOver = update.State === 'rollback_completed';
+  return serviceProblem('update-rolled-back', service, {
+    Severity: 'warning',
+    Message: `The update of ${name} ${isOver ? 'was' : 'is being'} rolled back`,
+    Details,
+    Remedy: `${advice}Deploy a version that works${isOver ? ', or keep this one and dismiss the warning:' : '.'}`,
+    Command: isOver ? `shoal service update ${name}` : '',
+    Facts,
+  });
+}
+
+/** Why an update was paused or rolled back. Its own reasons outlast the task history. */
+function explainStop({ UpdateStatus, CanaryStatus }: Service, { State, Culprit, Message }: UpdateReport) {
+  const Status = {
+    Reasons: UpdateStatus?.Reasons.filter(
+      ({ Code }) => !['task-failed', 'canaries-failed', 'stop-first'].includes(Code),
+    ),
+  };
+  const [reason, advice] = [causeOf(Status), adviceByReason({ Status })];
+  const facts = Object.entries((reason && factsOf(Status, reason)) ?? {}).map(
+    ([name, value]) => `; ${name}: ${value || 'none'}`,
+  );
+  const stored = `The new tasks failed${reason ? ` (${reason}${facts.join('')})` : ''}.`;
+  return {
+    Details:
+      Culprit?.Message ??
+      (State === 'rollback_completed'
+        ? (hasReason(UpdateStatus, 'canaries-failed') && CanaryStatus?.Message) || stored
+        : Message),
+    advice: advice && `${advice} `,
+    Facts: { ...(reason && { reason }), ...(Culprit && { task: Culprit.TaskID }) },
+  };
 }

@@ -57,6 +57,18 @@ export function concealArguments(words: readonly string[]): string[] {
   });
 }
 
+/** Shorter values, such as `true`, occur in any text. */
+const knownLength_min = 6;
+
+/** Covers every line of the given secrets, the longest first: one may contain another. */
+export function concealKnown(text: string, secrets: readonly string[]): string {
+  return secrets
+    .flatMap((secret) => secret.split('\n').map((line) => line.trim()))
+    .filter((line) => line.length >= knownLength_min)
+    .sort((a, b) => b.length - a.length)
+    .reduce((rest, line) => rest.replaceAll(line, cover), text);
+}
+
 /** A command line, a connection string, JSON, or other text with secrets in it. */
 function concealText(text: string): string {
   if (secretBlock.test(text)) return cover;

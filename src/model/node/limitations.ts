@@ -125,7 +125,6 @@ const rows = {
     effect: 'cannot listen on a published port',
     fix: 'If another program uses the port, stop it or publish another port: "ss -tulpn" shows the program. If the limit of open files is too low, raise LimitNOFILE and restart the daemon.',
     affects: isNamedService,
-    isRetried: true,
   },
   'peers-unreachable': {
     effect: 'cannot reach the tasks of some other nodes',

@@ -110,6 +110,20 @@ export interface ReasonFacts {
   'not-listening': 'ports' | 'sockets';
   /** The node's HTTP check has failed, or has not passed yet. */
   'http-check-failed': 'port' | 'result';
+  /** After another reason: the kernel has killed one of its processes for lack of memory. */
+  'out-of-memory': never;
+  /** After another reason: the node cannot execute its image, which is for this platform. */
+  'wrong-platform': 'platform';
+  /** After another reason: its command, or the interpreter of that, does not exist. */
+  'command-missing': never;
+  /** After another reason: its command cannot be executed. */
+  'command-not-executable': never;
+  /** After another reason: the image does not have its user or group. */
+  'user-missing': never;
+  /** After another reason: the source of a bind mount does not exist on the node. */
+  'bind-source-missing': never;
+  /** After another reason: the engine could not mount a volume, file or directory. */
+  'mount-failed': never;
   /** A post-start hook has failed. */
   'hook-failed': never;
   /** Its health check has failed. */

@@ -1,5 +1,7 @@
 // What the daemon says of the cluster (`GET /shoal/status`), and the dashboard, the metrics and `shoal status` show. src/manager/status/ decides it.
 
+import type { Excerpt } from '../types.js';
+
 /** Something that a person should look at. Texts that do not apply are empty. */
 export interface Problem {
   /** `CODE` or `CODE:SUBJECT`: the same on every manager and for as long as the problem lasts, whatever else of it changes. */
@@ -16,6 +18,8 @@ export interface Problem {
   Alternatives?: readonly Pick<Problem, 'Remedy' | 'Command'>[];
   /** Such as `service`, `serviceID`, `node`, `nodeID`, and `task`: one whose last lines may say why. A list is joined by commas. */
   Facts: Readonly<Record<string, string>>;
+  /** Output of tasks, for those who may read their logs. */
+  Excerpts?: readonly Excerpt[] | undefined;
 }
 
 /** Whether a service is up. */
@@ -41,6 +45,7 @@ export interface Shortage {
   Remedy: string;
   /** A task that failed, and whose log may say why. */
   TaskID?: string | undefined;
+  Excerpts?: Problem['Excerpts'];
 }
 
 /** How far the last update or rollback of a service has come. */
@@ -51,7 +56,7 @@ export interface UpdateReport {
   /** What the managers say of it beyond its state and its culprit. */
   Message: string;
   /** The task whose failure stopped it, or made it roll back. */
-  Culprit?: { TaskID: string; State: string; Message: string } | undefined;
+  Culprit?: { TaskID: string; State: string; Message: string; Excerpts?: Problem['Excerpts'] } | undefined;
   /** Until it is over. */
   Progress?: { Ready: number; Desired: number; Message: string } | undefined;
 }
@@ -87,7 +92,18 @@ export interface StatusReport {
   /** Errors first. */
   Problems: readonly Problem[];
   Services: readonly ServiceState[];
+  /** Why tasks are still starting. That may be normal, so it needs no attention yet. */
+  Notices?: readonly Problem[];
 }
 
 export const worstFirst = (a: Problem, b: Problem): number =>
   Number(b.Severity === 'error') - Number(a.Severity === 'error') || (a.ID < b.ID ? -1 : 1);
+
+/** The bar keeps a task's output from passing for a problem or a command. */
+export function excerptLines({ Title, Lines }: Excerpt): string[] {
+  return [`${Title}${Lines.length > 0 ? ':' : ''}`, ...Lines.map((line) => `| ${line}`)];
+}
+
+/** Empty if the problem names no task. A task with a terminal needs --raw. */
+export const logCommandOf = ({ Facts }: Problem): string =>
+  Facts.task ? `shoal service logs --raw --tail 100 ${Facts.task}` : '';

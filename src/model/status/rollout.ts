@@ -7,6 +7,7 @@ import { byAge, newestTasks, nodesLeftOfRun, slotKeyOf } from '../task/slot-task
 import { isFinal, isStopRequested, stateOrder } from '../task/task-states.js';
 import type * as model from '../types.js';
 import { shortTime } from '../wording.js';
+import type { Problem } from './report.js';
 
 // As the managers have them, or as the API of a daemon shows them that is too old to measure a rollout.
 type Service = model.Service | ApiType<model.Service>;
@@ -40,6 +41,10 @@ export interface Rollout {
   Failures: readonly { Slot: string; At: string; TaskID?: string | undefined; Err?: string | undefined }[];
   /** Why it will not be reached, however long one waits, and its task whose log tells more. */
   FinalFailure?: { Message: string; Task?: { ID: string; Slot: string } } | undefined;
+  /** Why its tasks or its update do not work, as in the cluster's status. */
+  Problems?: readonly Problem[];
+  /** Normal while tasks start, but worth showing if it is still so when a command ends. */
+  Warning?: string | undefined;
   /** What a feature has to say in place of the numbers. `AwaitsUser`: it goes no further by itself. */
   Note?: { Subject?: string; Message: string; AwaitsUser?: boolean };
   /** Of a service that runs again and again, the oldest first. */

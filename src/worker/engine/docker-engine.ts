@@ -20,6 +20,7 @@ import {
   endpointConfig,
 } from './container.js';
 import { judgeEnd, readEndEvidence } from './container-end.js';
+import { type ContainerEvidence, readContainerEvidence } from './container-evidence.js';
 import { createContainer } from './create-container.js';
 import { DockerImages } from './docker-images.js';
 import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngineInfo } from './docker-responses.js';
@@ -174,6 +175,12 @@ export class DockerEngine implements Engine {
   endOf(id: string): Promise<ContainerEnd> {
     return this.requests.run('a request for past events', readTimeout_ms, async (abortSignal) =>
       judgeEnd(await readEndEvidence(this.newcomer, id, abortSignal)),
+    );
+  }
+
+  evidenceOf(id: string): Promise<ContainerEvidence> {
+    return this.requests.run('a request for a log', readTimeout_ms, (abortSignal) =>
+      readContainerEvidence(this.docker, id, abortSignal),
     );
   }
 

@@ -4,6 +4,7 @@
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
 import type { GenericResource, VolumeDescription } from '../../model/types.js';
 import type { Container, ContainerConfig, ContainerEnd, ContainerEvent, ContainerSummary } from './container.js';
+import type { ContainerEvidence } from './container-evidence.js';
 import type { EngineNetworks } from './engine-networks.js';
 import type { HookResult } from './run-command.js';
 
@@ -49,6 +50,8 @@ export interface Engine extends EngineNetworks {
   inspect(id: string): Promise<Container | undefined>;
   /** How a container has ended, also one that was removed since. Throws `unavailable` while the engine shuts down, as other calls may not. */
   endOf(id: string): Promise<ContainerEnd>;
+  /** Of a container in any phase. Throws `not-found` if it does not exist. */
+  evidenceOf(id: string): Promise<ContainerEvidence>;
   /** Running and stopped containers that have all these labels. */
   list(labels: Readonly<Record<string, string>>): Promise<ContainerSummary[]>;
 

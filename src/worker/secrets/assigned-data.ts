@@ -50,6 +50,12 @@ export class AssignedData {
     ];
   }
 
+  /** The contents of the task's secrets, as far as the node has them. */
+  secretTextsOf({ Spec }: Task): string[] {
+    const references = Spec?.ContainerSpec?.Secrets ?? [];
+    return references.map(({ SecretID }) => new TextDecoder().decode(this.secrets.get(SecretID)?.Spec?.Data));
+  }
+
   private secretFile(reference: SecretReference, render: Render): TaskFile {
     const name = `secret ${reference.SecretName}`;
     const data = render(name, this.secretOf(reference).Spec);

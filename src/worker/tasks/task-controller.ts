@@ -18,6 +18,7 @@ import { StepFailures } from './step-failures.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
 import { endByError, explainError, explainFailedStart, type TaskEnd } from './task-end.js';
+import { TaskEvidence } from './task-evidence.js';
 import { buildTaskStatus, hasNewInformation, initialStatus } from './task-status.js';
 import {
   goalOf,
@@ -38,6 +39,7 @@ const retry_ms_max = 30_000;
  */
 export class TaskController {
   private readonly taskContainer: TaskContainer;
+  private readonly evidence: TaskEvidence;
   private readonly outside: OutsideChanges;
   private readonly portWatch: PortWatch;
   private readonly httpCheck: HttpCheck;
@@ -66,6 +68,7 @@ export class TaskController {
     start: { known: KnownContainer; paused: boolean },
   ) {
     this.taskContainer = new TaskContainer(task, context);
+    this.evidence = new TaskEvidence(task, context, this.taskContainer);
     this.outside = new OutsideChanges(task, context);
     this.portWatch = new PortWatch(task, context, () => this.reportListening());
     this.httpCheck = new HttpCheck(task, context, () => this.followHttpCheck());
@@ -277,6 +280,8 @@ export class TaskController {
       case 'stop':
         this.beginToEnd();
         if (this.failure) this.clearAddresses();
+        if (this.failure && endByError(this.failure, true).state === 'failed') await this.evidence.collect();
+        if (this.known === undefined) return; // removed meanwhile
         await this.taskContainer.stop(this.existingContainer());
         if (this.goal === 'removed') await this.taskContainer.prepareRemoval();
         // Its event may not have arrived yet.
@@ -379,6 +384,12 @@ export class TaskController {
     if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure || isListedOnly) return;
     const { State: state } = this.status;
     this.httpCheck.begin(this.probed(this.known));
+    if (this.known.health === 'starting')
+      void this.evidence.watchHealth(
+        () => this.status,
+        (status) => this.report(status),
+        this.startAborted.signal,
+      );
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
       state === 'running'
@@ -439,7 +450,12 @@ export class TaskController {
   }
 
   private reportState(state: string, why?: Explanation): void {
-    this.status = this.statusAt(state, why);
+    this.report(this.statusAt(state, why));
+  }
+
+  private report(status: TaskStatus): void {
+    const { State: state } = status;
+    this.status = status;
     if (isFinal(state)) {
       this.endChecks();
       this.context.files.removeFiles(this.task.ID);
@@ -467,12 +483,15 @@ export class TaskController {
     if (plain !== undefined) return this.reportEnd(plain);
     this.clearAddresses(); // the engine may take its time
     const end = await this.outside.findEnd(this.taskContainer.id, container);
-    if (!this.ended && !isFinal(this.status.State)) this.reportEnd(end);
+    if (!this.ended && !isFinal(this.status.State)) await this.reportEnd(end);
     this.known = 'unknown'; // `docker restart` may have started it again meanwhile
   }
 
-  private reportEnd({ state, why }: TaskEnd): void {
-    this.reportState(state, why);
+  private async reportEnd({ state, why }: TaskEnd): Promise<void> {
+    if (!this.evidence.isUnexpected(state)) return this.reportState(state, why);
+    this.clearAddresses(); // the engine may take its time
+    const status = await this.evidence.explain(this.statusAt(state, why));
+    if (!this.ended && !isFinal(this.status.State)) this.report(status);
   }
 
   private statusAt(state: string, why?: Explanation): TaskStatus {

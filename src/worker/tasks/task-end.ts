@@ -52,8 +52,7 @@ export function endByError(why: Explanation, hasBegunToStart: boolean): TaskEnd 
 
 /** The end of a task whose container has ended, or is gone. */
 export function endByContainer({ cause, exitCode }: ContainerEnd, container: Container | undefined): TaskEnd {
-  const failed = (text: string, why = reason('outside-change', {})) =>
-    endByError(explained(`task: ${text}`, why), true);
+  const failed = (text: string) => endByError(explained(`task: ${text}`, reason('outside-change', {})), true);
   if (cause === 'engine') return endByError(interruption('engine'), true);
   if (exitCode === undefined) return endByError(interruption('removal'), true);
   // Whoever stops, kills or removes one running container means this task. That is a failure, whatever its program answers.
@@ -61,5 +60,6 @@ export function endByContainer({ cause, exitCode }: ContainerEnd, container: Con
   if (exitCode === 0)
     return cause === 'request' ? failed('its container was stopped by another process') : { state: 'complete' };
   const text = `non-zero exit (${exitCode})${container?.error ? `: ${container.error}` : ''}`;
-  return failed(text, reason('exited', { exitCode: String(exitCode) }));
+  const byRequest = cause === 'request' ? [reason('outside-change', {})] : [];
+  return endByError(explained(`task: ${text}`, reason('exited', { exitCode: String(exitCode) }), ...byRequest), true);
 }

@@ -72,7 +72,7 @@ function reasonsOf(why: Explanation | undefined): Reason[] {
 
 /** Whether `after` contains anything the managers do not know from `before`. */
 export function hasNewInformation(after: TaskStatus, before: TaskStatus): boolean {
-  const what = ({ State, Err, ContainerStatus, PortStatus, Addresses, Lacking, Listening }: TaskStatus) =>
-    JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses, Lacking, Listening]);
+  const what = ({ State, Err, ContainerStatus, PortStatus, Addresses, Lacking, Listening, Output }: TaskStatus) =>
+    JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses, Lacking, Listening, Output]);
   return what(after) !== what(before);
 }

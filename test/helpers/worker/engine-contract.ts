@@ -53,6 +53,16 @@ export function engineContract(under: () => EngineUnderTest): void {
     await assert.rejects(missing, refusal('not-found', /No such image: shoal\.test\/missing:1/));
   });
 
+  it('has the last output of a container that has ended, with or without a terminal', async () => {
+    for (const Tty of [false, true]) {
+      const id = await started({ Cmd: ['sh', '-c', 'echo 42; exit 137'], Tty });
+      await eventually(async () => (await under().engine.inspect(id))?.phase === 'exited', 'it has exited');
+      const { log, wasOutOfMemory, failedCheck } = await under().engine.evidenceOf(id);
+      assert.deepEqual([log.trim(), wasOutOfMemory, failedCheck], ['42', false, undefined]);
+    }
+    await assert.rejects(under().engine.evidenceOf('none'), refusal('not-found', /No such container/));
+  });
+
   it('runs a container through its lifecycle and sends events about it', async () => {
     const events: ContainerEvent[] = [];
     const stream = await under().engine.events({ [label]: 'mine' }, (event) => events.push(event));

@@ -6,6 +6,7 @@ import type {
   ContainerSummary,
   PortBinding,
 } from '../../../src/worker/engine/container.js';
+import type { ContainerEvidence } from '../../../src/worker/engine/container-evidence.js';
 import type { EndpointAddresses } from '../../../src/worker/engine/engine-networks.js';
 
 /** The behaviour of a simulated container, derived from its command. */
@@ -53,6 +54,7 @@ export class SimulatedContainer {
   /** Number of starts. */
   starts = 0;
   exitCode = 0;
+  evidence: Partial<ContainerEvidence> = {};
   /** Who has last sent it the stop or kill signal. */
   endedBy: ContainerEnd['cause'] = 'itself';
   pid = 0;

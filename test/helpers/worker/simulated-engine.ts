@@ -8,6 +8,7 @@ import type {
   ContainerEvent,
   ContainerSummary,
 } from '../../../src/worker/engine/container.js';
+import type { ContainerEvidence } from '../../../src/worker/engine/container-evidence.js';
 import type { Engine, EngineInfo, EventStream } from '../../../src/worker/engine/engine.js';
 import type {
   EndpointAddresses,
@@ -31,6 +32,7 @@ export type EngineCall =
   | 'remove'
   | 'inspect'
   | 'endOf'
+  | 'evidenceOf'
   | 'list'
   | 'events'
   | 'volumes'
@@ -328,6 +330,14 @@ export class SimulatedEngine implements Engine {
     return this.answer('endOf', () => {
       const container = this.containers.get(id) ?? this.remembered.get(id);
       return { cause: container?.endedBy ?? 'itself', exitCode: container?.starts ? container.exitCode : undefined };
+    });
+  }
+
+  evidenceOf(id: string): Promise<ContainerEvidence> {
+    return this.answer('evidenceOf', () => {
+      const { starts, config, evidence } = this.getContainer(id);
+      const echoed = starts > 0 ? /echo ([^;]+)/.exec(config.Cmd?.join(' ') ?? '') : null;
+      return { wasOutOfMemory: false, log: echoed ? `${echoed[1]}\n` : '', ...evidence };
     });
   }
 

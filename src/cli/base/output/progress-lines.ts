@@ -13,6 +13,8 @@ export interface ProgressLines {
   show(line: ProgressLine): void;
   /** Prints text below the lines. */
   message(text: string): void;
+  /** Other output has come between: further lines start below it. */
+  restart?(): void;
 }
 
 /** On a terminal lines are redrawn in place; otherwise each change is a new line. */
@@ -53,6 +55,7 @@ function createTerminalLines(out: OutputStream): ProgressLines {
       const up = lines.length - at;
       out.write(`\x1b[${up}A\r\x1b[2K${renderLine(line, columns())}\r\x1b[${up}B`);
     },
+    restart: () => void lines.splice(0),
     message: (text) => void out.write(`${text}\n`),
   };
 }

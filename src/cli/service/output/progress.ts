@@ -5,6 +5,7 @@ import { CliError, DaemonError } from '../../base/errors.js';
 import { interruptible } from '../../base/interrupt.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../../base/output/progress-lines.js';
 import { progressLines, type SlotPositions } from './convergence.js';
+import { ProblemPrinter } from './problem-printer.js';
 import { getRollouts, nodeWait_ms } from './rollouts.js';
 
 const poll_ms = 200;
@@ -29,7 +30,10 @@ export async function waitForService(
   change: AwaitedChange = {},
 ): Promise<void> {
   const lines = quiet ? silentLines : createProgressLines(context.out);
-  await interruptible(context, (signal) => new ConvergenceWatcher(context, id, change, lines, signal).run());
+  const problems = new ProblemPrinter(context.err, quiet);
+  await problems.during(
+    interruptible(context, (signal) => new ConvergenceWatcher(context, id, change, lines, signal).run(problems)),
+  );
 }
 
 class ConvergenceWatcher {
@@ -51,9 +55,10 @@ class ConvergenceWatcher {
     private readonly interrupted: AbortSignal,
   ) {}
 
-  async run(): Promise<void> {
+  async run(problems: ProblemPrinter): Promise<void> {
     for (;;) {
       const rollout = await this.fetchRollout();
+      problems.record(rollout, this.lines);
       const { Mode, IsReached, MonitorMilliseconds: monitor_ms, FinalFailure, Waiting } = rollout;
       const isJob = Mode.endsWith('job');
       const isUpdated = this.isUpdateFinished(rollout);

@@ -1,6 +1,7 @@
 import type { Node, PortConfig, Service, Task } from '../../../model/api-types.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { formatHostIPs } from '../../../model/service/port-syntax.js';
+import { isStopRequested } from '../../../model/task/task-states.js';
 import { capital } from '../../../model/text.js';
 import { booleanFlag, type FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
@@ -74,9 +75,14 @@ function hostPorts(ports: readonly PortConfig[]): string {
     .join(',');
 }
 
-/** Sorts by name, then newest first. */
+/** Sorts by name, then tasks that are to run before the others, then newest first. */
 function compareTasks(a: Task, b: Task, nameOf: (task: Task) => string): number {
-  return compareNames(nameOf(a), nameOf(b)) || Date.parse(b.CreatedAt ?? '') - Date.parse(a.CreatedAt ?? '');
+  const rank = ({ DesiredState = '' }: Task) => Number(isStopRequested(DesiredState));
+  return (
+    compareNames(nameOf(a), nameOf(b)) ||
+    rank(a) - rank(b) ||
+    Date.parse(b.CreatedAt ?? '') - Date.parse(a.CreatedAt ?? '')
+  );
 }
 
 /** Prints the task table of `service ps`, `node ps` and `stack ps`. Earlier tasks of a slot follow it, marked with ` \_ `. */

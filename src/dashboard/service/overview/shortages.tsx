@@ -1,20 +1,21 @@
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
 import { pageAddress } from '../../data/route.js';
-import { LastLines } from '../logs/last-lines.js';
+import { TaskOutput } from '../logs/task-output.js';
 
 /** Why the service has fewer replicas than it should, in words. */
 export function Shortages({ service }: { service: ServiceRow }) {
   const { Ready, Desired, Shortages: shortages } = service.health;
   // What an update waits for is said with its progress.
   const isUpdating = ['updating', 'rollback_started'].includes(service.health.Update?.State ?? '');
-  if (isUpdating ? shortages.every(({ Remedy }) => Remedy === '') : shortages.length === 0) return null;
+  if (isUpdating ? shortages.every(({ Remedy, Excerpts }) => Remedy === '' && !Excerpts) : shortages.length === 0)
+    return null;
   return (
     <section aria-label="Why replicas are missing" class="shortages">
       <h2>
         {Ready} of {Desired} replicas run, because
       </h2>
       <ul>
-        {shortages.map(({ Tasks, Message, Remedy, TaskID: failed }) => (
+        {shortages.map(({ Tasks, Message, Remedy, TaskID: failed, Excerpts }) => (
           <li key={Message}>
             <p>
               <b>{Tasks}</b>: {Message}
@@ -22,7 +23,7 @@ export function Shortages({ service }: { service: ServiceRow }) {
             {Remedy !== '' && <p class="muted">{Remedy}</p>}
             {failed !== undefined && (
               <>
-                <LastLines task={failed} />
+                <TaskOutput task={failed} excerpts={Excerpts} />
                 <a href={`${pageAddress('services', service.id, 'logs')}?task=${failed}`}>Its whole log</a>
               </>
             )}

@@ -1,7 +1,7 @@
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
 import { Status, type Tone } from '../../components/status.js';
 import { Ago } from '../../components/time.js';
-import { LastLines } from '../logs/last-lines.js';
+import { TaskOutput } from '../logs/task-output.js';
 
 const titles: Readonly<Record<string, readonly [Tone, string]>> = {
   updating: ['busy', 'Update in progress'],
@@ -37,7 +37,7 @@ export function UpdateProgress({ service, change }: { service: ServiceRow; chang
       {change !== '' && <p>Changed: {change}</p>}
       {Message && <p>{Message}</p>}
       {Culprit && <p>{Culprit.Message}</p>}
-      {Culprit && Culprit.State !== 'rejected' && <LastLines task={Culprit.TaskID} />}
+      {Culprit && Culprit.State !== 'rejected' && <TaskOutput task={Culprit.TaskID} excerpts={Culprit.Excerpts} />}
       {Progress && !State.endsWith('paused') && <p class="muted">{Progress.Message}</p>}
     </section>
   );

@@ -1,4 +1,5 @@
 import { newProblem, serviceProblem } from '../../../manager/status/judgement.js';
+import { rollbackShown_ms } from '../../../manager/status/update-report.js';
 import { groupBy } from '../../../model/collections.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -13,8 +14,6 @@ import { nameOfNewer } from './wording.js';
 
 /** Registries stumble, and nothing waits for their answer. */
 const failureTolerated_ms = 15 * 60_000;
-/** A better image may never come, and the service runs. */
-const rollbackShown_ms = 24 * 3_600_000;
 const causesShown_max = 3;
 
 interface Follower {

@@ -1,8 +1,9 @@
 import { randomBytesOf, readCertificates } from '../../../model/certificates/pem.js';
 import { joinPEM } from '../../../model/certificates/pem-blocks.js';
 import { messageOf } from '../../../model/errors.js';
+import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import type { Random } from '../../../model/random.js';
-import type { ReceiverSettings, ReceiverSpec } from '../../../model/types.js';
+import type { Cluster, ReceiverSettings, ReceiverSpec } from '../../../model/types.js';
 import { formatDuration } from '../../../model/units.js';
 import { checkOneOf, fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
@@ -20,8 +21,10 @@ export function receiverSpecOf(
   given: ReceiverSettings,
   before: ReceiverSpec | undefined,
   random: Random,
+  cluster: Cluster | undefined,
 ): ReceiverSpec {
-  const text = (field: Exclude<keyof ReceiverSettings, 'Interval'>) => given[field] ?? before?.[field] ?? '';
+  const text = (field: Exclude<keyof ReceiverSettings, 'Interval' | 'IncludesLogs'>) =>
+    given[field] ?? before?.[field] ?? '';
   const [Name, Format, Token] = [text('Name'), text('Format'), text('Token')];
   for (const field of ['Name', 'Format'] as const) {
     if (before && text(field) !== before[field]) fail(field, 'it cannot be changed: add another receiver');
@@ -41,6 +44,7 @@ export function receiverSpecOf(
     Severity: severityOf(text('Severity'), Format),
     Interval: intervalOf(given.Interval ?? before?.Interval ?? 0, Format),
     RootsPEM: rootsOf(text('RootsPEM'), address),
+    IncludesLogs: includesLogs(given.IncludesLogs ?? before?.IncludesLogs, Format, cluster),
   };
 }
 
@@ -102,6 +106,15 @@ function severityOf(severity: string, format: string): string {
   if (format === 'heartbeat') return severity === '' ? '' : fail('Severity', 'a heartbeat is told no problems');
   checkOneOf('Severity', severity, ['', ...receiverSeverities]);
   return severity || receiverSeverities[0];
+}
+
+/** The owners of older clusters have chosen their receivers, and written their scripts, for messages without logs. */
+function includesLogs(given: boolean | undefined, format: string, cluster: Cluster | undefined): boolean {
+  const level = levelOf('task-output');
+  if (given && format === 'heartbeat') fail('IncludesLogs', 'a heartbeat is told no problems');
+  if (given && !isEnabled('task-output', cluster))
+    fail('IncludesLogs', `needs managers of shoal ${versionOfLevel(level)} or newer: upgrade all`);
+  return given ?? (format !== 'heartbeat' && (cluster?.InitialFeatureLevel ?? 0) >= level);
 }
 
 function intervalOf(given_ns: number, format: string): number {

@@ -37,8 +37,8 @@ export async function inspectReceiver(api: Api, context: RequestContext): Promis
 export async function createReceiver(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const given = fromJSON('ReceiverSettings', await readRequiredJSON(api, context));
-  const Spec = receiverSpecOf(given, undefined, api.random);
   const view = await manager.read();
+  const Spec = receiverSpecOf(given, undefined, api.random, view.cluster());
   if (!isEnabled('notifications', view.cluster())) {
     const version = versionOfLevel(levelOf('notifications'));
     throw new ShoalError(
@@ -61,7 +61,7 @@ export async function updateReceiver(api: Api, context: RequestContext): Promise
   const result = await retryOnConflict(async () => {
     const view = await manager.read();
     const before = resolveReference(view, 'Receiver', context.params.id!);
-    const receiver = { ...before, Spec: receiverSpecOf(given, before.Spec!, api.random) };
+    const receiver = { ...before, Spec: receiverSpecOf(given, before.Spec!, api.random, view.cluster()) };
     if (!isDryRun(context)) await propose(api, manager, [updateIfUnchanged('Receiver', receiver)]);
     return resultOf(api, context, view, receiver, given);
   });

@@ -10,7 +10,7 @@ import { receiverRequest } from '../formats/request.js';
 import { isMuted } from '../muted.js';
 
 export function receiverInfo(view: View, receiver: Pick<Receiver, 'ID' | 'CreatedAt' | 'Spec'>): ReceiverInfo {
-  const { Name, Format, URL: address, Token, RootsPEM, Severity, Interval } = receiver.Spec!;
+  const { Name, Format, URL: address, Token, RootsPEM, Severity, Interval, IncludesLogs } = receiver.Spec!;
   const { DeliveredAt, FailingSince, Err, Pending, Problems } =
     view.get('Delivery', receiver.ID) ?? complete('Delivery', {});
   return {
@@ -23,6 +23,7 @@ export function receiverInfo(view: View, receiver: Pick<Receiver, 'ID' | 'Create
     RootsPEM,
     Severity,
     Interval,
+    IncludesLogs,
     State: FailingSince ? 'failing' : Pending ? 'sending' : DeliveredAt ? 'ok' : 'new',
     DeliveredAt,
     FailingSince,

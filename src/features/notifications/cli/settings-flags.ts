@@ -39,6 +39,10 @@ const intervalFlag = valueFlag(
   },
   { defaultText: '1m' },
 );
+const logsFlag = booleanFlag(
+  'logs',
+  'Include log lines and health check output of failed tasks (default in new clusters); --logs=false omits them',
+);
 const tokenRmFlag = booleanFlag('token-rm', 'Send no token');
 const newKeyFlag = booleanFlag('new-signing-key', "Replace a webhook's key with a generated one, and print that");
 const caRmFlag = booleanFlag('ca-rm', 'Trust the public roots');
@@ -46,6 +50,7 @@ const caRmFlag = booleanFlag('ca-rm', 'Trust the public roots');
 export const receiverSettingsFlags = [
   caFileFlag,
   intervalFlag,
+  logsFlag,
   severityFlag,
   keyFileFlag,
   tokenFileFlag,
@@ -76,6 +81,7 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
     RootsPEM: await read(caFileFlag, caRmFlag),
     Severity: values.get(severityFlag),
     Interval: values.get(intervalFlag),
+    IncludesLogs: values.get(logsFlag),
   } satisfies { [Field in keyof ReceiverSettings]?: unknown };
 }
 

@@ -55,6 +55,6 @@ export class Courier {
     if (isMoreComing && now_ms - this.#newsSince_ms < settle_ms) return delivery;
     if (Math.abs(now_ms - Date.parse(delivery.DeliveredAt)) < spacing_ms) return delivery;
     this.#newsSince_ms = undefined;
-    return withNextMessage(delivery, outlook, newMessageHeader(view, now_ms, random));
+    return withNextMessage(delivery, outlook, newMessageHeader(view, now_ms, random), receiver.Spec!.IncludesLogs);
   }
 }

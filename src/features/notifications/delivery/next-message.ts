@@ -24,6 +24,7 @@ export function withNextMessage(
   delivery: Delivery,
   outlook: Outlook,
   head: Pick<Notification, 'ID' | 'Time' | 'ClusterID' | 'ClusterName'>,
+  includesLogs: boolean,
 ): Delivery {
   const begun: NotifiedProblem[] = [];
   const over: NotifiedProblem[] = [];
@@ -34,7 +35,7 @@ export function withNextMessage(
       return { ...tracked, Told: 'over' };
     }
     const seen = sightingOf(outlook, tracked.Problem!)?.problem;
-    const problem = seen ? notifiedProblem(seen, tracked.Problem!.Since) : tracked.Problem!;
+    const problem = seen ? notifiedProblem(seen, tracked.Problem!.Since, includesLogs) : tracked.Problem!;
     begun.push(problem);
     const Services = [...new Set([...tracked.Services, ...servicesOf(seen ?? problem)])];
     return { ...tracked, Problem: withoutAdvice(problem), Told: problem.Severity, Services, HasSpread: false };

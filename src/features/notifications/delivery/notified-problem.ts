@@ -1,4 +1,5 @@
-import type { Problem } from '../../../model/status/report.js';
+import { concealPair } from '../../../model/access/secret-text.js';
+import { logCommandOf, type Problem } from '../../../model/status/report.js';
 import type { NotifiedProblem } from '../../../model/types.js';
 import { cutToBytes } from '../formats/plain-text.js';
 
@@ -6,21 +7,29 @@ import { cutToBytes } from '../formats/plain-text.js';
 const text_bytes_max = 1_000;
 const line_bytes_max = 300;
 
-export function notifiedProblem(problem: Problem, Since: string): NotifiedProblem {
-  const { ID, Code, Severity, Message, Details, Remedy, Command, Facts } = problem;
+export function notifiedProblem(problem: Problem, Since: string, includesLogs = false): NotifiedProblem {
+  const { ID, Code, Severity, Message, Details, Remedy, Facts, Excerpts = [] } = problem;
+  const Command = problem.Command || logCommandOf(problem);
   const line = (text: string) => cutToBytes(text, line_bytes_max);
   return {
     ID,
     Code,
     Severity,
     Message: line(Message),
-    Details: cutToBytes(Details, text_bytes_max),
+    // An engine's error has its cause at the end.
+    Details: cutToBytes(
+      Details || (line(Message) === Message ? '' : `…${Message.slice(line(Message).length - 1)}`),
+      text_bytes_max,
+    ),
     Remedy: cutToBytes(Remedy, text_bytes_max),
     // A part of a command might do something else.
     Command: line(Command) === Command ? Command : '',
     Facts: Object.fromEntries(Object.entries(Facts).map(([name, value]) => [name, line(value)])),
     Since,
     Until: '',
+    Excerpts: includesLogs
+      ? Excerpts.map(({ Title, Lines }) => ({ Title: line(Title), Lines: Lines.map(concealPair) }))
+      : [],
   };
 }
 
@@ -30,4 +39,5 @@ export const withoutAdvice = (problem: NotifiedProblem): NotifiedProblem => ({
   Details: '',
   Remedy: '',
   Command: '',
+  Excerpts: [],
 });

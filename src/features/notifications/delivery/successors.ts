@@ -8,6 +8,8 @@ const successors: Readonly<Record<string, readonly string[]>> = {
   'tasks-retrying': ['tasks-failing', 'service-failed', 'run-failed'],
   'tasks-failing': ['service-failed', 'run-failed'],
   'service-failed': ['tasks-failing', 'run-failed'],
+  'update-stalled': ['update-paused', 'update-rolled-back', 'tasks-retrying'],
+  'update-rolled-back': ['update-paused', 'image-rolled-back', 'image-pull-failed'],
   'node-flaps': ['node-down'],
   'node-certificate-ends': ['node-down'],
   'certificate-not-renewed': ['certificate-ends', 'certificate-missing'],

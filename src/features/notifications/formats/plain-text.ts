@@ -1,4 +1,6 @@
-import type { Notification, NotifiedProblem } from '../../../model/types.js';
+import { excerptLines } from '../../../model/status/report.js';
+import { outputLines_max } from '../../../model/task/task-output.js';
+import type { Excerpt, Notification, NotifiedProblem } from '../../../model/types.js';
 import { formatSpan } from '../../../model/units.js';
 import { countOf } from '../../../model/wording.js';
 
@@ -33,29 +35,36 @@ export function notificationSummary({ IsTest, Begun, MoreBegun, Over, MoreOver, 
 }
 
 /**
- * The problems for people, in `bytes_max` of UTF-8 at most. Explanations give way first, then problems, which are counted instead. `asText` makes a
+ * The problems for people, in `bytes_max` of UTF-8 at most. Log lines give way first, then explanations, then problems, which are counted instead. `asText` makes a
  * line harmless in the receiver's markup.
  */
 export function problemsText(notification: Notification, bytes_max: number, asText = (line: string) => line): string {
   const { IsTest, Begun, Over, MoreBegun, MoreOver } = notification;
   if (IsTest) return 'Problems of this cluster will be told here.';
   const line = (text: string) => cutToBytes(asText(flattened(text)), line_bytes_max);
-  const begunLines = Begun.map(({ Severity, Message, Details, Remedy, Command }) => [
-    line(`${Severity.toUpperCase()}: ${Message}`),
-    ...[Details, Remedy, Command && `$ ${Command}`].flatMap((text) => (text === '' ? [] : `  ${line(text)}`)),
-  ]);
+  let outputLines = outputLines_max;
+  const excerpt = ({ Title, Lines }: Excerpt) =>
+    outputLines === 0 ? [] : excerptLines({ Title, Lines: Lines.slice(-outputLines) });
+  const explanation = ({ Details, Excerpts, Remedy, Command }: NotifiedProblem) =>
+    [Details, ...Excerpts.flatMap(excerpt), Remedy, Command && `$ ${Command}`].flatMap((text) =>
+      text === '' ? [] : `  ${line(text)}`,
+    );
   const overLines = Over.map((problem) => line(`OVER${lasted(problem)}: ${problem.Message}`));
   const more = (count: number, what: string) => (count === 0 ? [] : [`and ${count} more ${what}`]);
   let [explained, begun, over] = [Begun.length, Begun.length, Over.length];
   for (;;) {
     const text = [
-      ...begunLines.slice(0, begun).flatMap((lines, at) => (at < explained ? lines : lines.slice(0, 1))),
+      ...Begun.slice(0, begun).flatMap((one, at) => [
+        line(`${one.Severity.toUpperCase()}: ${one.Message}`),
+        ...(at < explained ? explanation(one) : []),
+      ]),
       ...more(MoreBegun + Begun.length - begun, 'new: see "shoal status"'),
       ...overLines.slice(0, over),
       ...more(MoreOver + Over.length - over, 'over'),
     ].join('\n');
     if (Buffer.byteLength(text) <= bytes_max || begun + over === 0) return text;
-    if (explained > 0) explained--;
+    if (outputLines > 0) outputLines--;
+    else if (explained > 0) explained--;
     else if (over >= begun) over--;
     else begun--;
   }

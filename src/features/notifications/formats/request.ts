@@ -30,7 +30,10 @@ export function receiverRequest(
 function contentOf(spec: ReceiverSpec, notification: Notification | undefined, now_ms: number): MessageContent {
   // A cache on the way must not answer for the monitor.
   if (!notification || spec.Format === 'heartbeat') return { method: 'GET', headers: { 'cache-control': 'no-cache' } };
-  if (spec.Format === 'slack') return slackContent(notification);
-  if (spec.Format === 'ntfy') return ntfyContent(notification);
-  return webhookContent(notification, spec.SigningKey, now_ms);
+  // Logs may have been switched off while the message waited.
+  const Begun = notification.Begun.map((one) => (spec.IncludesLogs ? one : { ...one, Excerpts: [] }));
+  const message = { ...notification, Begun };
+  if (spec.Format === 'slack') return slackContent(message);
+  if (spec.Format === 'ntfy') return ntfyContent(message);
+  return webhookContent(message, spec.SigningKey, now_ms);
 }

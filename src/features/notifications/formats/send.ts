@@ -43,6 +43,7 @@ function shortened(notification: Notification): Notification {
     Remedy: '',
     Command: '',
     Facts: {},
+    Excerpts: [],
   });
   return { ...notification, Begun: notification.Begun.map(bare), Over: notification.Over.map(bare) };
 }

@@ -2,6 +2,7 @@ import { type Clock, timestamp } from '../../../model/async/clock.js';
 import { encode } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { httpTargetsOf } from '../../../model/service/http-backends.js';
+import { lastLinesOf } from '../../../model/task/task-output.js';
 import { stateOrder } from '../../../model/task/task-states.js';
 import type { Hello, Node, NodeDescription, NodeHttp, Task, TaskStatus, VolumeReport } from '../../../model/types.js';
 import { withinReportLimits } from '../../../model/volume/report-limits.js';
@@ -97,6 +98,12 @@ export function validateStatus(
     Message: truncate(received.Message),
     Err: truncate(received.Err),
     ...(received.Warning && { Warning: truncate(received.Warning) }),
+    ...(received.Output && {
+      Output: {
+        Log: lastLinesOf(received.Output.Log.join('\n')),
+        HealthCheck: lastLinesOf(received.Output.HealthCheck.join('\n')),
+      },
+    }),
     Reasons: replaceControlCharacters(received.Reasons, controls),
     Addresses: validateTaskAddresses(received.Addresses, task, node.Status?.Addr ?? ''),
     AppliedBy: node.ID,

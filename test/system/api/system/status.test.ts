@@ -145,6 +145,22 @@ describe('what is up, and what needs attention', () => {
     });
   }
 
+  it('is printed once by a deployment, however often the tasks fail', async () => {
+    await start();
+    const report = world.report.bind(world);
+    world.report = (task, state) => report(task, state, state === 'failed' ? { Output: { Log: ['no database'] } } : {});
+    const input = 'services: {web: {image: bad, deploy: {restart_policy: {delay: 1s}}}}';
+    for (const [stack, ...flags] of [['s'], ['q', '--quiet']]) {
+      const { code, err } = await shoal(['stack', 'deploy', ...flags, '--resolve-image=never', '-c', '-', stack!], {
+        input,
+      });
+      assert.deepEqual([code, err.match(/Last lines.*\n.*/g)], [1, [`Last lines of ${stack}_web.1:\n  | no database`]]);
+    }
+    const { body } = await fixture.call('POST', '/shoal/tokens/create', { Name: 'ci', Role: 'view', Stack: 's' });
+    const { text } = await fixture.call('GET', '/shoal/status', undefined, { Authorization: `Bearer ${body.Token}` });
+    assert.deepEqual(text.match(/Last lines of \w+/g), ['Last lines of s_web'], 'a token sees the lines of its stacks');
+  });
+
   it('is the same for them through a failed update, its rollback, and the loss of a node', async () => {
     await start();
     const dashboard = openDashboard();
@@ -196,7 +212,7 @@ describe('what is up, and what needs attention', () => {
     world.planAll();
     assert.deepEqual(await agreedStatus(dashboard), ['starting']);
     world.advanceClock(10 * 60_000);
-    assert.deepEqual(await agreedStatus(dashboard), ['starting', 'replicas-missing']);
+    assert.deepEqual(await agreedStatus(dashboard), ['waiting', 'replicas-missing']);
   });
 
   it('is known of a task that keeps failing where the cluster keeps no history', async () => {
@@ -227,9 +243,9 @@ describe('what is up, and what needs attention', () => {
         code: 1,
         out: `${summary('1 of 2 are up; not other_web (failed)', 2)}error: other_web has failed
   its state is failed; task other_web.1 is not restarted: the restart condition is none
-  Mend the cause, and start it again:
+  Fix the cause, and start it again:
   $ shoal service update --force other_web
-  $ shoal service logs --tail 10 ${world.tasks('other_web')[0]?.ID}\n`,
+  $ shoal service logs --raw --tail 100 ${world.tasks('other_web')[0]?.ID}\n`,
         err: '1 problem needs your attention\n',
       });
       const { code, out } = await shoal(['status', '-f', '{{range .Problems}}{{.Code}} {{.Facts.service}}{{end}}']);

@@ -51,6 +51,7 @@ describe('the settings of receivers', () => {
       [{ Format: 'slack', SigningKey: sampleSigningKey }, /only the format webhook/],
       [{ Severity: 'info' }, /one of warning, error$/],
       [{ Format: 'heartbeat', Severity: 'error' }, /told no problems/],
+      [{ Format: 'heartbeat', IncludesLogs: true }, /^IncludesLogs: .*told no problems/],
       [{ Interval: 60e9 }, /only the format heartbeat/],
       [{ Format: 'heartbeat', Interval: 60 }, /60ns is not from 1s to 24h/],
       [{ RootsPEM: 'hidden' }, /^RootsPEM: it has no certificate/],
@@ -63,6 +64,20 @@ describe('the settings of receivers', () => {
       assert.doesNotMatch(text, /hidden/);
     }
     assert.equal(api.backend.view.count('Receiver'), 0);
+  });
+
+  it('include logs in a cluster from before 0.4.0 only on request', async () => {
+    const seen = [];
+    for (const line of [
+      `add --format slack --url ${address}`,
+      'update --logs',
+      'update --severity error',
+      'update --logs=false',
+    ]) {
+      assert.equal((await notify(`${line} ops`)).code, 0);
+      seen.push(stored().Spec?.IncludesLogs);
+    }
+    assert.deepEqual(seen, [false, true, true, false]);
   });
 
   it('get a warning where they are hardly meant', async () => {

@@ -19,6 +19,28 @@ const requestOf = (format: string, message?: Notification) =>
   receiverRequest(sampleReceiver(format), message, Date.now());
 const slackText = (message: Notification): string => JSON.parse(requestOf('slack', message).body!).text;
 
+describe('log lines in a message', () => {
+  const Lines = [...Array(15).fill('x'.repeat(300)), '``` <!channel> the cause'];
+  const Begun = [{ ...sampleMessage().Begun[0]!, Remedy: 'Fix it.', Excerpts: [{ Title: 'Last lines', Lines }] }];
+  const bodyOf = (format: string, IncludesLogs: boolean) =>
+    receiverRequest({ ...sampleReceiver(format), IncludesLogs }, sampleMessage({ Begun }), 0).body!;
+
+  it('reach only a receiver that includes logs', () => {
+    for (const format of ['webhook', 'slack', 'ntfy'])
+      assert.deepEqual(
+        [true, false].map((logs) => bodyOf(format, logs).includes('the cause')),
+        [true, false],
+        format,
+      );
+  });
+
+  it('are no markup in a chat, and the earliest give way to the remedy', () => {
+    const { text } = JSON.parse(bodyOf('slack', true));
+    assert.match(text, /\| ''' ‹!channel› the cause\n {2}Fix it\./);
+    assert.ok(text.length < 2_000);
+  });
+});
+
 describe('the message to a webhook', () => {
   it('passes the library of Standard Webhooks, but not once it is changed or with another key', () => {
     const { body = '', headers = {} } = requestOf('webhook', longestMessage());

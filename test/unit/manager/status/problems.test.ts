@@ -215,7 +215,7 @@ describe('the status of a cluster', () => {
     add(5, 'running');
     amend({ UpdateStatus: { State: 'paused' } });
     assert.deepEqual(shortages(), [
-      'web.4: failed 2 times, last with exit code 137 | It was killed, mostly because it used more memory than its limit allows.',
+      'web.4: failed 2 times, last with exit code 137 | Look for the cause in its log.',
       '1 task: not started, because the update is paused',
       'web.1, web.2: getting the image on node1',
       'web.3: on node2, which is down | It is replaced on another node.',

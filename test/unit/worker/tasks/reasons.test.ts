@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { reason } from '../../../../src/model/reasons/reasons.js';
 import type { ContainerSpecInit } from '../../../../src/model/types.js';
+import type { ContainerEvidence } from '../../../../src/worker/engine/container-evidence.js';
 import { explainFailedStart } from '../../../../src/worker/tasks/task-end.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
@@ -55,6 +56,77 @@ describe('the reasons that a node reports', () => {
       assert.deepEqual(explainFailedStart(new Error(text)).reasons, [reason('port-in-use', { port: '8080' })], text);
     engine.failNext('start', new ShoalError('internal', 'Bind for 0.0.0.0:81 failed: port is already allocated'));
     assert.deepEqual(await run(), ['failed', 'port-in-use', { port: '81' }]);
+  });
+
+  const lastStatus = () => node.status([...node.tasks.keys()].at(-1)!);
+  const exitWith = (exitCode: number, evidence: Partial<ContainerEvidence>) => () => {
+    const container = engine.running().at(-1)!;
+    container.evidence = evidence;
+    engine.exit(container.id, exitCode);
+  };
+  const Healthcheck = { Test: ['CMD', 'check'] };
+
+  it('have a cause only where the engine has evidence of it, whatever the exit code', async () => {
+    const imagePlatform = { OS: 'linux', Architecture: 'arm64' };
+    for (const [exitCode, evidence, cause] of [
+      [137, {}, undefined],
+      [127, { log: 'started\nexec x: no such file or directory\n' }, undefined],
+      [1, { imagePlatform, log: 'crashed in an emulator\n' }, undefined],
+      [1, { wasOutOfMemory: true }, 'out-of-memory'],
+      [255, { imagePlatform, log: 'exec /app: exec format error\n' }, 'wrong-platform'],
+      [
+        1,
+        { log: 'standard_init_linux.go:228: exec user process caused: exec format error\n' },
+        'command-not-executable',
+      ],
+      [127, { log: '[FATAL tini (7)] exec app failed: No such file or directory\r\n' }, 'command-missing'],
+    ] as const) {
+      const [, main, , found] = await run({}, exitWith(exitCode, evidence));
+      assert.deepEqual([main, found], ['exited', cause], JSON.stringify(evidence));
+    }
+  });
+
+  it('come with the last lines as plain text of limited size, without the secrets of the task', async () => {
+    const log = `${`${'😀'.repeat(9_000)}\n`.repeat(30)}\x1b[31mred\x1b]0;title\x07\u202e\0text\r\n\nlogin hunter22\n`;
+    await run({ Env: ['DB_PASSWORD=hunter22'] }, exitWith(1, { log }));
+    assert.deepEqual(lastStatus().Output?.Log, [
+      ...Array(4).fill(`${'😀'.repeat(149)}…`),
+      'red  text',
+      'login ********',
+    ]);
+  });
+
+  it('come with the failed health check from before the container was stopped', async () => {
+    await run({ Healthcheck, Command: ['deaf'], StopGracePeriod: 5e9 }, () => {
+      const container = engine.running()[0]!;
+      container.evidence = { failedCheck: { exitCode: 1, output: 'no reply from db://ann:hunter22@db' } };
+      engine.setHealth(container.id, 'unhealthy');
+      clock.after(1_000, () => Object.assign(container.evidence, { failedCheck: { exitCode: 1, output: 'stopping' } }));
+    });
+    const { Reasons, Output, ContainerStatus } = lastStatus();
+    assert.deepEqual(
+      [Reasons, ContainerStatus?.ExitCode, Output?.HealthCheck],
+      [[reason('unhealthy', {})], 137, ['no reply from db://ann:********@db']],
+    );
+  });
+
+  it('are none while a task starts, but the output of its failed check is there until it is healthy', async () => {
+    const failedCheck = { exitCode: 7, output: '' };
+    assert.deepEqual(await run({ Healthcheck }, () => Object.assign(engine.running()[0]!.evidence, { failedCheck })), [
+      'starting',
+    ]);
+    assert.deepEqual(lastStatus().Output?.HealthCheck, ['(no output, exit code 7)']);
+    engine.setHealth(engine.running()[0]!.id, 'healthy');
+    await clock.advance(60_000);
+    assert.deepEqual(
+      [lastStatus().State, lastStatus().Output, engine.counts.get('evidenceOf')],
+      ['running', undefined, 1],
+    );
+  });
+
+  it('do not wait for a log that the engine does not deliver', async () => {
+    engine.latency_ms = (call) => (call === 'evidenceOf' ? 100_000 : 0);
+    assert.deepEqual(await run({}, exitWith(3, {})), ['failed', 'exited', { exitCode: '3' }]);
   });
 
   it('tell an interruption from a refusal in the same words', async () => {

@@ -5,6 +5,7 @@ import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
 import { progressLines, type SlotPositions } from '../../../../cli/service/output/convergence.js';
 import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
+import { ProblemPrinter } from '../../../../cli/service/output/problem-printer.js';
 import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
 import type { Rollout } from '../../../../model/status/rollout.js';
 
@@ -37,7 +38,10 @@ export async function waitForStack(
   options: WaitOptions,
 ): Promise<void> {
   if (ids.length === 0) return;
-  await interruptible(context, (signal) => new StackWatcher(context, stack, ids, options, signal).run());
+  const problems = new ProblemPrinter(context.err, options.quiet);
+  await problems.during(
+    interruptible(context, (signal) => new StackWatcher(context, stack, ids, options, signal).run(problems)),
+  );
 }
 
 /** What is remembered of a service between two looks at it. */
@@ -76,7 +80,7 @@ class StackWatcher {
     this.#startedAt = context.clock.monotonic();
   }
 
-  async run(): Promise<void> {
+  async run(problems: ProblemPrinter): Promise<void> {
     const { context, options } = this;
     const lines = options.quiet ? silentLines : createProgressLines(context.out);
     let looks = 0;
@@ -87,8 +91,13 @@ class StackWatcher {
       this.#checkNoneRemoved(services);
       const verdicts = services.map((service) => [service.Name, this.#follow(service, now)] as const);
       for (const [name, { text }] of verdicts) lines.show({ id: name, text });
+      for (const service of services)
+        problems.record(
+          service.IsReached && options.unchanged?.has(service.ID) ? { ...service, Problems: [] } : service,
+          lines,
+        );
       const failed = verdicts.filter(([, { state }]) => state === 'failed');
-      if (failed.length > 0) return await this.#fail(failed);
+      if (failed.length > 0) return await this.#fail(failed, services);
       if (verdicts.every(([, { state }]) => state === 'done')) return;
       const elapsed_ms = now - this.#startedAt;
       const isPlanned =
@@ -152,10 +161,11 @@ class StackWatcher {
     return { state: isUnplaced ? 'unplaced' : 'progressing', text: `${text}: ${Waiting.Message}` };
   }
 
-  /** Prints the last lines that the failed tasks logged. */
-  async #fail(failed: readonly (readonly [string, Verdict])[]): Promise<never> {
+  /** Prints the last lines that the failed tasks logged, unless a problem had them: nodes before 0.4.0 report none. */
+  async #fail(failed: readonly (readonly [string, Verdict])[], services: readonly Rollout[]): Promise<never> {
     for (const [name, { failedTask }] of failed) {
-      if (failedTask === undefined) continue;
+      const { Problems } = services.find(({ Name }) => Name === name)!;
+      if (failedTask === undefined || Problems?.some(({ Facts, Excerpts }) => Facts.task && Excerpts)) continue;
       const log = await this.#lastLines(failedTask.ID).catch((thrown: unknown) => {
         if (!(thrown instanceof CliError)) throw thrown;
         return ''; // a task without a container has no log

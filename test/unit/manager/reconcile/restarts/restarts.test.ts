@@ -150,8 +150,8 @@ describe('restarts', () => {
     }
     assert.equal(world.tasks('web').length, 6);
     assert.equal(world.running('web').length, 2);
-    const [oldest] = world.tasks('web');
-    assert.ok(Date.parse(oldest!.CreatedAt) > Date.parse('2030-01-01'), 'the oldest went first');
+    const created = world.tasks('web').map(({ CreatedAt }) => Date.parse(CreatedAt) - Date.parse('2030-01-01'));
+    assert.deepEqual(created.slice(0, 3), [0, 4, 5], 'the first failure and the newest tasks stay');
   });
 
   it('keep all history when the limit is negative, and none when it is 0', () => {

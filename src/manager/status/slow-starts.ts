@@ -1,0 +1,69 @@
+import type { Problem, ServiceHealth } from '../../model/status/report.js';
+import type { Task } from '../../model/types.js';
+import { adviceByReason } from './advice.js';
+import { serviceProblem } from './judgement.js';
+import { isTaskWanted, type ServiceSlots, type SlotHistory, stateTimeOf } from './service-slots.js';
+
+/** Time enough to get an image, and to become healthy. */
+const start_ms_max = 10 * 60_000;
+
+/** Whether the task is starting, and its last health check has failed. */
+export const failsHealthCheck = (task: Task): boolean =>
+  isTaskWanted(task) && task.Status?.State === 'starting' && Boolean(task.Status.Output?.HealthCheck.length);
+
+/** No problem: the checks of a slow starter fail too. */
+export function healthCheckNotices(slots: ServiceSlots): Problem[] {
+  const task = slots.tasks.find(failsHealthCheck);
+  if (task === undefined) return [];
+  const Message = `${slots.nameOf(task)} has not passed its health check yet`;
+  return [
+    serviceProblem('health-check-awaited', slots.service, {
+      Severity: 'warning',
+      Message,
+      Remedy: '',
+      Facts: { task: task.ID },
+    }),
+  ];
+}
+
+/** Replicas that are on their way are no problem, unless they never arrive. */
+export function overdueProblem(
+  slots: ServiceSlots,
+  { Name, Shortages }: ServiceHealth,
+  lacking: readonly SlotHistory[],
+): Problem | undefined {
+  const [task] = lacking.find(([one]) => !slots.isWithin(stateTimeOf(one), start_ms_max)) ?? [];
+  if (task === undefined && (lacking.length > 0 || slots.isWithin(slots.service.UpdatedAt, start_ms_max)))
+    return undefined;
+  return serviceProblem('replicas-missing', slots.service, {
+    Message: `${Name} has lacked replicas for more than 10 minutes`,
+    Details: Shortages.map(({ Tasks, Message }) => `${Tasks}: ${Message}`).join('; '),
+    ...overdueAdvice(Name, task),
+  });
+}
+
+/** The same for a new task whose predecessor keeps the service up. */
+export function stalledUpdateProblem(slots: ServiceSlots, { Name, Update }: ServiceHealth): Problem | undefined {
+  if (Update?.State !== 'updating' && Update?.State !== 'rollback_started') return undefined;
+  const isStarting = (task: Task) => isTaskWanted(task) && ['preparing', 'starting'].includes(task.Status?.State ?? '');
+  const task = slots.tasks.find((one) => isStarting(one) && !slots.isWithin(stateTimeOf(one), start_ms_max));
+  if (task === undefined) return undefined;
+  return serviceProblem('update-stalled', slots.service, {
+    Message: `The update of ${Name} has waited for a task for more than 10 minutes`,
+    Details: Update.Progress?.Message ?? '',
+    ...overdueAdvice(Name, task),
+  });
+}
+
+function overdueAdvice(
+  name: string,
+  task: Task | undefined,
+): Pick<Problem, 'Severity' | 'Remedy' | 'Command' | 'Facts'> {
+  const advice = task && (failsHealthCheck(task) ? 'Its health check keeps failing.' : adviceByReason(task));
+  return {
+    Severity: 'warning',
+    Remedy: `${advice ?? ''} See what its tasks do:`.trim(),
+    Command: `shoal service ps ${name}`,
+    Facts: task?.Status?.State === 'starting' ? { task: task.ID } : {},
+  };
+}

@@ -1,0 +1,40 @@
+import { abbreviatedList } from '../../model/node/node-names.js';
+import { reasonCodeOf } from '../../model/reasons/reasons.js';
+import type { Problem } from '../../model/status/report.js';
+import type { Task } from '../../model/types.js';
+import { countOf } from '../../model/wording.js';
+import type { View } from '../../store/view.js';
+import { adviceFor } from './advice.js';
+import { type Judgement, newProblem } from './judgement.js';
+
+/** Tasks of any services that wait for the same reason have the same remedy. */
+export function waitingProblems(view: View, judgements: readonly Judgement[]): Problem[] {
+  const groups = new Map<string, { count: number; services: Map<string, Task> }>();
+  for (const { health, waiting } of judgements) {
+    for (const task of waiting) {
+      const reason = reasonCodeOf(task.Status) ?? 'unknown';
+      const group = groups.get(reason) ?? { count: 0, services: new Map() };
+      groups.set(reason, group);
+      group.count++;
+      group.services.set(health.Name, task);
+    }
+  }
+  return Array.from(groups, ([reason, { count, services }]) => {
+    const names = [...services.keys()].sort();
+    const first = services.get(names[0]!)!;
+    const isAlike = [...services.values()].every(({ Status }) => Status?.Err === first.Status?.Err);
+    const causes = names.slice(0, 3).map((name) => `${name}: ${services.get(name)?.Status?.Err}`);
+    return newProblem('tasks-waiting', reason, {
+      Severity: 'warning',
+      Message: `${countOf(count, 'task')} of ${abbreviatedList(names)} cannot get a node`,
+      Details: isAlike ? (first.Status?.Err ?? '') : causes.join('. '),
+      Remedy: adviceFor(view, first),
+      Facts: {
+        reason,
+        tasks: String(count),
+        services: names.join(','),
+        ...(names.length === 1 && { serviceID: first.ServiceID }),
+      },
+    });
+  });
+}

@@ -1,0 +1,104 @@
+import { isDeepStrictEqual } from 'node:util';
+import { concealKnown, concealPair, isSecretName } from '../../model/access/secret-text.js';
+import { exponentialDelay } from '../../model/async/backoff.js';
+import { pause } from '../../model/async/pause.js';
+import { withTimeLimit } from '../../model/async/time-limit.js';
+import { messageOf } from '../../model/errors.js';
+import { hasReason } from '../../model/reasons/reasons.js';
+import { lastLinesOf } from '../../model/task/task-output.js';
+import { splitPair } from '../../model/text.js';
+import type { Task, TaskOutput, TaskStatus } from '../../model/types.js';
+import type { ContainerEvidence } from '../engine/container-evidence.js';
+import { findCause } from './failure-causes.js';
+import type { TaskContext } from './task-context.js';
+
+/** The report of a failure, and so the task's successor, waits at most this long: less than an update's default monitoring period. */
+const read_ms_max = 3_000;
+/** The engine sends no event for a failed check. Most tasks are healthy before the first look. */
+const healthPoll_ms_first = 10_000;
+const healthPoll_ms_max = 30_000;
+
+/** Adds to a task's status what its engine knows about why it does not work. Never throws. */
+export class TaskEvidence {
+  #collected: Promise<ContainerEvidence | undefined> | undefined;
+  #isWatching = false;
+
+  constructor(
+    private readonly task: Task,
+    private readonly context: TaskContext,
+    private readonly container: { readonly id: string },
+  ) {}
+
+  /** Call before a failing container is stopped: its shutdown would add log lines and failed checks that hide the cause. */
+  collect(): Promise<ContainerEvidence | undefined> {
+    this.#collected ??= this.#read();
+    return this.#collected;
+  }
+
+  /** Whether an end in this state needs an explanation. That includes a program that exits with 0 although it should keep running. */
+  isUnexpected(state: string): boolean {
+    if (state !== 'complete') return state !== 'shutdown';
+    return !this.task.JobIteration && (this.task.Spec?.RestartPolicy?.Condition || 'any') === 'any';
+  }
+
+  /** The final status with its cause and the task's last output. */
+  async explain(status: TaskStatus): Promise<TaskStatus> {
+    const evidence = await this.collect();
+    const cause =
+      status.State === 'complete' ? undefined : findCause(status, evidence, this.context.description().Platform);
+    // Checks also fail because a program has crashed.
+    const failedCheck = hasReason(status, 'unhealthy') ? evidence?.failedCheck : undefined;
+    const Output = this.#outputOf(evidence?.log ?? '', failedCheck);
+    return {
+      ...status,
+      Err: cause?.text ? `${status.Err}: ${cause.text}` : status.Err,
+      Reasons: [...status.Reasons, ...(cause?.reasons ?? [])],
+      ...(Output && { Output }),
+    };
+  }
+
+  /** Reports the output of failed health checks for as long as the task is starting. */
+  async watchHealth(
+    current: () => TaskStatus,
+    report: (status: TaskStatus) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    const isStarting = () => !signal.aborted && current().State === 'starting';
+    for (let polls = 1; isStarting(); polls++) {
+      await pause(this.context.clock, exponentialDelay(polls, healthPoll_ms_first, healthPoll_ms_max), signal);
+      const evidence = isStarting() ? await this.#read() : undefined;
+      const Output = evidence?.failedCheck && this.#outputOf(evidence.log, evidence.failedCheck);
+      if (Output && isStarting() && !isDeepStrictEqual(Output, current().Output)) report({ ...current(), Output });
+    }
+  }
+
+  async #read(): Promise<ContainerEvidence | undefined> {
+    const { engine, inspectLimiter, clock, log } = this.context;
+    if (this.container.id === '') return undefined;
+    try {
+      return await withTimeLimit(
+        clock,
+        read_ms_max,
+        inspectLimiter.run(() => engine.evidenceOf(this.container.id)),
+      );
+    } catch (error) {
+      log.info('cannot read the last output of a task', { task: this.task.ID, error: messageOf(error) });
+      return undefined;
+    }
+  }
+
+  #outputOf(log: string, check: ContainerEvidence['failedCheck']): TaskOutput | undefined {
+    if (log === '' && check === undefined) return undefined;
+    const variables = (this.task.Spec?.ContainerSpec?.Env ?? []).map(splitPair);
+    const secrets = [
+      ...this.context.files.assigned.secretTextsOf(this.task),
+      ...variables.flatMap(([name, value]) => (isSecretName(name) ? value : [])),
+    ];
+    const linesOf = (text: string) => lastLinesOf(concealKnown(text, secrets));
+    const checkOutput = check && (check.output.trim() || `(no output, exit code ${check.exitCode})`);
+    // A check may repeat its command, whose secrets viewers must not see.
+    return { Log: linesOf(log), HealthCheck: linesOf(checkOutput ?? '').map(concealPair) };
+  }
+}
