@@ -54,6 +54,7 @@ export const listeningMutants: Mutant[] = [
   },
   {
     name: 'an update that does not wait for its tasks to listen',
+    seed: 4,
     file: 'manager/reconcile/updates/rolling-update.js',
     find: '!isTaskReady(attempt)',
     replace: "attempt.Status?.State !== 'running'",

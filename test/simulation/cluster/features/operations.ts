@@ -109,6 +109,16 @@ export const operations: Readonly<Record<string, Operation>> = {
     fits: (service) => replacesTasks(service) && failureActionOf(service) !== 'pause',
     run: (stage, service) => update(stage, service, stage.world.pick(failing)!),
   },
+  /** Updates to a version that does not listen, and waits until that has timed out. */
+  closePort: {
+    weight: 2,
+    fits: (service) =>
+      replacesTasks(service) && Boolean(service.Endpoint?.Ports.length || labelOf(service, 'shoal.http.host')),
+    async run(stage, service) {
+      await update(stage, service, 'deaf');
+      await stage.pass(20_000);
+    },
+  },
   rollBack: {
     weight: 2,
     fits: ({ PreviousSpec }) => PreviousSpec !== null,
