@@ -15,6 +15,9 @@ export interface SendOutcome {
 const failure_bytes_max = 200;
 /** The receiver, or a firewall before it, may mean this message's size or words. Then no repetition would pass, and no later message. */
 const refusalsOfContent = [400, 403, 413, 422];
+const teamsError = /^(?:Webhook message delivery failed|Microsoft Teams endpoint returned)(?:.{0,80}HTTP error (\d{3}))?/;
+/** healthchecks.io ignores a ping with `OK (not found)` or `OK (rate limited)`. */
+const textError = /^(?:OK \((?:not found|rate limited)\)|(?:error|failed|invalid|not found|unauthorized|forbidden)(?![a-z]))/i;
 
 /** One attempt; without a notification, a heartbeat. Never rejects. */
 export async function send(
@@ -23,15 +26,30 @@ export async function send(
   notification: Notification | undefined,
   now_ms: number,
 ): Promise<SendOutcome> {
+  // By Standard Webhooks any 2xx is a delivery, and users' programs rely on that.
+  const trustsStatus = spec.Format === 'webhook' && !notification?.IsTest;
   try {
     let answer = await askWeb(receiverRequest(spec, notification, now_ms));
-    if (notification?.IsTest === false && refusalsOfContent.includes(answer.status))
+    const status = Number((!trustsStatus && teamsError.exec(answer.body)?.[1]) || answer.status);
+    if (notification?.IsTest === false && refusalsOfContent.includes(status))
       answer = await askWeb(receiverRequest(spec, shortened(notification), now_ms));
-    if (answer.status >= 200 && answer.status < 300) return { failure: '' };
+    if (answer.status >= 200 && answer.status < 300 && (trustsStatus || !reportsError(answer.body))) return { failure: '' };
     return { failure: refusal(answer, spec), retryAfter_ms: retryAfter_ms(answer.headers) };
   } catch (thrown) {
     return { failure: connectionFailure(flattened(messageOf(thrown))) };
   }
+}
+
+/** Some servers send their errors with status 200. Only an explicit error counts: successes have too many forms. */
+function reportsError(body: string): boolean {
+  const json = tryParseJSON(body);
+  if (json === undefined) return textError.test(body.trimStart()) || teamsError.test(body);
+  const { ok, success, status, error, errcode } = (json ?? {}) as Record<string, unknown>;
+  const verdict = ok ?? success;
+  if (typeof verdict === 'boolean') return !verdict;
+  if (typeof errcode === 'number') return errcode !== 0;
+  if (typeof status === 'string') return /^(?:error|fail)/i.test(status);
+  return Boolean(error) && !['{}', '[]'].includes(JSON.stringify(error));
 }
 
 /** Without the words of users and containers, and without commands. */
@@ -63,7 +81,7 @@ function refusal({ status, body }: WebAnswer, spec: ReceiverSpec): string {
 function explanationIn(body: string): string {
   const json = tryParseJSON(body) as Record<string, unknown> | null | undefined;
   const text =
-    json === undefined ? body : [json?.error, json?.message, json?.msg].find((one) => typeof one === 'string');
+    json === undefined ? body : [json?.error, json?.message, json?.msg, json?.errmsg, json?.description].find((one) => typeof one === 'string');
   return typeof text === 'string' && text.length <= 1_000 && !text.trimStart().startsWith('<') ? text : '';
 }
 

@@ -125,6 +125,42 @@ describe('the failure of an attempt', () => {
       assert.equal((await outcomeOf(status, body)).failure, failure));
   }
 
+  for (const [format, body, failure] of [
+    ['heartbeat', 'OK (not found)', 'HTTP 200: OK (not found)'],
+    ['heartbeat', 'OK (rate limited)', 'HTTP 200: OK (rate limited)'],
+    ['heartbeat', '{"ok":false,"msg":"Monitor not found"}', 'HTTP 200: Monitor not found'],
+    ['heartbeat', '{"status":"error","message":"paused"}', 'HTTP 200: paused'],
+    ['slack', '{"success":false,"error":"archived"}', 'HTTP 200: archived'],
+    ['slack', '{"errcode":93000,"errmsg":"disabled"}', 'HTTP 200: disabled'],
+    ['slack', 'invalid_payload', 'HTTP 200: invalid_payload'],
+    ['ntfy', '{"error":"limit reached"}', 'HTTP 200: limit reached'],
+    ['ntfy', '{"event":"message","message":"ERROR: web is down"}', ''],
+    ['heartbeat', 'OK', ''],
+    ['heartbeat', '{"error":null}', ''],
+    ['slack', '{"success":true}', ''],
+    ['slack', '{"errcode":0,"errmsg":"ok"}', ''],
+    ['slack', '1', ''],
+    ['webhook', '{"ok":false}', ''],
+  ] as const) {
+    it(`is "${failure}" if a receiver of the format ${format} responds 200 ${body}`, async () =>
+      assert.equal((await outcomeOf(200, body, {}, { ...spec, Format: format })).failure, failure));
+  }
+
+  it('is the error that a webhook responds to a test with, whatever its status', async () => {
+    const askWeb = async () => ({ status: 200, headers: {}, body: '{"ok":false,"error":"no_text"}' });
+    assert.equal((await send(askWeb, spec, { ...sampleMessage(), IsTest: true }, 0)).failure, 'HTTP 200: no_text');
+  });
+
+  it('follows the status that Microsoft Teams wraps in a 200', async () => {
+    const failureAfter = async (status: number) => {
+      const bodies = [`Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error ${status}`, '1'];
+      const askWeb = async () => ({ status: 200, headers: {}, body: bodies.shift()! });
+      return (await send(askWeb, { ...spec, Format: 'slack' }, sampleMessage(), 0)).failure;
+    };
+    assert.match(await failureAfter(429), /HTTP error 429/);
+    assert.equal(await failureAfter(413), '', 'the short form is delivered');
+  });
+
   it('has no password that the server repeats as it got it', async () => {
     const login = sampleReceiver('ntfy', { URL: 'https://ann:p%40ssword@receiver.test/topic' });
     const { failure } = await outcomeOf(401, `refused ${btoa('ann:p@ssword')} and p@ssword`, {}, login);
