@@ -15,6 +15,8 @@ export type ImageVerdictCode =
   | 'unchecked'
   | 'check-failed'
   | 'up-to-date'
+  /** Later versions exist only with other numbers in the tag's suffix. */
+  | 'other-suffix'
   /** All that is newer has been rolled back. */
   | 'rolled-back'
   /** It was rolled back because a node could not get the image, and is tried again. */
@@ -77,10 +79,12 @@ export function imageVerdictOf(
 function chooseCandidate(
   service: Service,
   { action, minAge_ms }: FollowPolicy,
-  { registry, repository, present, candidates, answered_ms }: ImageFindings,
+  { registry, repository, present, candidates, otherSuffix, answered_ms }: ImageFindings,
   now_ms: number,
 ): ImageVerdict {
   if (answered_ms === undefined) return { code: 'unchecked', message: `${registry} has not answered yet` };
+  if (candidates.length === 0 && otherSuffix)
+    return { code: 'other-suffix', message: `${otherSuffix} is newer, but is not taken because its suffix differs` };
   if (candidates.length === 0) return { code: 'up-to-date', message: `${registry} has nothing newer` };
   const named = (one: ImageCandidate) => ({ ...one, image: `${repository}:${one.tag}@${one.digest}` });
   // An update gives the service a digest, once. A report would be made for ever, and may be false.

@@ -5,7 +5,10 @@ export type VersionStep = 'patch' | 'minor';
 interface TagVersion {
   prefix: string;
   numbers: bigint[];
+  /** With placeholders for what identifies one build. */
   suffix: string;
+  /** They order the builds of one version. */
+  builds: bigint[];
 }
 
 /** How many numbers at the start stay as they are. */
@@ -16,10 +19,19 @@ const preRelease =
   /^[ab]\d+(?![a-z\d])|(?<![a-z])(?:alpha|beta|rc|pre|preview|dev|snapshot|nightly|canary|m(?=\d))(?![a-z])/i;
 /** linuxserver.io counts its builds in the suffix, so that no two versions have the same. */
 const buildNumber = /-ls\d+$/;
+/** As in `21.0.4_7-jre`, `-debian-12-r5`, `-build.12` and `-20240904`. Other numbers may name a variant: `-debian-12`, `-jdk17`. */
+const buildCounter = /(?:(?<=^_|[-_.](?:r|rev|build)[-.]?)\d+|(?<=[-_.])20\d{6}(?:\d{4}|\d{6})?)(?=$|[-_])/g;
+const commitHash = /(?<=[-_.]g?)[\da-f]{7,40}(?=$|[-_])/g;
 
 function parseVersion(tag: string): TagVersion | undefined {
   const [, prefix = '', numbers, suffix = ''] = versionSyntax.exec(tag) ?? [];
-  return numbers === undefined ? undefined : { prefix, numbers: numbers.split('.').map(BigInt), suffix };
+  if (numbers === undefined) return undefined;
+  return {
+    prefix,
+    numbers: numbers.split('.').map(BigInt),
+    suffix: suffix.replace(buildCounter, '*').replace(commitHash, '?'),
+    builds: (suffix.match(buildCounter) ?? []).map(BigInt),
+  };
 }
 
 /** Why no later version can ever be found for the tag, and what to write instead; undefined if one can. */
@@ -42,11 +54,21 @@ export function versionSeriesOf(tag: string, step: VersionStep): string | undefi
   return `${version.prefix}${numbers.join('.')}${version.suffix}`;
 }
 
-/** For tags of one series: negative if `a` is the earlier version. */
+/** A series without the numbers of its suffix, so that `1.2.*-alpine3.20` and `1.2.*-alpine3.21` have the same. */
+export function versionFamilyOf(tag: string, step: VersionStep): string | undefined {
+  return versionSeriesOf(tag, step)?.replace(/(?<=\*.*)\d+/g, '#');
+}
+
+function rankOf(tag: string): bigint[] {
+  const { numbers = [], builds = [] } = parseVersion(tag) ?? {};
+  return [...numbers, ...builds];
+}
+
+/** For tags of one family: negative if `a` is the earlier version. */
 export function compareVersionTags(a: string, b: string): number {
-  const others = parseVersion(b)?.numbers ?? [];
-  const differences = parseVersion(a)?.numbers.map((number, at) => number - (others[at] ?? 0n));
-  return Math.sign(Number(differences?.find((difference) => difference !== 0n) ?? 0));
+  const others = rankOf(b);
+  const differences = rankOf(a).map((number, at) => number - (others[at] ?? 0n));
+  return Math.sign(Number(differences.find((difference) => difference !== 0n) ?? 0));
 }
 
 /** Those of `tags` that are later versions of `present`, the newest first. */
@@ -56,4 +78,15 @@ export function newerVersions(present: string, step: VersionStep, tags: Iterable
   return [...new Set(tags)]
     .filter((tag) => versionSeriesOf(tag, step) === series && compareVersionTags(tag, present) > 0)
     .sort((a, b) => compareVersionTags(b, a));
+}
+
+/** The latest version after `present` that has other numbers in its suffix. Only its user can tell whether those name a build or another variant. */
+export function newerWithOtherSuffix(present: string, step: VersionStep, tags: Iterable<string>): string | undefined {
+  const [family, series] = [versionFamilyOf(present, step), versionSeriesOf(present, step)];
+  const release = (tag: string) => parseVersion(tag)!.numbers.join('.');
+  return [...tags]
+    .filter((tag) => versionFamilyOf(tag, step) === family && versionSeriesOf(tag, step) !== series)
+    .filter((tag) => compareVersionTags(release(tag), release(present)) > 0)
+    .sort(compareVersionTags)
+    .at(-1);
 }

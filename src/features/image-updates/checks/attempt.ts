@@ -6,7 +6,7 @@ import { addressOfRepository } from '../registry/address.js';
 import { digestOfTag, tagsOfRepository } from '../registry/client.js';
 import { loginFor } from '../registry/login.js';
 import { RegistryPause, RegistrySession, RegistryUnreachable, type SessionMemory } from '../registry/session.js';
-import { newerVersions, versionSeriesOf } from '../versions.js';
+import { newerVersions, newerWithOtherSuffix, versionFamilyOf } from '../versions.js';
 import type { CheckNeed } from './needs.js';
 import type { TaggedImage } from './question.js';
 
@@ -56,12 +56,14 @@ async function tagsToAsk(
 ): Promise<Set<string>> {
   const own = new Set(Array.from(presents.values(), ({ tag }) => tag));
   if (step === undefined) return own;
-  const series = versionSeriesOf([...own][0] ?? '', step);
-  const listed = await tagsOfRepository(session, (tag) => versionSeriesOf(tag, step) === series);
+  const family = versionFamilyOf([...own][0] ?? '', step);
+  const listed = await tagsOfRepository(session, (tag) => versionFamilyOf(tag, step) === family);
   const ageing = new Set(waitsForAge ? seen.map(({ Tag }) => Tag) : []);
   const newer = [...own].flatMap((present) => {
     const versions = newerVersions(present, step, listed);
+    const other = newerWithOtherSuffix(versions[0] ?? present, step, listed);
     return [
+      ...(other ? [other] : []),
       ...versions.slice(0, newestVersions),
       ...versions.filter((tag) => ageing.has(tag)).slice(-ageingVersions_max),
     ];

@@ -1,7 +1,7 @@
 import { registryOf } from '../../../model/service/image-name.js';
 import type { ImageCheck, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { newerVersions, type VersionStep } from '../versions.js';
+import { newerVersions, newerWithOtherSuffix, type VersionStep } from '../versions.js';
 import { questionOf, type RegistryQuestion, type TaggedImage, tagAndDigest } from './question.js';
 
 export interface ImageCandidate extends TaggedImage {
@@ -18,6 +18,8 @@ export interface ImageFindings {
   present: TaggedImage;
   /** Newer versions, the newest first, and last the present tag if it has another digest. With a `failure`, those of the last answer. */
   candidates: ImageCandidate[];
+  /** The tag of a later version that is no candidate because of its suffix. */
+  otherSuffix?: string;
   /** Undefined: the registry has not answered since the service got its present image, and there are no candidates. */
   answered_ms: number | undefined;
   /** Of the last attempt. Also if the registry has neither the present tag nor a newer one. */
@@ -53,7 +55,8 @@ export function findingsIn(
     own?.Digest === '' && candidates.length === 0
       ? { message: `${registry} has no ${repository}:${present.tag}`, since_ms: Date.parse(own.FirstSeenAt) }
       : undefined;
-  return { ...findings, candidates, answered_ms: Date.parse(check.AnsweredAt), failure: failure ?? missing };
+  const otherSuffix = step && newerWithOtherSuffix(present.tag, step, seen.keys());
+  return { ...findings, ...(otherSuffix && { otherSuffix }), candidates, answered_ms: Date.parse(check.AnsweredAt), failure: failure ?? missing };
 }
 
 /** Digests have no order. So an answer from before a service got its image must not count: it may name the image before that one. */

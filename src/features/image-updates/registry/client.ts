@@ -16,7 +16,8 @@ const manifestTypes = [
 
 /** The most that Amazon's registry allows. Others give fewer than they are asked for. */
 const tagsPerPage = 1000;
-const pages_max = 200;
+/** Only against endless lists: projects that tag each commit have 200,000 tags, and some registries put 50 on a page. */
+const pages_max = 10_000;
 const tagSyntax = /^\w[\w.-]{0,127}$/;
 
 /** '' if the registry does not have the tag. It takes a HEAD, which Docker Hub does not count as a pull. */

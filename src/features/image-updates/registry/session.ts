@@ -5,8 +5,8 @@ import { type LoginChallenge, parseLoginChallenge, parsePullToken, pullTokenRequ
 import type { RegistryLogin } from './login.js';
 
 const request_ms_max = 15_000;
-/** For all requests of one check: a slow registry with many pages must not keep its other checks waiting. */
-const check_ms_max = 120_000;
+/** For all requests of one check: enough for hundreds of pages of tags, while the registry's other checks wait. */
+const check_ms_max = 600_000;
 const redirects_max = 5;
 /** Some registries answer with all tags at once, whatever they are asked for. */
 const answer_bytes_max = 16 * 2 ** 20;
@@ -37,7 +37,14 @@ export const pauseMessage = (registry: string): string => `${registry} has asked
 export interface SessionMemory {
   isPlain?: boolean;
   challenge?: LoginChallenge | undefined;
-  token?: { value: string; until_ms: number } | undefined;
+  token?: PullToken | undefined;
+  /** The anonymous token of the registry that this one redirects to. */
+  redirected?: PullToken & { origin: string };
+}
+
+interface PullToken {
+  value: string;
+  until_ms: number;
 }
 
 export interface SessionInputs {
@@ -49,6 +56,9 @@ export interface SessionInputs {
 }
 
 type Request = Pick<WebRequest, 'method' | 'url' | 'headers' | 'body'>;
+/** `elsewhere`: where the response is from, if redirects have left the server that was asked. */
+type Followed = { answer: WebAnswer; elsewhere: URL | undefined };
+type RegistryResponse = WebAnswer & Pick<Followed, 'elsewhere'> & { challenge: LoginChallenge | undefined };
 
 /**
  * The requests of one check. The login goes to the registry, and to the token server that the registry itself names; never to where a redirect
@@ -78,7 +88,7 @@ export class RegistrySession {
       Object.assign(memory, { challenge, token: undefined });
       answer = await attempt();
     }
-    if ([401, 403].includes(answer.status)) throw this.#refusal(answer.status);
+    if ([401, 403].includes(answer.status)) throw this.#refusal(answer.status, answer.elsewhere);
     return answer;
   }
 
@@ -90,24 +100,30 @@ export class RegistrySession {
     if (login?.registryToken) return { authorization: `Bearer ${login.registryToken}` };
     if (memory.token === undefined || memory.token.until_ms <= now()) {
       memory.challenge = undefined; // if this fails, the token server may have moved
-      const { answer } = await this.#follow(pullTokenRequest(challenge, address.path, login));
-      if ([400, 401, 403].includes(answer.status)) throw this.#refusal(answer.status);
-      const given = answer.status === 200 ? parsePullToken(answer.body) : undefined;
-      if (given === undefined)
-        throw new ShoalError(
-          'unavailable',
-          `the token server of ${address.registry} gives no token (${answer.status})`,
-        );
+      memory.token = await this.#requestToken(pullTokenRequest(challenge, address.path, login));
       memory.challenge = challenge;
-      memory.token = { value: given.token, until_ms: now() + given.lifetime_ms - tokenMargin_ms };
     }
     return { authorization: `Bearer ${memory.token.value}` };
   }
 
-  #refusal(status: number): ShoalError {
+  async #requestToken(request: Request, elsewhere?: URL): Promise<PullToken> {
+    const { address, now } = this.inputs;
+    const { answer } = await this.#follow(request);
+    if ([400, 401, 403].includes(answer.status)) throw this.#refusal(answer.status, elsewhere);
+    const given = answer.status === 200 ? parsePullToken(answer.body) : undefined;
+    if (given === undefined)
+      throw new ShoalError('unavailable', `the token server of ${address.registry} gives no token (${answer.status})`);
+    return { value: given.token, until_ms: now() + given.lifetime_ms - tokenMargin_ms };
+  }
+
+  #refusal(status: number, elsewhere?: URL): ShoalError {
     const { address, login, memory } = this.inputs;
     Object.assign(memory, { challenge: undefined, token: undefined });
     const { registry, path } = address;
+    if (elsewhere !== undefined) {
+      const refused = `${registry} redirects to ${elsewhere.host.slice(0, 100)}, which refuses anonymous access (${status})`;
+      return new ShoalError('unauthorized', `${refused}: credentials follow no redirect, so name that registry in the image`);
+    }
     const what = login ? `refuses the stored login for ${path}` : `has no ${path}, or wants a login for it`;
     const remedy = 'run "docker login", and deploy or update the service with --with-registry-auth';
     return new ShoalError('unauthorized', `${registry} ${what} (${status}): ${remedy}`);
@@ -118,16 +134,16 @@ export class RegistrySession {
     method: Request['method'],
     path: string,
     headers: Record<string, string>,
-  ): Promise<WebAnswer & { challenge?: LoginChallenge | undefined }> {
+  ): Promise<RegistryResponse> {
     const { address, way, memory } = this.inputs;
     const send = async (isPlain: boolean) => {
       const url = `${isPlain ? 'http' : 'https'}://${address.host}${path}`;
-      const { answer, isElsewhere } = await this.#follow({ method, url, headers });
+      const { answer, elsewhere } = await this.#followToRegistry({ method, url, headers });
       // What a server with TLS says to a request without.
       if (isPlain && answer.status === 400) throw new RegistryUnreachable(address.host, 'it answers with status 400');
       memory.isPlain = isPlain;
-      const header = answer.status === 401 && !isElsewhere ? answer.headers['www-authenticate'] : undefined;
-      return { ...answer, challenge: parseLoginChallenge(header) };
+      const header = answer.status === 401 && !elsewhere ? answer.headers['www-authenticate'] : undefined;
+      return { ...answer, elsewhere, challenge: parseLoginChallenge(header) };
     };
     const wasPlain = way.isInsecure && memory.isPlain === true;
     try {
@@ -140,8 +156,19 @@ export class RegistrySession {
     }
   }
 
-  /** `isElsewhere`: the answer is another server's. */
-  async #follow(first: Request): Promise<{ answer: WebAnswer; isElsewhere: boolean }> {
+  /** A project's own domain may redirect to a public registry, which wants a token even from anonymous clients. */
+  async #followToRegistry(request: Request): Promise<Followed> {
+    const { answer, elsewhere } = await this.#follow(request);
+    const challenge = answer.status === 401 ? parseLoginChallenge(answer.headers['www-authenticate']) : undefined;
+    const path = /^\/v2\/(.+)\/(?:manifests|tags)\/[^/]+$/.exec(elsewhere?.pathname ?? '')?.[1];
+    if (!elsewhere || !path || challenge?.scheme !== 'bearer') return { answer, elsewhere };
+    const token = await this.#requestToken(pullTokenRequest(challenge, path, undefined), elsewhere);
+    this.inputs.memory.redirected = { ...token, origin: elsewhere.origin };
+    return this.#follow(request);
+  }
+
+  async #follow(first: Request): Promise<Followed> {
+    const { memory, now } = this.inputs;
     let request = first;
     let isElsewhere = false;
     for (let redirects = 0; redirects <= redirects_max; redirects++) {
@@ -149,10 +176,12 @@ export class RegistrySession {
       const { location = '' } = answer.headers;
       const isRedirect = [301, 302, 303, 307, 308].includes(answer.status) && URL.canParse(location, request.url);
       // The body of a POST is the login.
-      if (!isRedirect || request.method === 'POST') return { answer, isElsewhere };
+      if (!isRedirect || request.method === 'POST') return { answer, elsewhere: isElsewhere ? new URL(request.url) : undefined };
       const url = new URL(location, request.url);
       isElsewhere ||= url.origin !== new URL(first.url).origin;
       const { authorization: _, ...anonymous } = first.headers ?? {};
+      const { origin, value, until_ms = 0 } = memory.redirected ?? {};
+      if (origin === url.origin && until_ms > now()) anonymous.authorization = `Bearer ${value}`;
       request = { ...first, url: url.href, ...(isElsewhere && { headers: anonymous }) };
     }
     throw new ShoalError('unavailable', `${this.address.registry} redirects more than ${redirects_max} times`);

@@ -173,6 +173,28 @@ describe('the client of registries', () => {
       assert.deepEqual(hostsWithLogin(), ['https://registry.test']);
     });
 
+    for (const secret of [login, { identitytoken: 'canary' }, { registrytoken: 'canary' }]) {
+      it(`gets an anonymous one where a redirect leads, and keeps ${Object.keys(secret)} from there`, async () => {
+        const valid = wantToken();
+        const target = registry.intercept;
+        registry.intercept = (request, url) => {
+          if (url.host !== 'registry.test') return target(request, url);
+          if (url.pathname === '/token') return answerWith(200, {}, { token: 'canary' });
+          if (request.headers?.authorization !== 'Bearer canary')
+            return answerWith(401, { 'www-authenticate': 'Bearer realm="https://registry.test/token"' });
+          return answerWith(307, { location: `https://public.test${url.pathname.replace('team', 'mirror')}` });
+        };
+        const checked = () => check(image, { login: secret });
+        for (const _ of [1, 2]) assert.deepEqual(digestsOf(await checked()), found);
+        const sentTo = (host: string) => registry.requests.filter(({ url }) => new URL(url).host === host);
+        assert.deepEqual(sentTo('auth.test').map(({ method, url }) => `${method} ${url}`), [tokenRequest.replace('team', 'mirror')]);
+        valid.has = () => false;
+        assert.match(failureOf(await checked()), /redirects to public.test, which refuses anonymous access/);
+        const sent = JSON.stringify([sentTo('auth.test'), sentTo('public.test')]);
+        assert.ok(!sent.includes('canary') && !sent.includes(basic), sent);
+      });
+    }
+
     it('exchanges an identity token for one', async () => {
       wantToken();
       assert.deepEqual(digestsOf(await check(image, { login: { username: 'me', identitytoken: 'a&b' } })), found);
@@ -233,6 +255,16 @@ describe('the client of registries', () => {
       assert.deepEqual(registry.requests.map(({ method }) => method).join(), 'GET,GET,GET,HEAD,HEAD,HEAD,HEAD');
     });
 
+    it('reads 300 pages that take a second each', async () => {
+      pushVersions(299);
+      registry.tagsPerPage = 1;
+      registry.intercept = () => {
+        now_ms += 1_000;
+        return undefined;
+      };
+      assert.equal((await newest())[1], '1.0.299');
+    });
+
     it('goes on after a full page without a link', async () => {
       pushVersions(999);
       for (const tag of ['0', '1.0.9999']) registry.push(tag);
@@ -254,10 +286,10 @@ describe('the client of registries', () => {
         now_ms += page_ms;
         return answerWith(200, { link: `<?last=${registry.requests.length}>; rel=next` }, { tags: [] });
       };
-      assert.match(failureOf(await check(image, { follow: 'patch' })), /more than 200 pages/);
-      assert.equal(registry.take().length, 200);
+      assert.match(failureOf(await check(image, { follow: 'patch' })), /more than 10000 pages/);
+      assert.equal(registry.take().length, 10_000);
       page_ms = 10_000;
-      assert.match(failureOf(await check(image, { follow: 'patch' })), /takes more than 120 s/);
+      assert.match(failureOf(await check(image, { follow: 'patch' })), /takes more than 600 s/);
     });
 
     it('ignores what is no tag, and takes no other answer for a list', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { newerVersions, versionSeriesOf, whyNoVersions } from '../../../../src/features/image-updates/versions.js';
+import { newerVersions, newerWithOtherSuffix, versionSeriesOf, whyNoVersions } from '../../../../src/features/image-updates/versions.js';
 import { scaled } from '../../../helpers/seeds.js';
 
 const steps = fc.constantFrom('patch' as const, 'minor' as const);
@@ -30,6 +30,29 @@ describe('newer versions of a tag', () => {
       assert.deepEqual(newerVersions(present, step, tags), expected);
     });
   }
+
+  for (const [present, newer, others] of [
+    ['16.4.0-debian-12-r5', '16.4.1-debian-12-r0 16.4.0-debian-12-r10', '16.4.0-debian-12-r4 16.4.2-debian-13-r0'],
+    ['21.0.4_7-jre', '21.0.5_11-jre 21.0.5_9-jre', '21.0.5_11-jdk'],
+    ['1.41.3.9314-a0bfb8370', '1.41.4.9463-630c9f557', '1.41.3.9314-fffb83701 1.41.4.9463-630c9f557-armhf'],
+    ['1.2.3-gabc1234', '1.2.4-g1234567', '1.2.5'],
+    ['1.2.3-bookworm-20240904-slim', '1.2.4-bookworm-20241016-slim', '1.2.4-trixie-20241016-slim'],
+    ['1.2.3-build.9', '1.2.3-build.10', '1.2.4-rc1-build.11'],
+  ] as const) {
+    it(`include other builds, but no other variants, for ${present}`, () => {
+      assert.equal(newerVersions(present, 'patch', `${others} ${newer}`.split(' ').reverse()).join(' '), newer);
+    });
+  }
+
+  it('are only named if a number in their suffix differs that may be a variant', () => {
+    for (const [own, other] of [['-alpine3.20', '-alpine3.21'], ['-jdk17', '-jdk21'], ['-1', '-2'], ['-k3s1', '-k3s2']]) {
+      const [present, unrelated] = [`1.2.3${own}`, [`1.2.3${other}`, `1.3.0${other}`, '1.2.9-slim', 'latest']];
+      const all = [`1.2.5${other}`, `1.2.4${other}`, ...unrelated];
+      assert.deepEqual(newerVersions(present, 'patch', all), []);
+      assert.equal(newerWithOtherSuffix(present, 'patch', all), `1.2.5${other}`);
+      assert.equal(newerWithOtherSuffix(present, 'patch', unrelated), undefined);
+    }
+  });
 
   it('are those that differ only by higher numbers after the kept ones, the newest first', () => {
     const property = fc.property(
