@@ -17,6 +17,7 @@ import type { Backend } from './backend.js';
 import { ReplicaHistory } from './dashboard/replica-history.js';
 import { EngineRouter } from './engine/engine-router.js';
 import { proxyRequest } from './engine/proxy.js';
+import { RegistryLookups } from './engine/registry-lookups.js';
 import { proxyUpgrade } from './engine/upgrade.js';
 import { parseVersionPrefix } from './http/api-version.js';
 import { type ApiAddress, type ApiTLS, listenTCP, listenUnix } from './http/listen.js';
@@ -36,7 +37,7 @@ import { Monitoring } from './metrics/monitoring.js';
 import { createMonitoringServer } from './metrics/monitoring-server.js';
 import { rejectUnsupportedDryRun } from './objects/dry-run.js';
 import { routes } from './routes.js';
-import { protectLocalImage } from './services/image-lookup.js';
+import { serveImageLookup } from './services/image-lookup.js';
 import { EventLog } from './system/event-log.js';
 
 export interface ApiServerOptions {
@@ -80,6 +81,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
     random,
     access: new AccessControl({ backend, clock, random, log }),
     engines,
+    registries: new RegistryLookups(engines.local.connect, clock),
     events: new EventLog(() => clock.now(), options.newHistory),
     replicas: new ReplicaHistory(() => clock.now()),
     limits: { ...defaultApiLimits, ...options.limits },
@@ -141,6 +143,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
       api.events.attachTo(undefined);
       api.replicas.attachTo(undefined);
       api.engines.close();
+      api.registries.close();
       await Promise.all(
         servers.splice(0).map((server) => {
           const closed = new Promise<void>((resolve) => server.close(() => resolve()));
@@ -228,7 +231,7 @@ async function handleRequest(
     const match = resolveRoute(context, router);
     const admitted = await admit(api, context, match, access, context.response);
     if (match !== undefined) return await match.handle(admitted, context);
-    await protectLocalImage(admitted, context);
+    if (await serveImageLookup(admitted, context)) return;
     await proxyRequest(admitted, context, await api.engines.engineFor(context.path));
   } catch (thrown) {
     sendError(api, context, thrown);

@@ -7,6 +7,7 @@ export { createCertificateController } from './https/controller.js';
 export { createTraefikController } from './https/traefik/controller.js';
 export { createImageCheckController } from './image-updates/checks/controller.js';
 export { createImageUpdateController } from './image-updates/controller.js';
+export { createImageFallbackController } from './image-updates/lookups/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createNotificationController } from './notifications/controller.js';
 export { createReceiverTestController } from './notifications/test-controller.js';

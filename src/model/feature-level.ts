@@ -80,6 +80,8 @@ const features = {
   doctor: 5,
   /** Nodes report the ports on which tasks listen. */
   readiness: 5,
+  /** Services remember that their image was pinned without its registry. */
+  'image-fallbacks': 5,
   /** In a cluster that began at this level, canaries of a busy service wait for a request. */
   'canaries-need-share': 5,
   /** The store has what each node cannot do. */

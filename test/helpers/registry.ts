@@ -42,18 +42,21 @@ export function registryRequests(folder: string): { method: string; path: string
 /** The shared lab's engines accept it without a certificate. */
 const labRegistry = '10.99.0.100:5000';
 
-/** A registry for a `describe`, and clients of the first host that are logged in to it. Call it after `useSharedLab`. */
-export function useRegistry(lab: () => Lab) {
+/**
+ * A registry for a `describe`, and clients of the first host that are logged in to it. Call it after `useSharedLab`. With another `listenAddress`, the test
+ * forwards requests there.
+ */
+export function useRegistry(lab: () => Lab, listenAddress = labRegistry) {
   let folder: string;
   let server: { stop(): Promise<string> } | undefined;
   const stop = () => server?.stop();
   async function start(): Promise<void> {
-    server = startRegistry(lab(), folder, labRegistry);
+    server = startRegistry(lab(), folder, listenAddress);
     const [program = '', ...args] = [
       ...lab().clientPrefix(),
       'bash',
       '-c',
-      `</dev/tcp/${labRegistry.replace(':', '/')}`,
+      `</dev/tcp/${listenAddress.replace(':', '/')}`,
     ];
     await eventually(async () => (await tryRun(program, args)).stderr || undefined);
   }

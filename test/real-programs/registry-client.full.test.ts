@@ -141,13 +141,15 @@ describe('checks of images, with Debian’s docker-registry', () => {
     assert.deepEqual([digestsOf(await check('latest', { login })), statuses], [latest, ['HEAD 200']]);
   });
 
-  it('log in with a token, whose audience and scope the registry checks', async () => {
+  it('log in with a token, whose audience and scope the registry checks, and get an anonymous one after a redirect', async () => {
+    let isPublic = false;
+    const alias = createServer();
     const tokens = createServer(({ url = '', headers }, response) => {
       const query = new URLSearchParams(url.split('?')[1]);
       const [type, name, action] = query.get('scope')!.split(':');
       const isKnown =
         Buffer.from(headers.authorization?.slice(6) ?? '', 'base64').toString() === Object.values(login).join(':');
-      const access = isKnown ? [{ type, name, actions: [action] }] : [];
+      const access = isKnown || isPublic ? [{ type, name, actions: [action] }] : [];
       const header = { alg: 'ES256', x5c: [new X509Certificate(root.certificatePEM).raw.toString('base64')] };
       const claims = { iss: 'test', aud: query.get('service'), exp: Math.floor(Date.now() / 1000) + 600, access };
       const signed = [header, claims].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
@@ -168,7 +170,17 @@ describe('checks of images, with Debian’s docker-registry', () => {
         [latest, ['HEAD 401', 'GET 200', 'HEAD 200']],
       );
       assert.deepEqual([digestsOf(await check('latest', { login })), statuses], [latest, ['HEAD 200']]);
+
+      alias.on('request', ({ url }, response) =>
+        response.writeHead(307, { location: `http://${registry.address}${url}` }).end(),
+      );
+      await once(alias.listen(0, '127.0.0.1'), 'listening');
+      const redirected = clientOf({ ...registry, address: `127.0.0.1:${(alias.address() as AddressInfo).port}` });
+      assert.match(failureOf(await redirected.check('latest', { login })), /refuses anonymous access/);
+      isPublic = true;
+      assert.deepEqual(digestsOf(await redirected.check('latest', { login })), latest);
     } finally {
+      alias.close();
       tokens.close();
     }
   });

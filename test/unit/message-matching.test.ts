@@ -15,6 +15,7 @@ const matching = new RegExp(
 
 /** Whose texts they read, which have no codes. */
 const readersOfOthers: Readonly<Record<string, string>> = {
+  'api/engine/registry-lookups.ts': 'the engine',
   'api/volumes/engine-usage.ts': 'the engine',
   'cli/swarm/init.ts': "Docker's Swarm mode",
   'compose/document.ts': 'the parser of YAML',

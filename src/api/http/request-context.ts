@@ -8,6 +8,7 @@ import type { Caller } from '../access/caller.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 import type { ReplicaHistory } from '../dashboard/replica-history.js';
 import type { EngineRouter } from '../engine/engine-router.js';
+import type { RegistryLookup, RegistryLookups } from '../engine/registry-lookups.js';
 import type { MetricsRegistry } from '../metrics/metrics-registry.js';
 import type { Monitoring } from '../metrics/monitoring.js';
 import type { EventLog } from '../system/event-log.js';
@@ -19,6 +20,7 @@ import type { ApiLimits } from './request-limits.js';
 export interface Api extends Runtime {
   backend: Backend;
   engines: EngineRouter;
+  registries: RegistryLookups;
   events: EventLog;
   replicas: ReplicaHistory;
   limits: ApiLimits;
@@ -26,7 +28,7 @@ export interface Api extends Runtime {
   monitoring: Monitoring;
   access: AccessControl;
   /** What registries have said of images, by name and login, where several requests are to go by the same answers. */
-  registryDigests?: Map<string, Promise<string | undefined>>;
+  registryDigests?: Map<string, Promise<RegistryLookup>>;
   /** Where several requests have one answer: it gets the nodes that were silent about each image, and they warn of none. */
   silentNodes?: Map<string, readonly string[]>;
   /** Its updates are those of a stack's rollback. */

@@ -1,18 +1,16 @@
-import { findLocalImages, type ImageQuestion } from '../../manager/images/choose-image.js';
+import { findLocalImages, type ImageQuestion, type RegistryFailure } from '../../manager/images/choose-image.js';
 import type { NodeImageNames } from '../../manager/images/image-offers.js';
-import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
+import { getOrAdd } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { isMovableName, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
-import type { ImagePin } from '../../model/types.js';
+import { imageNameOf } from '../../model/service/image-pin.js';
+import type { ImagePin, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { readResponse, sendSafeRequest } from '../engine/engine-request.js';
+import { type RegistryLookup, registryWait_ms } from '../engine/registry-lookups.js';
 import { type Api, booleanParameter, type RequestContext } from '../http/request-context.js';
 import { decodeSegments } from '../http/request-path.js';
 import { receivedRegistryAuth } from './registry-auth.js';
-
-/** A registry that cannot be reached must not hold up a deployment. */
-const registryTimeout_ms = 3_000;
 
 /** The last name that a client has looked up in its registry, by its connection; then by the request that follows there. */
 const lookedUp = new WeakMap<object, string>();
@@ -23,41 +21,60 @@ export function nodeImageNames(api: Api): NodeImageNames | undefined {
   return manager && isEnabled('image-pins', manager.view.cluster()) ? manager.images : undefined;
 }
 
-/** Asks the nodes what they have under a familiar name. `own`: the pin that the service has for it. `auth`: the registry's login, or ''. */
+/** Asks the nodes what they have under a familiar name. `auth`: the registry's credentials, or ''. */
 export async function askAboutImage(
   api: Api,
   nodes: NodeImageNames,
-  view: View,
-  { image, own, auth }: { image: string; own: ImagePin | null; auth: string },
-): Promise<ImageQuestion & { silent: string[] }> {
-  const now_ms = api.clock.now();
-  const answers = api.registryDigests ?? new Map<string, Promise<string | undefined>>();
-  const askRegistry = (digest?: string) => {
-    const name = digest === undefined ? image : `${repositoryOf(image)}@${digest}`;
-    const key = `${name} ${auth}`;
-    if (!answers.has(key)) answers.set(key, registryDigest(api, name, auth));
-    return answers.get(key)!;
+  { image, previous, auth }: { image: string; previous: ImagePin | null; auth: string },
+  wait_ms_min = registryWait_ms.short,
+): Promise<ImageQuestion & { silent: string[]; lookUp(name: string): Promise<RegistryLookup> }> {
+  const { clock, registries, registryDigests: lookups = new Map() } = api;
+  const [now_ms, began_ms] = [clock.now(), clock.monotonic()];
+  const { found, silent } = await nodes.lookUp(image);
+  const isOfRegistry = !!previous?.Digest || found.some(({ origin }) => origin === 'pulled' || origin === 'pushed');
+  const lookUp = (name: string): Promise<RegistryLookup> => {
+    const left_ms = registryWait_ms.long - Math.floor((clock.monotonic() - began_ms) / 1000) * 1000;
+    const wait_ms =
+      (registries.responds(image) ?? isOfRegistry) ? Math.max(left_ms, registryWait_ms.short) : wait_ms_min;
+    return getOrAdd(lookups, `${name} ${auth}`, () => registries.lookUp(name, auth, wait_ms));
   };
-  return { ...(await nodes.lookUp(image)), previous: own ?? pinOfOthers(view, image), askRegistry, now_ms };
+  const askRegistry = async (digest?: string) => {
+    if (digest === undefined) return (await lookUp(image)).result;
+    return registries.hasSeen(image, digest) ? digest : (await lookUp(`${repositoryOf(image)}@${digest}`)).result;
+  };
+  return { found, silent, previous, askRegistry, lookUp, now_ms };
 }
 
 /**
- * Call before a request goes to the engine. Clients look an image up in its registry to put its digest into a service, and keep the plain name if that fails.
- * So this throws `conflict` if the name stands for an image of a node, unless the request has `registry=true`.
+ * Responds to a client's lookup of a tag, and returns false for any other request. Clients put the digest into a service, and keep the plain name if that
+ * fails. So this throws `conflict` if the name stands for an image of a node, unless the request has `registry=true`.
  */
-export async function protectLocalImage(api: Api, context: RequestContext): Promise<void> {
-  if (context.request.method !== 'GET' || !/^\/distribution\/.+\/json$/.test(context.path)) return;
+export async function serveImageLookup(api: Api, context: RequestContext): Promise<boolean> {
+  if (context.request.method !== 'GET' || !/^\/distribution\/.+\/json$/.test(context.path)) return false;
   const image = normaliseImageName(decodeSegments(context.path).slice(1, -1).join('/'));
   const [nodes, view] = [nodeImageNames(api), api.backend.manager()?.view];
-  if (!nodes || !view || !isMovableName(image) || booleanParameter(context, 'registry')) return;
-  lookedUp.set(context.request.socket, image);
-  const question = await askAboutImage(api, nodes, view, { image, own: null, auth: receivedRegistryAuth(context) });
-  const [local] = await findLocalImages(question);
-  if (local === undefined) return;
-  throw new ShoalError(
-    'conflict',
-    `image ${image} was built or loaded on node ${nameOfHolder(view, local.nodeID)}: services run that one, not a registry's`,
+  if (!nodes || !view || !isMovableName(image)) return false;
+  const previous = previousPin(view, image, view.list('Service'));
+  const question = await askAboutImage(
+    api,
+    nodes,
+    { image, previous, auth: receivedRegistryAuth(context) },
+    registryWait_ms.client,
   );
+  if (!booleanParameter(context, 'registry')) {
+    lookedUp.set(context.request.socket, image);
+    const [local] = await findLocalImages(question);
+    if (local !== undefined) {
+      throw new ShoalError(
+        'conflict',
+        `image ${image} was built or loaded on node ${nameOfHolder(view, local.nodeID)}: services run that one, not a registry's`,
+      );
+    }
+  }
+  const { result, response } = await question.lookUp(image);
+  if (response === undefined) throw new ShoalError('unavailable', (result as RegistryFailure).message);
+  context.response.writeHead(response.status, { 'Content-Type': 'application/json' }).end(response.body);
+  return true;
 }
 
 /**
@@ -87,24 +104,15 @@ function pinOfOthers(view: View, image: string): ImagePin | null {
   return newest;
 }
 
-/** Asks through this node's engine. Undefined if the registry does not have the image, or does not answer. */
-export async function registryDigest(api: Api, image: string, auth: string): Promise<string | undefined> {
-  const call = new AbortController();
-  const cancel = startDeadline(api.clock, registryTimeout_ms, () => call.abort());
-  try {
-    const response = await sendSafeRequest(api.engines.local.connect, {
-      method: 'GET',
-      path: `/distribution/${encodeURI(image)}/json`,
-      headers: auth === '' ? {} : { 'X-Registry-Auth': auth },
-      signal: call.signal,
-    });
-    const digest: unknown = JSON.parse(String(await readResponse(response))).Descriptor?.digest;
-    return typeof digest === 'string' && /^sha256:[0-9a-f]{64}$/.test(digest) ? digest : undefined;
-  } catch (error) {
-    api.log.debug('a registry does not tell the digest of an image', { image, reason: String(error) });
-    return undefined;
-  } finally {
-    cancel();
-    call.abort();
+/** What the name stood for, where a service has no pin for it: another's local image, or else the digest that one of `services` has. */
+export function previousPin(view: View, image: string, services: Iterable<Service>): ImagePin | null {
+  const ofOthers = pinOfOthers(view, image);
+  if (ofOthers?.Images.some(({ Origin }) => Origin === undefined)) return ofOthers;
+  for (const { Spec, LastChange, UpdatedAt } of services) {
+    const [name = '', Digest] = imageNameOf(Spec).split('@');
+    if (normaliseImageName(name) !== image) continue;
+    if (Digest) return { Digest, Images: [], ChosenAt: Date.parse(LastChange?.At || UpdatedAt) || 0 };
+    if (Spec?.TaskTemplate?.ImagePin?.Digest) return Spec.TaskTemplate.ImagePin;
   }
+  return ofOthers;
 }

@@ -1,40 +1,44 @@
 import { isDeepStrictEqual } from 'node:util';
-import { chooseAmongNodes, chooseImage, type ImageQuestion } from '../../manager/images/choose-image.js';
+import type { ImageQuestion, RegistryFailure } from '../../manager/images/choose-image.js';
+import { decidePin, nextImageFallback, type PinDecision } from '../../manager/images/decide-pin.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isRolledBackDigest } from '../../model/service/image-following.js';
-import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
-import { describePin, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
-import type { ImagePin, PreviewChange, Service, ServiceSpec, TaskSpec } from '../../model/types.js';
+import { isMovableName } from '../../model/service/image-name.js';
+import { describePin, imageNameOf, keyReference } from '../../model/service/image-pin.js';
+import { runsCurrentImage } from '../../model/service/schedule-labels.js';
+import type { PreviewChange, Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import { isDryRun } from '../objects/dry-run.js';
-import { askAboutImage, nameOfHolder, nodeImageNames, wantsNewestImage } from './image-lookup.js';
+import { askAboutImage, nameOfHolder, nodeImageNames, previousPin, wantsNewestImage } from './image-lookup.js';
 
-const imageOf = (spec: ServiceSpec | null | undefined) =>
-  normaliseImageName(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');
+const notAsked = async (): Promise<RegistryFailure> => ({ kind: 'failed', message: 'not asked' });
 
 /**
- * Sets the image pin (src/model/service/image-pin.ts) in the spec of a service that is to be stored, and returns warnings. `current`: the service before
+ * Sets the image pin (src/model/service/image-pin.ts) and `ImageFallback` of a service that is to be stored, and returns warnings. `current`: the service before
  * an update, whose pin the spec has so far. The name is looked up when all tasks are new anyway, or the client asks for it.
  */
 export async function pinServiceImage(
   api: Api,
   context: RequestContext,
   view: View,
-  { Spec: spec, RegistryAuth: auth }: Pick<Service, 'Spec' | 'RegistryAuth'>,
+  service: Pick<Service, 'Spec' | 'RegistryAuth' | 'ImageFallback'>,
   current?: Service,
 ): Promise<string[]> {
-  const [nodes, template, image] = [nodeImageNames(api), spec?.TaskTemplate, imageOf(spec)];
+  const { Spec: spec, RegistryAuth: auth } = service;
+  const [nodes, template, image] = [nodeImageNames(api), spec?.TaskTemplate, imageNameOf(spec)];
   if (nodes === undefined || !spec || !template || !isMovableName(image)) return [];
   const own = template.ImagePin;
-  const isWanted = wantsNewestImage(context, image) && own !== null;
+  const isWanted = (wantsNewestImage(context, image) || runsCurrentImage(spec.Labels)) && own !== null;
   const isPinnedAnew = isWanted || current === undefined || replacesTasks(current, spec);
   const mayBeRebuilt = !own?.Digest && isDeepStrictEqual(spec.Mode, current?.Spec?.Mode);
   if (!isPinnedAnew && !mayBeRebuilt) return [];
-  const question = await askAboutImage(api, nodes, view, { image, own, auth });
-  const pin = await choosePin(template, isPinnedAnew ? question : { ...question, askRegistry: async () => undefined });
+  const previous = own ?? previousPin(view, image, current ? [current] : []);
+  const question = await askAboutImage(api, nodes, { image, previous, auth });
+  const decision = await decidePin(view, spec, isPinnedAnew ? question : { ...question, askRegistry: notAsked });
+  const { pin } = decision;
   if (own?.Digest && isRolledBackDigest(current, pin?.Digest)) return [];
   const isSame = describePin(pin) === describePin(own);
   if (!isPinnedAnew) {
@@ -47,11 +51,12 @@ export async function pinServiceImage(
     ];
   }
   if (!isSame) template.ImagePin = pin;
+  service.ImageFallback = nextImageFallback(view, current, decision);
   if (!isDryRun(context))
     await Promise.all((pin?.Images ?? []).map(({ NodeID, Key }) => nodes.keep(NodeID, keyReference(image, Key))));
   api.silentNodes?.set(image, question.silent);
   const ofSilence = api.silentNodes ? [] : silenceWarnings(view, new Map([[image, question.silent]]));
-  return [...ofSilence, ...(await warningsAbout(view, image, pin, question))];
+  return [...ofSilence, ...(await warningsAbout(view, image, decision, question))];
 }
 
 /** One for each node. `silent`: the IDs of those that did not answer, by the image that they were asked about. */
@@ -65,8 +70,8 @@ export function silenceWarnings(view: View, silent: ReadonlyMap<string, readonly
 /** For a dry run: that the same name now stands for another image, or is no longer pinned. */
 export function imagePinChanges(before: ServiceSpec | null, after: ServiceSpec | null): PreviewChange[] {
   const [was, is] = [before, after].map((spec) => describePin(spec?.TaskTemplate?.ImagePin));
-  if (imageOf(before) !== imageOf(after) || !was || was === is) return [];
-  const show = (pin = '') => JSON.stringify(`${imageOf(after)} (${pin || 'as each node finds it'})`);
+  if (imageNameOf(before) !== imageNameOf(after) || !was || was === is) return [];
+  const show = (pin = '') => JSON.stringify(`${imageNameOf(after)} (${pin || 'as each node finds it'})`);
   return [{ Field: 'TaskTemplate.ContainerSpec.Image', Before: show(was), After: show(is) }];
 }
 
@@ -82,18 +87,10 @@ function hasTaskFromBefore(view: View, service: Service | undefined, time_ms: nu
   );
 }
 
-/** A policy that pulls again and again asks for whatever the registry has at the time: `always` even in place of a local image. */
-async function choosePin(template: TaskSpec, question: ImageQuestion): Promise<ImagePin | null> {
-  const { refreshAfter_ms, pullsMissing } = pullPolicyOf(template);
-  if (refreshAfter_ms === 0) return null;
-  const pin = pullsMissing ? await chooseImage(question) : chooseAmongNodes(question);
-  return refreshAfter_ms !== undefined && pin?.Digest ? null : pin;
-}
-
 async function warningsAbout(
   view: View,
   image: string,
-  pin: ImagePin | null,
+  { pin, fallback }: PinDecision,
   { found, askRegistry }: ImageQuestion,
 ): Promise<string[]> {
   const name = (nodeID: string) => `node ${nameOfHolder(view, nodeID)}`;
@@ -103,7 +100,15 @@ async function warningsAbout(
   for (const { Platform, IsOutdated } of pin?.Images ?? [])
     if (IsOutdated) warnings.push(`image ${image} is new, but not for ${Platform}: tasks on such nodes will fail`);
   const chosen = found.find(({ nodeID }) => nodeID === pin?.Images[0]?.NodeID);
-  if (chosen?.origin === 'unknown' && ![undefined, chosen.digest].includes(await askRegistry())) {
+  if (fallback) {
+    const used = chosen ? `that of ${name(chosen.nodeID)}` : describePin(pin);
+    return [
+      ...warnings,
+      `image ${image} could not be checked in its registry (${fallback.Cause}): using ${used}, which may be outdated`,
+    ];
+  }
+  const current = chosen?.origin === 'unknown' ? await askRegistry() : undefined;
+  if (chosen && typeof current === 'string' && current !== chosen.digest) {
     warnings.push(
       `image ${image} is that of ${name(chosen.nodeID)}, not the registry's: to run the registry's, pull it there first`,
     );

@@ -107,10 +107,10 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const warnings = warningsOf(view, spec);
     const checks = resolveSpecReferences(view, spec);
     applyNetworkOptions(view, spec, id);
-    const RegistryAuth = receivedRegistryAuth(context);
+    const fields = { Spec: spec, RegistryAuth: receivedRegistryAuth(context) };
     if (booleanParameter(context, 'pinImage', true))
-      warnings.push(...(await pinServiceImage(api, context, view, { Spec: spec, RegistryAuth })));
-    const service = createdService(view, { ID: id, Spec: spec, Endpoint: {}, RegistryAuth }, api.clock.now());
+      warnings.push(...(await pinServiceImage(api, context, view, fields)));
+    const service = createdService(view, { ID: id, Endpoint: {}, ...fields }, api.clock.now());
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
     if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);

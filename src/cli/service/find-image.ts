@@ -1,3 +1,4 @@
+import { messageOf } from '../../model/errors.js';
 import { requiredPlatform } from '../../model/node/platforms.js';
 import { buildLabel } from '../../model/service/image-name.js';
 import { type OriginFields, originOf } from '../../model/service/image-origin.js';
@@ -5,8 +6,8 @@ import type { CommandContext } from '../base/context.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../base/errors.js';
 
 const timeout_ms = 5_000;
-/** The daemon asks the nodes first. It gives up on each of them, and on the registry, after a few seconds. */
-const registryTimeout_ms = 20_000;
+/** The daemon asks the nodes first. It gives up on them and on the registry within 20 seconds. */
+const registryTimeout_ms = 30_000;
 
 /** Whether it can be part of an API path. The daemon says what is wrong with others. */
 export function isImageName(image: string): boolean {
@@ -14,12 +15,14 @@ export function isImageName(image: string): boolean {
 }
 
 export interface RegistryImage {
+  /** Why there is no image. */
+  failure?: string;
   Descriptor?: { digest?: string };
   Platforms?: { architecture?: string; os?: string }[] | null;
 }
 
 /**
- * Asks the image's registry, through the daemon. Undefined if it does not have the image, or does not answer; `local` if the name stands for an image that was
+ * Asks the image's registry, through the daemon. `failure` if it does not have the image, or does not answer; `local` if the name stands for an image that was
  * built or loaded on a node, unless `alsoIfLocal`.
  */
 export async function findInRegistry(
@@ -32,7 +35,10 @@ export async function findInRegistry(
   const query = { registry: alsoIfLocal || undefined };
   return context.client
     .get<RegistryImage>(`/distribution/${image}/json`, { headers, query, timeout_ms: registryTimeout_ms })
-    .catch((thrown) => (thrown instanceof DaemonError && thrown.status === 409 ? 'local' : ignoreFailure(thrown)));
+    .catch((thrown) => {
+      if (thrown instanceof DaemonError) return thrown.status === 409 ? 'local' : { failure: thrown.answer };
+      return ignoreFailure(thrown) ?? { failure: messageOf(thrown) };
+    });
 }
 
 interface Inspected extends OriginFields {

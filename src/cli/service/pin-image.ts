@@ -1,10 +1,20 @@
 import type { ServiceSpec } from '../../model/api-types.js';
+import { getOrAdd } from '../../model/collections.js';
 import { requiredPlatform } from '../../model/node/platforms.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { registryOf } from '../../model/service/image-name.js';
 import { storedRegistryAuth } from '../base/client/registry-auth.js';
 import type { CommandContext } from '../base/context.js';
+import { oneLine } from '../base/output/table.js';
 import { findInRegistry, findOnEngine, isImageName } from './find-image.js';
+
+/** For the services of one deployment. */
+interface SharedLookups {
+  /** An image is looked up once. */
+  results: Map<string, ReturnType<typeof findInRegistry>>;
+  /** The digest that the service keeps if the lookup fails. */
+  keptDigest(): Promise<string | undefined>;
+}
 
 /**
  * Pins the image of `spec` to its current digest in the registry, so that every node runs the same one. An image that was built or loaded on a node keeps
@@ -14,15 +24,26 @@ export async function pinImage(
   context: CommandContext,
   spec: ServiceSpec,
   auth: string | undefined,
+  shared?: SharedLookups,
 ): Promise<'local' | undefined> {
   const container = spec.TaskTemplate?.ContainerSpec;
   const image = container?.Image ?? '';
   if (container === undefined || !isImageName(image)) return;
   const origin = (await findOnEngine(context, image))?.origin;
   const alwaysPulls = spec.Labels?.[optionLabel('pull_policy')] === 'always';
-  const found = origin === 'built' ? 'local' : await findInRegistry(context, image, auth, alwaysPulls);
+  if (origin === 'built') return 'local';
+  const lookUp = () => findInRegistry(context, image, auth, alwaysPulls);
+  const found = await (shared ? getOrAdd(shared.results, `${image} ${alwaysPulls}`, lookUp) : lookUp());
   if (found === 'local') return found;
-  if (found === undefined) {
+  if (found === undefined || found.failure !== undefined) {
+    const kept = image.includes('@') ? undefined : await shared?.keptDigest();
+    if (kept) {
+      const cause = oneLine(found?.failure ?? 'empty response');
+      context.err.write(
+        `image ${image} could not be accessed on a registry (${cause}): ${spec.Name} keeps ${kept.slice(0, 19)}, which may be outdated\n`,
+      );
+      return;
+    }
     if (origin === 'unknown') return; // most likely built locally
     context.err.write(
       `image ${image} could not be accessed on a registry to record\n` +

@@ -1,4 +1,5 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
+import { RunningSteps } from '../../manager/controllers/running-steps.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { isEnabled } from '../../model/feature-level.js';
@@ -8,6 +9,8 @@ import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cr
 import { type ServiceSchedule, scheduleOf } from '../../model/service/schedule.js';
 import type { OperationInit, Reason, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { createLeaderLookups, type LeaderLookups } from '../image-updates/lookups/leader-lookups.js';
+import { withImageOfRun } from './run-image.js';
 import {
   awaitsUpdate,
   newScheduleStatus,
@@ -37,11 +40,11 @@ const operations_max = 500;
 const clockError_ms_max = 24 * 3_600_000;
 
 /** None in a dry run: a run that falls into the time that it skips does not follow from its change. */
-export const createScheduleController: FeatureController = ({ upToDate }) =>
-  upToDate ? undefined : scheduledRunsController;
+export const createScheduleController: FeatureController = (inputs) =>
+  inputs.upToDate ? undefined : scheduledRunsController(createLeaderLookups(inputs));
 
 /** Starts the runs of services with a schedule. */
-export const scheduledRunsController: Controller = {
+export const scheduledRunsController = (lookups?: LeaderLookups): Controller => ({
   name: 'scheduled-runs',
   isPeriodic: true,
   concerns,
@@ -54,7 +57,7 @@ export const scheduledRunsController: Controller = {
     let tools: Service[] | undefined;
     for (const service of services) {
       if (isCronjob(service.Spec)) tools ??= services.filter(({ Spec }) => isCronjobTool(Spec));
-      const next = Operations.length < operations_max ? nextOf(view, service, tools ?? [], now) : now;
+      const next = Operations.length < operations_max ? nextOf(view, service, tools ?? [], now, lookups) : now;
       if (typeof next === 'object') {
         // A client that has missed a run of swarm-cronjob would send the ForceUpdate from before, which is another run.
         const written =
@@ -65,7 +68,7 @@ export const scheduledRunsController: Controller = {
     if (Operations.length === 0) return { transactions: [], wakeAt };
     return { transactions: [{ Origin: 'reconcile', Time, Operations }], wakeAt: now };
   },
-};
+});
 
 function concerns({ kind, before, after }: Change): boolean {
   if (kind === 'Cluster') return true;
@@ -75,7 +78,13 @@ function concerns({ kind, before, after }: Change): boolean {
 }
 
 /** The service with what is due decided, or else when it is due next. `tools`: the services of the image swarm-cronjob. */
-function nextOf(view: View, service: Service, tools: readonly Service[], now: number): Service | number | undefined {
+function nextOf(
+  view: View,
+  service: Service,
+  tools: readonly Service[],
+  now: number,
+  lookups?: LeaderLookups,
+): Service | number | undefined {
   const running = tools.find(({ Spec }) => Spec?.Mode?.Replicated?.Replicas !== 0);
   const tool = running ?? tools[0];
   if (tool !== undefined && isCronjob(service.Spec) && isEnabled('own-changes', view.cluster())) {
@@ -85,7 +94,7 @@ function nextOf(view: View, service: Service, tools: readonly Service[], now: nu
   }
   const schedule = scheduleOf(service);
   if (schedule === undefined || schedule.isSuspended) return undefined;
-  if (!schedule.isOfTool || running === undefined) return planService(view, service, schedule, now);
+  if (!schedule.isOfTool || running === undefined) return planService(view, service, schedule, now, lookups);
   // The tool does this work itself, and each run would be made twice: now, or once the tool is gone.
   return service.ScheduleStatus === null ? undefined : { ...service, ScheduleStatus: null };
 }
@@ -95,6 +104,7 @@ function planService(
   service: Service,
   schedule: ServiceSchedule,
   now: number,
+  lookups?: LeaderLookups,
 ): Service | number | undefined {
   const decided = Date.parse(service.ScheduleStatus?.DecidedUntil ?? '');
   if (!(decided <= now + clockError_ms_max)) {
@@ -124,5 +134,7 @@ function planService(
     const which = runs.length === 1 ? `the run of ${first} was` : `${runs.length} runs, since ${first}, were`;
     return leaveOut('skipped', `${which} still in progress`, reason('run-in-progress', { since: first }));
   }
-  return withNextRun(view, cleared, now, { plannedAt, replicas: schedule.replicas });
+  const pinned = withImageOfRun(view, cleared, now, lookups);
+  if (pinned === undefined) return now + RunningSteps.poll_ms;
+  return withNextRun(view, pinned, now, { plannedAt, replicas: schedule.replicas });
 }

@@ -4,6 +4,7 @@ import type { AskWeb, RegistryWay } from '../../model/web-request.js';
 import type { Member, RaftStatus } from '../../raft/node.js';
 import type { AcmeSteps } from '../../security/certificates/acme-steps.js';
 import type { Change, View } from '../../store/view.js';
+import type { NodeImageNames } from '../images/image-offers.js';
 import type { LoadSource } from '../usage/service-load.js';
 
 /** What controllers reach outside the cluster. A dry run has none of it, and a simulation its own. */
@@ -20,6 +21,8 @@ export interface ControllerInputs extends OutsideAccess {
   upToDate?: View;
   /** Undefined in a dry run. */
   load?: LoadSource;
+  /** Undefined in a dry run. */
+  images?: NodeImageNames;
   /** For waits that no change of the time of day may shorten. Undefined in a dry run. */
   monotonic_ms?: () => number;
   /** The highest feature level that this manager supports: lower ones are for simulations of mixed versions. */

@@ -17,12 +17,21 @@ export interface NamedImage {
   isCopy: boolean;
 }
 
+/** Only `missing` says that the registry lacks an image. Docker Hub responds `denied` for unknown and private repositories alike. */
+export interface RegistryFailure {
+  kind: 'missing' | 'denied' | 'unreachable' | 'failed';
+  message: string;
+}
+
+/** A digest, or why there is none. */
+export type RegistryResult = string | RegistryFailure;
+
 export interface ImageQuestion {
   found: readonly NamedImage[];
   /** What the name stood for at the last deployment. */
   previous: ImagePin | null;
-  /** The digest of the registry's image with the name or, if one is given, with that digest. Undefined if it has none, or does not answer. */
-  askRegistry(digest?: string): Promise<string | undefined>;
+  /** Looks up the name or, if one is given, that digest. A repeated call sends no request. */
+  askRegistry(digest?: string): Promise<RegistryResult>;
   /** When the nodes were asked. */
   now_ms: number;
 }
@@ -43,7 +52,8 @@ export async function chooseImage(question: ImageQuestion): Promise<ImagePin | n
   const [newest, ...others] = candidatesOf(question);
   const pulled = newest?.origin === 'unknown' ? '' : newest?.digest;
   const isPreviousNewer = previous?.Digest && previous.ChosenAt >= (newest?.namedAt_ms ?? 0);
-  const Digest = (await askRegistry()) ?? (isPreviousNewer ? previous.Digest : pulled);
+  const current = await askRegistry();
+  const Digest = typeof current === 'string' ? current : isPreviousNewer ? previous.Digest : pulled;
   if (Digest) return { Digest, Images: [], ChosenAt: now_ms };
   return newest === undefined ? null : pinToNodes([newest, ...others], question);
 }
@@ -63,24 +73,39 @@ export async function findLocalImages(question: ImageQuestion): Promise<NamedIma
     if (image.origin === 'pushed' && !hasLocal) break;
     if (image.origin === 'pulled') continue;
     // Only a registry that has the name can tell whether an image of unknown origin is one of its own. Else it counts beside a local one.
-    const current: string | undefined = image.origin === 'unknown' && !hasLocal ? await askRegistry() : undefined;
-    if (current !== undefined && (current === image.digest || (await askRegistry(image.digest)))) continue;
-    hasLocal ||= image.origin === 'local' || current !== undefined;
+    const current: RegistryResult | undefined =
+      image.origin === 'unknown' && !hasLocal ? await askRegistry() : undefined;
+    if (typeof current === 'string' && (current === image.digest || (await wasPulled(image, question)))) continue;
+    hasLocal ||= image.origin === 'local' || typeof current === 'string';
     images.push(image);
   }
   return hasLocal ? images : [];
+}
+
+/** If the registry does not say, the conclusion of the last deployment stands. */
+async function wasPulled(image: NamedImage, { askRegistry, previous }: ImageQuestion): Promise<boolean> {
+  const result = await askRegistry(image.digest);
+  if (typeof result === 'string') return true;
+  return result.kind !== 'missing' && !!previous?.Digest && previous.ChosenAt >= image.namedAt_ms;
 }
 
 /** Newest first. An image of the previous deployment still counts while its node is down or has lost the name, until a later one has the name. */
 function candidatesOf({ found, previous }: ImageQuestion): NamedImage[] {
   let candidates = found.filter(({ isCopy }) => !isCopy);
   const namedAt_ms = previous?.ChosenAt ?? 0;
-  for (const { NodeID: nodeID, Key: key, Platform: platform, IsOutdated } of previous?.Images ?? []) {
+  for (const {
+    NodeID: nodeID,
+    Key: key,
+    Platform: platform,
+    IsOutdated,
+    Origin = 'local',
+    Digest = '',
+  } of previous?.Images ?? []) {
     const isSucceeded = (other: NamedImage) =>
       other.nodeID === nodeID || (other.platform === platform && other.namedAt_ms > namedAt_ms);
     if (candidates.some(isSucceeded)) continue;
     const same = candidates.find((other) => other.key === key);
-    const remembered = same ?? { nodeID, key, platform, origin: 'local' as const, digest: '', isCopy: false };
+    const remembered = same ?? { nodeID, key, platform, origin: Origin as ImageOrigin, digest: Digest, isCopy: false };
     candidates = [...candidates, { ...remembered, namedAt_ms: IsOutdated ? 0 : namedAt_ms }];
   }
   return (candidates.length > 0 ? candidates : [...found]).sort((a, b) => b.namedAt_ms - a.namedAt_ms);
@@ -101,7 +126,9 @@ function pinToNodes(images: readonly NamedImage[], { previous, now_ms }: ImageQu
     const last = before(image);
     const isUntouched = last?.Key === image.key && image.namedAt_ms <= (previous?.ChosenAt ?? 0);
     const IsOutdated = isUntouched && (hasMoved || last.IsOutdated);
-    return { Key: image.key, Platform: image.platform, NodeID: image.nodeID, IsOutdated };
+    // Without it, an image that only stands in for the registry's would pass for a local build from then on.
+    const origin = image.origin !== 'local' && { Origin: image.origin, Digest: image.digest };
+    return { Key: image.key, Platform: image.platform, NodeID: image.nodeID, IsOutdated, ...origin };
   });
   return { Digest: '', Images, ChosenAt: now_ms };
 }

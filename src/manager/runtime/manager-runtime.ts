@@ -208,6 +208,7 @@ export class ManagerRuntime {
           newestLevel: this.#options.newestLevel,
           ...this.#options.outside,
           load,
+          images: this.images,
           monotonic_ms: () => clock.monotonic(),
         }),
       store: this.#store,

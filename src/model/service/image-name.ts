@@ -37,3 +37,8 @@ export function repositoryOf(image: string): string {
 export function isMovableName(image: string): boolean {
   return /^[\w[][\w.:/[\]-]*$/.test(image) && !image.includes('..') && !/^(?:sha256:)?[0-9a-f]{64}$/.test(image);
 }
+
+/** `app:1` for `app:1@sha256:…`. A name without a tag keeps its digest. */
+export function withoutDigestOfTag(image: string): string {
+  return image.replace(/^([^@]*:[^/:@]+)@.*$/, '$1');
+}

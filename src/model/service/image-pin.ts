@@ -1,10 +1,15 @@
-import type { ImagePin, TaskSpec } from '../types.js';
+import type { ImagePin, ServiceSpec, TaskSpec } from '../types.js';
 import { optionLabel } from './container-options/container-options.js';
 import { type PullPolicy, parsePullPolicy } from './container-options/pull-policy.js';
 import { normaliseImageName } from './image-name.js';
 
 // A name such as `app:latest` stands for different images over time, and on different nodes. So the spec of a task has, hidden from clients, the image
 // that the name stood for when the service was deployed: TaskSpec.ImagePin. It is chosen in src/manager/images/choose-image.ts.
+
+/** The familiar name, with the digest that the spec gives it. */
+export function imageNameOf(spec: ServiceSpec | null | undefined): string {
+  return normaliseImageName(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');
+}
 
 /** How nodes ask each other for the image with a key. They keep it under the `copyName` of this. */
 export function keyReference(image: string, key: string): string {

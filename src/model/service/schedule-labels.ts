@@ -1,6 +1,8 @@
 import { labelGroup, labelRow } from '../labels/label-row.js';
 import { durationFrom, oneOf, parseTimezone } from '../labels/label-values.js';
-import { cronjobLabels } from './cronjob.js';
+import { cronjobLabels, isCronjob } from './cronjob.js';
+import { followLabelName, followsImage } from './image-following.js';
+import { isMovableName, withoutDigestOfTag } from './image-name.js';
 
 const parseDeadline = durationFrom('1ns', 'a duration such as 10m, which must be more than 0');
 
@@ -30,6 +32,19 @@ export const scheduleLabels = labelGroup('times', {
     help: 'Leave out runs that cannot start within this time, such as "10m"',
     example: '10m',
   }),
+  image: labelRow('shoal.schedule.image', oneOf('pinned', 'current'), {
+    flag: 'schedule-image',
+    help: 'Image of each scheduled run: the one "pinned" at deployment, or the "current" one of the tag',
+    default: 'pinned',
+    level: 5,
+    otherMain: cronjobLabels.schedule,
+    conflict(value, { Labels, TaskTemplate }) {
+      if (value !== 'current') return undefined;
+      if (followsImage(Labels)) return `cannot be current together with ${followLabelName}`;
+      const hasTag = isMovableName(withoutDigestOfTag(TaskTemplate?.ContainerSpec?.Image ?? ''));
+      return hasTag ? undefined : 'needs an image that is named with a tag, not only by its digest or ID';
+    },
+  }),
   suspend: labelRow('shoal.schedule.suspend', oneOf('true', 'false'), {
     flag: 'schedule-suspend',
     help: 'Leave out all runs for now',
@@ -42,4 +57,9 @@ export type OverlapRule = ReturnType<typeof scheduleLabels.overlap.read>;
 /** Whether tasks are only started by a schedule. Such a service is a job, whatever mode its spec asked for. */
 export function isScheduledJob(labels: Readonly<Record<string, string>>): boolean {
   return labels[scheduleLabels.times.name] !== undefined;
+}
+
+/** Whether the image's tag is looked up before each scheduled run. */
+export function runsCurrentImage(Labels: Readonly<Record<string, string>>): boolean {
+  return Labels[scheduleLabels.image.name] === 'current' && (isScheduledJob(Labels) || isCronjob({ Labels }));
 }

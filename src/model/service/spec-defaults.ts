@@ -2,9 +2,10 @@ import { complete } from '../encoding/codec.js';
 import { stopGracePeriod_ms_default } from '../task/stop-grace-period.js';
 import type { ServiceMode, ServiceSpec, SwarmSpec, UpdateConfig } from '../types.js';
 import { containerOptionLabels } from './container-options/container-options.js';
+import { withoutDigestOfTag } from './image-name.js';
 import { leaseByLabels_ms } from './lease-labels.js';
 import { monitor_ms_default, restartDelay_ms_default } from './policy-defaults.js';
-import { isScheduledJob } from './schedule-labels.js';
+import { isScheduledJob, runsCurrentImage } from './schedule-labels.js';
 import { isGlobal, isJob } from './service-mode.js';
 import { publishedAddresses } from './shoal-labels.js';
 
@@ -22,6 +23,8 @@ export function withStoredDefaults(given: ServiceSpec): ServiceSpec {
     template.Runtime ||= 'container';
     template.ContainerSpec.Isolation ||= 'default';
     template.ContainerSpec.OptionLabels = containerOptionLabels(spec.Labels);
+    // Clients add the digest by themselves.
+    if (runsCurrentImage(spec.Labels)) template.ContainerSpec.Image = withoutDigestOfTag(template.ContainerSpec.Image);
     const lease_ms = leaseByLabels_ms(spec.Labels);
     if (lease_ms !== undefined) template.LeaseMilliseconds = lease_ms;
     else if (template.LeaseMilliseconds !== undefined) delete template.LeaseMilliseconds;

@@ -1,6 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
+import { isMovableName } from '../../model/service/image-name.js';
 import type { Engine } from '../engine/engine.js';
 import type { FetchOptions } from '../images/image-receiver.js';
 import type { ClusterImages } from '../images/node-images.js';
@@ -32,6 +33,8 @@ export class ImagePulls {
   private readonly pulls = new Map<string, Pull>();
   /** When images were last pulled: the engine does not record a pull that changed nothing. */
   private readonly pulledAt_ms = new Map<string, number>();
+  /** By image: why the node has another node's copy in place of the registry's. */
+  private readonly failedPulls = new Map<string, string>();
 
   constructor(
     private readonly engine: Engine,
@@ -44,7 +47,13 @@ export class ImagePulls {
     if (image.includes('@')) return false;
     const taggedAt_ms = await this.engine.imageTaggedAt(image);
     if (taggedAt_ms === undefined) return false;
+    if (this.failedPulls.has(image)) return true; // the time of a copy says nothing of its age
     return this.clock.now() - Math.max(taggedAt_ms, this.pulledAt_ms.get(image) ?? 0) >= age_ms;
+  }
+
+  /** The error of the pull, if a tag stands for another node's copy because of it. */
+  whyCopied(image: string): string | undefined {
+    return this.failedPulls.get(image);
   }
 
   /** What the node calls an image that its engine does not know by this name; undefined if it does not have it. */
@@ -72,6 +81,7 @@ export class ImagePulls {
         let ofNodes = 'no other node has the image';
         try {
           const copy = await this.cluster.fetch(image, { ...options, registryFailed: true });
+          if (copy !== undefined && isMovableName(image)) this.failedPulls.set(image, messageOf(error));
           if (copy !== undefined) return copy;
         } catch (failure) {
           ofNodes = messageOf(failure);
@@ -126,6 +136,7 @@ export class ImagePulls {
   private async pullNow(image: string, auth: string, signal: AbortSignal): Promise<string> {
     const pull = () => this.engine.pull(image, { ...(auth === '' ? {} : { auth }), signal });
     await (this.cluster?.flushed?.whileArriving(image, pull) ?? pull());
+    this.failedPulls.delete(image);
     this.pulledAt_ms.set(image, this.clock.now());
     return image;
   }

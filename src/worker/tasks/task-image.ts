@@ -88,6 +88,8 @@ export class TaskImage {
         if (isUnavailable(error)) throw error;
         throw imageUnavailable(image, missing, `${missing.message} (pull failed: ${messageOf(error)})`);
       });
+      const failure = policy.refreshAfter_ms === undefined ? undefined : images.whyCopied(image);
+      if (failure) this.refreshFailure = `image not refreshed: ${failure}; using the copy of another node`;
       return create(name);
     }
   }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import type { ControllerInputs } from '../../../src/manager/controllers/controller.js';
 import { createControllers } from '../../../src/manager/controllers/leader-controllers.js';
 import { ControllerSchedule } from '../../../src/manager/controllers/schedule.js';
 import type { NamedImage } from '../../../src/manager/images/choose-image.js';
@@ -15,7 +16,7 @@ import { isScheduledJob } from '../../../src/model/service/schedule-labels.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
 import type { OperationInit, Service, Task } from '../../../src/model/types.js';
 import { requestedDriverOf } from '../../../src/model/volume/storage.js';
-import { ApiFixture } from '../api-fixture.js';
+import { ApiFixture, type FakeEngine } from '../api-fixture.js';
 import { ManualClock } from '../manual-clock.js';
 import { localNodeID } from '../memory-backend.js';
 
@@ -45,10 +46,11 @@ export class StackCluster {
     `sha256:${createHash('sha256')
       .update(`${/[^/]*\/json/.exec(path)} ${this.pushes}`)
       .digest('hex')}`;
+  engine!: FakeEngine;
   readonly #random: Random;
   readonly #schedule: ControllerSchedule;
 
-  constructor(seed: number) {
+  constructor(seed: number, inputs: Partial<ControllerInputs> = {}) {
     this.#random = seededRandom(seed);
     this.api = new ApiFixture({}, this.clock, seededRandom(-seed));
     this.store = this.api.backend.proposer.store;
@@ -58,7 +60,7 @@ export class StackCluster {
         return { ...this.load, usage: new Map(usage) };
       },
     };
-    this.#schedule = new ControllerSchedule(createControllers({ raftStatus: () => undefined, load }), true);
+    this.#schedule = new ControllerSchedule(createControllers({ raftStatus: () => undefined, load, ...inputs }), true);
   }
 
   get host(): string {
@@ -111,6 +113,7 @@ export class StackCluster {
   /** An engine without networks and images, whose registry has every image. */
   async #addEngine(): Promise<void> {
     const engine = await this.api.addEngine();
+    this.engine = engine;
     engine.responseHeaders['Api-Version'] = '1.47';
     engine.handle = ({ url = '' }, response) => {
       const digest = this.digestOf(url);

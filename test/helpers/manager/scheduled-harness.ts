@@ -33,7 +33,7 @@ export class ScheduledHarness extends ReconcileHarness {
     const until = this.now + milliseconds;
     for (;;) {
       this.settleNow();
-      const { transactions, wakeAt } = scheduledRunsController.plan(this.store, this.now, this.random);
+      const { transactions, wakeAt } = scheduledRunsController().plan(this.store, this.now, this.random);
       for (const transaction of transactions) this.apply(transaction);
       if (transactions.length > 0) continue;
       const next = Math.min(until, ...[wakeAt, this.reconcile().wakeAt].flatMap((time) => time ?? []));

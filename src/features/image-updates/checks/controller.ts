@@ -42,7 +42,8 @@ class ImageCheckController implements Controller {
     }
     if (kind !== 'Service') return kind === 'ImageCheck';
     const [was, is] = [before, after] as (Service | undefined)[];
-    if (was?.Spec === is?.Spec && was?.RegistryAuth === is?.RegistryAuth) return false;
+    if (was?.Spec === is?.Spec && was?.RegistryAuth === is?.RegistryAuth && was?.ImageFallback === is?.ImageFallback)
+      return false;
     if (!followsImage(was?.Spec?.Labels) && !followsImage(is?.Spec?.Labels)) return false;
     this.#needs = undefined;
     return true;

@@ -56,7 +56,13 @@ export function findingsIn(
       ? { message: `${registry} has no ${repository}:${present.tag}`, since_ms: Date.parse(own.FirstSeenAt) }
       : undefined;
   const otherSuffix = step && newerWithOtherSuffix(present.tag, step, seen.keys());
-  return { ...findings, ...(otherSuffix && { otherSuffix }), candidates, answered_ms: Date.parse(check.AnsweredAt), failure: failure ?? missing };
+  return {
+    ...findings,
+    ...(otherSuffix && { otherSuffix }),
+    candidates,
+    answered_ms: Date.parse(check.AnsweredAt),
+    failure: failure ?? missing,
+  };
 }
 
 /** Digests have no order. So an answer from before a service got its image must not count: it may name the image before that one. */

@@ -1,3 +1,4 @@
+import { imageFallbackOf } from '../../../manager/images/decide-pin.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import type { Service } from '../../../model/types.js';
 import { imageOfSpec } from '../spec-image.js';
@@ -24,11 +25,13 @@ export interface RegistryQuestion {
 
 /** Undefined: no registry can be asked, since only nodes have the image, or it has no tag. */
 export function questionOf(
-  { Spec, RegistryAuth: login }: Pick<Service, 'Spec' | 'RegistryAuth'>,
+  service: Pick<Service, 'Spec' | 'RegistryAuth' | 'ImageFallback'>,
   follow: VersionStep | 'digest',
 ): RegistryQuestion | undefined {
+  const { Spec, RegistryAuth: login } = service;
+  const isLocal = Spec?.TaskTemplate?.ImagePin?.Images.length && !imageFallbackOf(service)?.IsOutdated;
   const image = imageOfSpec(Spec);
-  if (image === undefined || Spec?.TaskTemplate?.ImagePin?.Images.length) return undefined;
+  if (image === undefined || isLocal) return undefined;
   const { repository, tag, digest } = image;
   const series = follow === 'digest' ? undefined : versionSeriesOf(tag, follow);
   const id = `${repository}:${series ?? tag}${login && `#${sha256Hex(login).slice(0, 32)}`}`;

@@ -12,7 +12,7 @@ const firstRetry_ms = 30_000;
 const guessedPause = { first_ms: 60_000, max_ms: 3_600_000 };
 const pause_ms_min = 1_000;
 /** Docker Hub's limits last six hours. A wrong header must not end the checks for weeks. */
-const pause_ms_max = 86_400_000;
+export const pause_ms_max = 86_400_000;
 /** An attempt that lies further in the future was made by a clock that has been set back since. */
 const clockError_ms_max = 60_000;
 

@@ -122,7 +122,10 @@ export class RegistrySession {
     const { registry, path } = address;
     if (elsewhere !== undefined) {
       const refused = `${registry} redirects to ${elsewhere.host.slice(0, 100)}, which refuses anonymous access (${status})`;
-      return new ShoalError('unauthorized', `${refused}: credentials follow no redirect, so name that registry in the image`);
+      return new ShoalError(
+        'unauthorized',
+        `${refused}: credentials follow no redirect, so name that registry in the image`,
+      );
     }
     const what = login ? `refuses the stored login for ${path}` : `has no ${path}, or wants a login for it`;
     const remedy = 'run "docker login", and deploy or update the service with --with-registry-auth';
@@ -176,10 +179,11 @@ export class RegistrySession {
       const { location = '' } = answer.headers;
       const isRedirect = [301, 302, 303, 307, 308].includes(answer.status) && URL.canParse(location, request.url);
       // The body of a POST is the login.
-      if (!isRedirect || request.method === 'POST') return { answer, elsewhere: isElsewhere ? new URL(request.url) : undefined };
+      if (!isRedirect || request.method === 'POST')
+        return { answer, elsewhere: isElsewhere ? new URL(request.url) : undefined };
       const url = new URL(location, request.url);
       isElsewhere ||= url.origin !== new URL(first.url).origin;
-      const { authorization: _, ...anonymous } = first.headers ?? {};
+      const { authorization: _, ...anonymous }: Record<string, string> = first.headers ?? {};
       const { origin, value, until_ms = 0 } = memory.redirected ?? {};
       if (origin === url.origin && until_ms > now()) anonymous.authorization = `Bearer ${value}`;
       request = { ...first, url: url.href, ...(isElsewhere && { headers: anonymous }) };

@@ -15,9 +15,11 @@ export interface SendOutcome {
 const failure_bytes_max = 200;
 /** The receiver, or a firewall before it, may mean this message's size or words. Then no repetition would pass, and no later message. */
 const refusalsOfContent = [400, 403, 413, 422];
-const teamsError = /^(?:Webhook message delivery failed|Microsoft Teams endpoint returned)(?:.{0,80}HTTP error (\d{3}))?/;
+const teamsError =
+  /^(?:Webhook message delivery failed|Microsoft Teams endpoint returned)(?:.{0,80}HTTP error (\d{3}))?/;
 /** healthchecks.io ignores a ping with `OK (not found)` or `OK (rate limited)`. */
-const textError = /^(?:OK \((?:not found|rate limited)\)|(?:error|failed|invalid|not found|unauthorized|forbidden)(?![a-z]))/i;
+const textError =
+  /^(?:OK \((?:not found|rate limited)\)|(?:error|failed|invalid|not found|unauthorized|forbidden)(?![a-z]))/i;
 
 /** One attempt; without a notification, a heartbeat. Never rejects. */
 export async function send(
@@ -33,7 +35,8 @@ export async function send(
     const status = Number((!trustsStatus && teamsError.exec(answer.body)?.[1]) || answer.status);
     if (notification?.IsTest === false && refusalsOfContent.includes(status))
       answer = await askWeb(receiverRequest(spec, shortened(notification), now_ms));
-    if (answer.status >= 200 && answer.status < 300 && (trustsStatus || !reportsError(answer.body))) return { failure: '' };
+    if (answer.status >= 200 && answer.status < 300 && (trustsStatus || !reportsError(answer.body)))
+      return { failure: '' };
     return { failure: refusal(answer, spec), retryAfter_ms: retryAfter_ms(answer.headers) };
   } catch (thrown) {
     return { failure: connectionFailure(flattened(messageOf(thrown))) };
@@ -81,7 +84,9 @@ function refusal({ status, body }: WebAnswer, spec: ReceiverSpec): string {
 function explanationIn(body: string): string {
   const json = tryParseJSON(body) as Record<string, unknown> | null | undefined;
   const text =
-    json === undefined ? body : [json?.error, json?.message, json?.msg, json?.errmsg, json?.description].find((one) => typeof one === 'string');
+    json === undefined
+      ? body
+      : [json?.error, json?.message, json?.msg, json?.errmsg, json?.description].find((one) => typeof one === 'string');
   return typeof text === 'string' && text.length <= 1_000 && !text.trimStart().startsWith('<') ? text : '';
 }
 

@@ -2,7 +2,6 @@
 
 import { readdir } from 'node:fs/promises';
 import type { Api } from '../../../api/http/request-context.js';
-import { registryDigest } from '../../../api/services/image-lookup.js';
 import { repositoryOf } from '../../../model/service/image-name.js';
 import type { RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -40,7 +39,7 @@ export async function findMissingImages(api: Api, view: View): Promise<string[]>
     if (found && (keys.length === 0 || keys.includes(imageKey(found)))) return [];
     if (keys.length > 0 && !ImagePin?.Digest)
       return `the image ${name} of ${Spec?.Name} existed only on the lost nodes: load it, or build and deploy it again`;
-    if (await registryDigest(api, image, RegistryAuth)) return [];
+    if (typeof (await api.registries.lookUp(image, RegistryAuth)).result === 'string') return [];
     return `the image ${image} of ${Spec?.Name} is not on this machine, and its registry lacks it or does not respond`;
   });
   return (await Promise.all(warnings)).flat();

@@ -53,7 +53,9 @@ describe('what users see of image updates', () => {
 
   it('is not "up to date" beside a later version with another suffix', async () => {
     tags = { '1.0.0-alpine3.20': digest('a'), '1.0.1-alpine3.21': digest('b') };
-    await shoal(`service create -d --no-resolve-image --image-follow patch registry.test/app:1.0.0-alpine3.20@${digest('a')}`);
+    await shoal(
+      `service create -d --no-resolve-image --image-follow patch registry.test/app:1.0.0-alpine3.20@${digest('a')}`,
+    );
     const { code, out } = await shoal('service outdated');
     assert.equal(code, 0);
     assert.match(out, /1.0.1-alpine3.21 is newer, but is not taken/);

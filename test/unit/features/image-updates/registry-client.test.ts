@@ -187,7 +187,10 @@ describe('the client of registries', () => {
         const checked = () => check(image, { login: secret });
         for (const _ of [1, 2]) assert.deepEqual(digestsOf(await checked()), found);
         const sentTo = (host: string) => registry.requests.filter(({ url }) => new URL(url).host === host);
-        assert.deepEqual(sentTo('auth.test').map(({ method, url }) => `${method} ${url}`), [tokenRequest.replace('team', 'mirror')]);
+        assert.deepEqual(
+          sentTo('auth.test').map(({ method, url }) => `${method} ${url}`),
+          [tokenRequest.replace('team', 'mirror')],
+        );
         valid.has = () => false;
         assert.match(failureOf(await checked()), /redirects to public.test, which refuses anonymous access/);
         const sent = JSON.stringify([sentTo('auth.test'), sentTo('public.test')]);

@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { newerVersions, newerWithOtherSuffix, versionSeriesOf, whyNoVersions } from '../../../../src/features/image-updates/versions.js';
+import {
+  newerVersions,
+  newerWithOtherSuffix,
+  versionSeriesOf,
+  whyNoVersions,
+} from '../../../../src/features/image-updates/versions.js';
 import { scaled } from '../../../helpers/seeds.js';
 
 const steps = fc.constantFrom('patch' as const, 'minor' as const);
@@ -45,7 +50,12 @@ describe('newer versions of a tag', () => {
   }
 
   it('are only named if a number in their suffix differs that may be a variant', () => {
-    for (const [own, other] of [['-alpine3.20', '-alpine3.21'], ['-jdk17', '-jdk21'], ['-1', '-2'], ['-k3s1', '-k3s2']]) {
+    for (const [own, other] of [
+      ['-alpine3.20', '-alpine3.21'],
+      ['-jdk17', '-jdk21'],
+      ['-1', '-2'],
+      ['-k3s1', '-k3s2'],
+    ]) {
       const [present, unrelated] = [`1.2.3${own}`, [`1.2.3${other}`, `1.3.0${other}`, '1.2.9-slim', 'latest']];
       const all = [`1.2.5${other}`, `1.2.4${other}`, ...unrelated];
       assert.deepEqual(newerVersions(present, 'patch', all), []);

@@ -153,7 +153,10 @@ describe('the failure of an attempt', () => {
 
   it('follows the status that Microsoft Teams wraps in a 200', async () => {
     const failureAfter = async (status: number) => {
-      const bodies = [`Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error ${status}`, '1'];
+      const bodies = [
+        `Webhook message delivery failed with error: Microsoft Teams endpoint returned HTTP error ${status}`,
+        '1',
+      ];
       const askWeb = async () => ({ status: 200, headers: {}, body: bodies.shift()! });
       return (await send(askWeb, { ...spec, Format: 'slack' }, sampleMessage(), 0)).failure;
     };

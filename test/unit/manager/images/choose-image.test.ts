@@ -17,7 +17,8 @@ const pulled = { origin: 'pulled', digest: 'pulled' } as const;
 
 /** `registry`: the digests that it has, that of the name first. */
 function choose(found: NamedImage[], registry: string[] = [], previous: ImagePin | null = null, now_ms = 100) {
-  const askRegistry = async (digest?: string) => registry.find((one) => one === (digest ?? one));
+  const askRegistry = async (digest?: string) =>
+    registry.find((one) => one === (digest ?? one)) ?? ({ kind: 'missing', message: '' } as const);
   return chooseImage({ found, previous, askRegistry, now_ms });
 }
 const shown = (pin: ImagePin | null) =>
@@ -87,6 +88,27 @@ describe('the image that a name stands for', () => {
     assert.equal(shown(await choose([], ['r'], previous)), 'new');
     assert.equal(shown(await choose([image('a', 'newer', 101)], ['r'], previous)), 'newer');
     assert.equal(shown(await choose([image('a', 'k', 101, pulled)], ['r'], previous)), 'r');
+  });
+
+  it('is the registry’s again after a node’s image has stood in for it, also while that node is down', async () => {
+    for (const standIn of [unknown('d'), { origin: 'pulled', isCopy: true } as const]) {
+      const previous = await choose([image('a', 'old', 1, standIn)]);
+      const copies = [image('b', 'old', 2, { isCopy: true })];
+      assert.equal(shown(await choose(copies, [], previous)), 'old');
+      assert.equal(shown(await choose(copies, ['r', 'd'], previous)), 'r');
+    }
+  });
+
+  it('stays a build of unknown origin while its node is down', async () => {
+    const previous = await choose([image('a', 'own', 1, unknown('d'))]);
+    assert.equal(shown(await choose([], ['r'], previous)), 'own');
+  });
+
+  it('does not go back to an earlier pull when the registry fails to say whether it knows that', async () => {
+    const found = [image('a', 'old', 1, unknown('d'))];
+    const previous = await choose(found, ['r', 'd']);
+    const askRegistry = async (digest?: string) => (digest ? ({ kind: 'failed', message: '429' } as const) : 'r2');
+    assert.equal(shown(await chooseImage({ found, previous, askRegistry, now_ms: 200 })), 'r2');
   });
 
   it('follows its node, whatever the clock of the manager said that chose last', async () => {

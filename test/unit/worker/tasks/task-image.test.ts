@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import winston from 'winston';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import { ShoalError } from '../../../../src/model/errors.js';
 import type { ImagePinInit } from '../../../../src/model/types.js';
 import type { Container } from '../../../../src/worker/engine/container.js';
 import type { ClusterImages } from '../../../../src/worker/images/node-images.js';
@@ -65,6 +67,35 @@ describe('the image of a task', () => {
 
   it('is named by the pinned digest', async () => {
     assert.deepEqual(await create({ Digest: 'sha256:4' }, {}), ['app@sha256:4']);
+  });
+
+  it('comes with a warning if it is another node’s copy in place of a refresh, which the next task tries again', async () => {
+    const clock = new ManualClock();
+    const engine = new SimulatedEngine(clock);
+    engine.registry = new Set();
+    engine.imageTaggedAt = async (name) => (engine.images.has(name) ? clock.now() : undefined);
+    const fetch: ClusterImages['fetch'] = async (name, { registryFailed }) =>
+      registryFailed && engine.images.add(name) ? name : undefined;
+    const images = new ImagePulls(engine, clock, { fetch, findCopy: nothing, keep: nothing, identify: nothing });
+    const task = complete('Task', {
+      Spec: { ContainerSpec: { Image: 'app:1', OptionLabels: { 'shoal.pull-policy': 'weekly' } } },
+    });
+    const warningOfTask = async () => {
+      const context = { images, log: winston.createLogger({ silent: true }) } as TaskContext;
+      const image = new TaskImage(task, context, new AbortController().signal, () => {});
+      const create = async (name: string) => {
+        if (!engine.images.has(name)) throw new ShoalError('not-found', 'No such image');
+        return {} as Container;
+      };
+      await image.createContainer({ create, remove: nothing });
+      return image.refreshFailure;
+    };
+    assert.match((await warningOfTask())!, /pull access denied.*the copy of another node/);
+    engine.registry.add('app:1');
+    assert.deepEqual(
+      [await warningOfTask(), await warningOfTask(), engine.counts.get('pull')],
+      [undefined, undefined, 2],
+    );
   });
 
   it('is told to the managers if there is no pin', async () => {

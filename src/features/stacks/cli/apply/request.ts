@@ -2,6 +2,7 @@ import type { CommandContext } from '../../../../cli/base/context.js';
 import { pinImage, registryAuthFor } from '../../../../cli/service/pin-image.js';
 import { deployRequestOf, type StackPlan } from '../../../../compose/convert/plan.js';
 import type { DeployRequest, ServiceSpec } from '../../../../model/api-types.js';
+import { normaliseImageName } from '../../../../model/service/image-name.js';
 import { imageLabel } from '../../../../model/service/stack-label.js';
 import type { BuiltImage } from '../build/build-images.js';
 import { getStackServices } from './stack-objects.js';
@@ -26,8 +27,14 @@ export async function completeRequest(
   plan: StackPlan,
   { resolve, withAuth, built, kept }: DeployOptions,
 ): Promise<DeployRequest> {
-  const deployed = resolve === 'changed' ? await getStackServices(context, stack) : [];
-  const deployedImages = new Map(deployed.map(({ Spec }) => [Spec?.Name, Spec?.Labels?.[imageLabel]]));
+  let deployed: ReturnType<typeof getStackServices> | undefined;
+  /** The service's image in the cluster, if the file named it the same way last time. */
+  const deployedImageOf = async ({ Name, Labels }: ServiceSpec) => {
+    deployed ??= getStackServices(context, stack);
+    const { Spec } = (await deployed).find((one) => one.Spec?.Name === Name) ?? {};
+    return Spec?.Labels?.[imageLabel] === Labels?.[imageLabel] ? Spec?.TaskTemplate?.ContainerSpec?.Image : undefined;
+  };
+  const results = new Map();
   const request = {
     ...deployRequestOf(plan),
     Prune: kept !== undefined,
@@ -44,9 +51,13 @@ export async function completeRequest(
       continue;
     }
     service.RegistryAuth = withAuth ? await registryAuthFor(context, image) : undefined;
-    if (resolve === 'never' || deployedImages.get(spec.Name) === image) continue;
+    if (resolve === 'never' || (resolve === 'changed' && (await deployedImageOf(spec)))) continue;
     const placement = spec.TaskTemplate!.Placement;
-    service.IsImageLocal = (await pinImage(context, spec, service.RegistryAuth)) === 'local';
+    const keptDigest = async () => {
+      const [name, digest] = (await deployedImageOf(spec))?.split('@') ?? [];
+      return name === normaliseImageName(image) ? digest : undefined;
+    };
+    service.IsImageLocal = (await pinImage(context, spec, service.RegistryAuth, { results, keptDigest })) === 'local';
     if (placement?.Platforms !== undefined) spec.TaskTemplate!.Placement = placement; // the file's count, not the registry's
   }
   return request;

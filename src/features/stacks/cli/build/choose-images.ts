@@ -59,7 +59,10 @@ async function findImage(
   if (!isImageName(image)) return 'elsewhere'; // the daemon says what is wrong with it
   const isInRegistry = async () => {
     const found = await findInRegistry(context, image, await registryAuthFor(context, image), policy === 'always');
-    return found === 'local' || (found !== undefined && (await canRun(context, found, platform)));
+    return (
+      found === 'local' ||
+      (found !== undefined && found.failure === undefined && (await canRun(context, found, platform)))
+    );
   };
   if (policy === 'always' && (await isInRegistry())) return 'elsewhere';
   const { id, origin, isStackBuild, platform: built } = (await findOnEngine(context, image)) ?? {};

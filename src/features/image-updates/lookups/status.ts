@@ -1,0 +1,27 @@
+import { imageFallbackOf } from '../../../manager/images/decide-pin.js';
+import { type FeatureStatus, serviceProblem } from '../../../manager/status/judgement.js';
+import { isCronjob } from '../../../model/service/cronjob.js';
+import { imageNameOf } from '../../../model/service/image-pin.js';
+import { isScheduledJob } from '../../../model/service/schedule-labels.js';
+
+export const imageFallbackStatus: FeatureStatus = {
+  judge(found, { service }) {
+    const fallback = imageFallbackOf(service);
+    if (!fallback?.IsKept && !fallback?.IsOutdated) return found;
+    const [{ Name, Labels }, image] = [service.Spec!, imageNameOf(service.Spec)];
+    const forceStartsRun = isScheduledJob(Labels) || isCronjob(service.Spec);
+    const problem = serviceProblem('image-fallback', service, {
+      Severity: 'warning',
+      Message: fallback.IsOutdated
+        ? `${Name} did not get the current image ${image} of its registry`
+        : `${Name} may have an outdated image ${image}`,
+      Details: `The lookup in the registry failed: ${fallback.Cause}`,
+      Remedy: fallback.IsOutdated
+        ? 'The registry responds again. To deploy its image:'
+        : 'This is over when the registry confirms the image. To try again now:',
+      Command: `shoal service update ${forceStartsRun ? `--image ${image}` : '--force'} ${Name}`,
+      Facts: { image },
+    });
+    return { ...found, problems: [...found.problems, problem] };
+  },
+};
