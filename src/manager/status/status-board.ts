@@ -71,7 +71,7 @@ export class StatusBoard {
       },
       Problems: withRefinements([
         ...findClusterProblems(view, facts, now_ms, Boolean(ofFeatures.Upgrade)),
-        ...nodes.flatMap((node) => flappingProblems(node, now_ms)),
+        ...nodes.flatMap((node) => flappingProblems(node, now_ms, view.cluster())),
         ...limitationProblems(view, nodes, services),
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),

@@ -95,6 +95,7 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.schedule.overlap': [['skip', 'allow', 'replace'], ['scheduled']],
   'shoal.schedule.deadline': [['1h', '2h'], ['scheduled']],
   'shoal.schedule.suspend': [['true', 'false'], ['scheduled']],
+  'shoal.schedule.image': [['current', 'pinned'], ['scheduled']],
   'shoal.privileged': [['true', 'false']],
   'shoal.devices': [['/dev/kvm', '/dev/kvm,/dev/net/tun']],
   'shoal.device-cgroup-rules': [['c 189:* rmw']],
