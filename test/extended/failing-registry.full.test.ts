@@ -29,8 +29,7 @@ describe('Debian’s docker-registry behind a proxy that delays or refuses', () 
   let proxy: ReturnType<typeof startClient> | undefined;
 
   const setMode = (mode: string) => writeFileSync(registry.at('mode'), mode);
-  const publish = (version: string) =>
-    registry.publish('app', 'latest', `ENV VERSION=${version}`, 'STOPSIGNAL SIGKILL');
+  const publish = (version: string) => registry.publish('app', 'latest', `ENV VERSION=${version}`);
   before(async () => {
     proxy = startClient(lab(), [process.execPath, '-e', proxySource, registry.at('mode')]);
     await eventually(() => existsSync(registry.at('mode')));
@@ -97,7 +96,7 @@ describe('Debian’s docker-registry behind a proxy that delays or refuses', () 
     it(`gets one GET of a manifest for an unchanged stack of ${client}, which keeps its image with a warning if that fails`, async () => {
       writeFileSync(registry.at('stack.yml'), `{version: "3.8", services: {app: {image: "${image}"}}}`);
       const deploy = () =>
-        warningsOf(`${client} stack deploy --with-registry-auth -c ${registry.at('stack.yml')} ${client}`);
+        warningsOf(`${client} stack deploy --detach --with-registry-auth -c ${registry.at('stack.yml')} ${client}`);
       const pulls = () =>
         registry.requests().filter(({ method, path }) => method === 'GET' && path.includes('/manifests/')).length;
       await publish(client);

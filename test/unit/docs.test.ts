@@ -168,7 +168,9 @@ describe('the documentation', () => {
     const commands = await allCommands();
     const paths = commands.map(({ path }) => path).join('|');
     const suggestion = new RegExp(`\\bshoal ((?:${paths}) [^\`'"\\\\,;<\\n]*)`, 'g');
-    const lines = filesBelow('src', '.ts').flatMap((file) => Array.from(read(file).matchAll(suggestion), ([, line]) => line!.trim()));
+    const lines = filesBelow('src', '.ts').flatMap((file) =>
+      Array.from(read(file).matchAll(suggestion), ([, line]) => line!.trim()),
+    );
     assert.ok(lines.length > 50);
     assert.deepEqual(
       lines.flatMap((line) => problemOf(line, commands) ?? []),
