@@ -1,19 +1,38 @@
+import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
-import type { Task } from '../../../model/types.js';
+import type { Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { hasContainerStarted, isTaskEnded } from '../slots/task-state.js';
+import { hasUntriedUpdate } from '../updates/own-changes.js';
 import { mayUseItsNode } from './volume-changes.js';
 
 // A task whose container shares namespaces with that of another service's task runs on the same node, starts after it, and is replaced once that one has
 // ended: what is left of a network without its container connects to nothing.
 
-/** What the slot's next task shares the namespaces of: another task, or undefined where none has started. */
+/** What the slot's next task shares the namespaces of: another task, or undefined where it has to wait for one. */
 export function namespaceTask(reconciler: ServiceReconciler, serviceName: string, slot: Slot): Task | undefined {
-  const { view, plan } = reconciler.context;
-  const service = view.byName('Service', serviceName);
+  const service = reconciler.context.view.byName('Service', serviceName);
   if (service === undefined) return undefined;
+  const task = startedTaskFor(reconciler, service, slot);
+  return task && runsOnlyOnce(reconciler) && isAboutToBeReplaced(service, task) ? undefined : task;
+}
+
+/** Such a task gets no successor when the other one ends, even if it has not started by then. */
+function runsOnlyOnce({ jobIteration, restartPolicy, service }: ServiceReconciler): boolean {
+  return jobIteration !== undefined && restartPolicy.condition === 'none' && service.ScheduleStatus === null;
+}
+
+/** Beside canaries a task may stay for long. */
+function isAboutToBeReplaced(service: Service, task: Task): boolean {
+  if (task.SpecVersion === service.SpecVersion || openCanariesOf(service) !== undefined) return false;
+  return isUpdating(service.UpdateStatus) || hasUntriedUpdate(service);
+}
+
+function startedTaskFor(reconciler: ServiceReconciler, service: Service, slot: Slot): Task | undefined {
+  const { view, plan } = reconciler.context;
   const running = [...view.tasksOfService(service.ID)].filter(
     (task) => hasContainerStarted(task) && plan.willBeDesiredUp(task) && mayUseItsNode(reconciler.context, task),
   );
