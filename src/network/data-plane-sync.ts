@@ -3,7 +3,8 @@ import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
 import type { LatencySummary } from '../model/network/network-check.js';
 import type { NodeLimitations } from '../model/node/node-limitations.js';
-import type { Route, Routes } from '../model/types.js';
+import type { NetworkService, Route, Routes } from '../model/types.js';
+import { ClientHolds } from './client-holds.js';
 import type { DataPlane, ShadowedPorts } from './data-plane.js';
 import type { HttpEntrance } from './http-entrance.js';
 import type { PeerWatch } from './reachability/peer-watch.js';
@@ -67,8 +68,12 @@ export class DataPlaneSync {
   /** Cancels the wait for a manager to catch up, or the pause after a failure; undefined while there is neither. */
   private cancelWait: (() => void) | undefined;
   private readonly stopListening: ((() => void) | undefined)[];
+  private readonly holds: Record<'routes' | 'backends', ClientHolds<Route>> & { services: ClientHolds<NetworkService> };
 
   constructor(private readonly options: DataPlaneSyncOptions) {
+    const holds = <Item extends Route | NetworkService>() =>
+      new ClientHolds<Item>(options.clock, () => this.applyAgain());
+    this.holds = { routes: holds(), backends: holds(), services: holds() };
     this.stopListening = [options.plane, options.entrance].map((one) => one?.onDrained(() => this.reportApplied()));
     if (options.taskPorts !== undefined) options.taskPorts.onShadowedChange = () => this.applyAgain();
     if (options.peers !== undefined) options.peers.onChange = () => this.reachabilityChanged();
@@ -97,6 +102,7 @@ export class DataPlaneSync {
     this.stopWaiting();
     for (const stop of this.stopListening) stop?.();
     this.options.peers?.close();
+    for (const holds of Object.values(this.holds)) holds.close();
     await this.applying;
   }
 
@@ -155,10 +161,10 @@ export class DataPlaneSync {
     this.namesRevision = revision;
     try {
       const { plane, entrance, networks, taskPorts, peers } = this.options;
-      const [routes, topology] = [[...this.desired.routes.values()], this.desired.topology()];
+      const [routes, topology] = [this.holds.routes.mark(this.desired.routes.values()), this.topologyWithHolds()];
       const shadowed = taskPorts?.setRoutes(this.desired.routes);
       const { http } = this.desired;
-      const backends = [...this.desired.backends.values()];
+      const backends = this.holds.backends.mark(this.desired.backends.values());
       const proxied = entrance && http?.settings.Role === 'proxy' ? backends : [];
       const applying = Promise.all([
         plane.apply(peers?.filter.routes(routes) ?? routes, shadowed, backends),
@@ -187,6 +193,13 @@ export class DataPlaneSync {
       if (!this.isClosed) this.cancelWait = this.options.clock.after(retry_ms, () => this.startApplying());
       return false;
     }
+  }
+
+  private topologyWithHolds(): NetworkTopology {
+    const topology = this.desired.topology();
+    const services = this.holds.services.mark(topology.services.values());
+    if (!services.some(({ HoldsClients }) => HoldsClients)) return topology;
+    return { ...topology, services: new Map(services.map((service) => [service.ID, service])) };
   }
 
   /** Reports the session's own revision where the applied one is later: the manager does not know that one yet. */

@@ -4,6 +4,7 @@ import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
 import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
+import { holdLabels } from '../service/connection-hold.js';
 import { containerOptions } from '../service/container-options/container-options.js';
 import { networkOptionLabels } from '../service/container-options/network-options.js';
 import { allowPrivilegedLabel } from '../service/container-options/node-requirements.js';
@@ -21,6 +22,7 @@ import { type LabelMap, type LabelPlace, type LabelRow, ownLabel, type TrafficOp
 
 export const labelTable: readonly LabelRow[] = [
   ...Object.values(balancerLabels),
+  ...Object.values(holdLabels),
   discoveryLabel,
   ...portLabels,
   externalLinksLabel,

@@ -6,7 +6,7 @@ import { groupByShare } from '../routes/canary-share.js';
 import { servicesWithRanges } from '../routes/port-ranges.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
 import { connectionCounter, refusalCounter } from '../traffic/port-counters.js';
-import { type DnatTarget, dnatTargets, type PeerView } from './dnat-targets.js';
+import { canBalance, type DnatTarget, dnatTargets, type PeerView } from './dnat-targets.js';
 
 // The chains that pick a task for a published port. A port has a chain of its own, whose rule maps a number to a task's address and port.
 //
@@ -29,6 +29,14 @@ export function balancingElements(routes: readonly Route[], view: PeerView) {
   const refused = new Map<string, string>();
   const plain = new Map<string, string>();
   const offset = view.peers.get(view.nodeID)?.Number ?? 0;
+  const setVerdict = (route: Route, verdict: string) => {
+    const port = `${route.Protocol} . ${route.PublishedPort}`;
+    if (isEverywhere(route)) ports.set(port, verdict);
+    else for (const address of outerAddresses(route)) portsAt.set(`${address} . ${port}`, verdict);
+  };
+  // Held clients repeat their SYN, as at a virtual IP. The listener would hide their addresses from the task, and bypass DOCKER-USER.
+  for (const route of routes)
+    if (route.HoldsClients && route.Endpoints.length === 0 && canBalance(route)) setVerdict(route, 'drop');
   for (const group of groupPorts(routes, view)) {
     const name = [...new Set([group[0]!, group.at(-1)!].map(({ route }) => route.PublishedPort))].join('_');
     const { Protocol } = group[0]!.route;
@@ -39,9 +47,7 @@ export function balancingElements(routes: readonly Route[], view: PeerView) {
     if (Protocol === 'tcp') counters.add(refusalCounter(name));
     const [verdict, refusals] = [`goto ${chain}`, `"${refusalCounter(name)}"`];
     for (const { route, targets } of group) {
-      const port = `${Protocol} . ${route.PublishedPort}`;
-      if (isEverywhere(route)) ports.set(port, verdict);
-      else for (const address of outerAddresses(route)) portsAt.set(`${address} . ${port}`, verdict);
+      setVerdict(route, verdict);
       if (Protocol === 'tcp') refused.set(String(route.PublishedPort), refusals);
       for (const { address, port, needsSnat } of targets) if (needsSnat) plain.set(`${address} . ${port}`, '');
     }

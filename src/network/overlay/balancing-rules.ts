@@ -16,7 +16,7 @@ const redirect = `ct mark set ${formatMark(acceptMark + virtualIPFlag)} dnat to`
 export const addressOf = ({ Address, Address6 }: NetworkEndpoint, family: AddressFamily) =>
   family === 4 ? Address : Address6;
 
-const addressesOf = (endpoints: readonly NetworkEndpoint[], family: AddressFamily) =>
+export const endpointAddresses = (endpoints: readonly NetworkEndpoint[], family: AddressFamily) =>
   endpoints.map((endpoint) => addressOf(endpoint, family)).filter((address) => address !== '');
 
 const numbered = (addresses: readonly string[]) => addresses.map((address, at) => `${at} : ${address}`).join(', ');
@@ -39,7 +39,7 @@ function toServing(
 ): string[] {
   return groupByShare(serving, Canaries, ({ TaskID }) => TaskID).map(({ endpoints, percent }) => {
     const pick = Sticky ? clientHash(endpoints.length, family) : `numgen inc mod ${endpoints.length}`;
-    const places = numbered(addressesOf(endpoints, family));
+    const places = numbered(endpointAddresses(endpoints, family));
     return `${shareMatch(percent, Sticky, family)}${redirect} ${pick} map { ${places} }`;
   });
 }
@@ -49,7 +49,7 @@ function toServing(
  * looks for the others, so it gets the next one.
  */
 function toStarting({ Endpoints }: NetworkService, family: AddressFamily): string[] {
-  const starting = addressesOf(
+  const starting = endpointAddresses(
     Endpoints.filter(({ AwaitsHealth }) => AwaitsHealth),
     family,
   );
@@ -81,7 +81,7 @@ export function detourRules(
   const source = `${nftFamily[family].ip} saddr`;
   const others = isServed ? balancingRules(service, family) : [`${source} != @awaiting_health drop`];
   return {
-    addresses: addressesOf(avoided, family),
-    rules: [`${source} ${oneOrSet(addressesOf(local, family))} accept`, ...others],
+    addresses: endpointAddresses(avoided, family),
+    rules: [`${source} ${oneOrSet(endpointAddresses(local, family))} accept`, ...others],
   };
 }

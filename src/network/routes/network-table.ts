@@ -25,6 +25,7 @@ import type {
 import type { Commit, View } from '../../store/view.js';
 import { expandHostname } from '../../template/index.js';
 import { canaryShareOf } from './canary-share.js';
+import type { HoldLimits } from './hold-limits.js';
 import { type NetworkServiceChanges, NetworkServiceTable } from './network-service-table.js';
 
 /** The overlay networks with their nodes and services, as the data path of every node needs them; by id. */
@@ -73,7 +74,10 @@ export class NetworkTable implements NetworkTopology {
   private readonly owners = new Map<string, Owner>();
 
   /** Starts as of `view`; the first commit to apply is the one after `view.index`. Later, cluster-wide settings are read from `view` again. */
-  constructor(private readonly view: View) {
+  constructor(
+    private readonly view: View,
+    private readonly holds?: HoldLimits,
+  ) {
     const changes: NetworkChanges = { peers: new Map(), networks: new Map() };
     for (const node of view.list('Node')) this.setPeer(node.ID, node, changes);
     for (const network of view.list('Network')) this.setNetwork(network.ID, network, changes);
@@ -135,7 +139,7 @@ export class NetworkTable implements NetworkTopology {
     put(this.networks, id, network && { ...network, Released: [], Version: null, UpdatedAt: '' }, changes.networks);
   }
 
-  private serviceChanged(id: string, service: Service | undefined): void {
+  serviceChanged(id: string, service: Service | undefined): void {
     const owner = this.ownerOf(id, service?.Spec?.Name ?? '');
     owner.service = service;
     for (const { NetworkID } of service?.Endpoint?.VirtualIPs ?? []) owner.networkIDs.add(NetworkID);
@@ -158,7 +162,7 @@ export class NetworkTable implements NetworkTopology {
       const endpoint = after && endpointOn(after, networkID, this.view);
       if (endpoint !== undefined && !owner.networkIDs.has(networkID)) {
         owner.networkIDs.add(networkID);
-        this.serviceTable.setService(serviceWithoutEndpoints(networkID, id, owner));
+        this.serviceTable.setService(this.headOf(networkID, id, owner));
       }
       this.serviceTable.setEndpoint(`${networkID}/${id}`, task.ID, endpoint);
       if (endpoint === undefined) this.updateService(id, owner, networkID);
@@ -182,7 +186,7 @@ export class NetworkTable implements NetworkTopology {
 
   /** A service is on a network while its specification says so, or it has a virtual IP or a task there. */
   private updateService(id: string, owner: Owner, networkID: string): void {
-    const head = serviceWithoutEndpoints(networkID, id, owner);
+    const head = this.headOf(networkID, id, owner);
     const hasVirtualIP = head.VirtualIP !== '' || head.VirtualIP6 !== '';
     if (hasVirtualIP || this.networksOf(owner.service).includes(networkID) || this.serviceTable.hasEndpoints(head.ID)) {
       this.serviceTable.setService(head);
@@ -191,6 +195,10 @@ export class NetworkTable implements NetworkTopology {
     this.serviceTable.remove(head.ID);
     owner.networkIDs.delete(networkID);
     this.deleteOwnerIfUnused(id, owner);
+  }
+
+  private headOf(networkID: string, id: string, owner: Owner): NetworkService {
+    return { ...serviceWithoutEndpoints(networkID, id, owner), ...this.holds?.of(id) };
   }
 
   private deleteOwnerIfUnused(id: string, { service, networkIDs }: Owner): void {

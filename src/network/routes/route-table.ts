@@ -4,6 +4,7 @@ import type { LabelledPorts } from '../../model/service/http-backends.js';
 import { compareCodeUnits } from '../../model/text.js';
 import type { Cluster, Route, RouteChange, Service, Task } from '../../model/types.js';
 import type { Commit, View } from '../../store/view.js';
+import type { HoldLimits } from './hold-limits.js';
 import { buildRoute, endpointOf, isServing, portsByRouteID, type RoutedPort } from './published-routes.js';
 
 /** Changes of the routes since they were last taken. */
@@ -46,6 +47,7 @@ export class RouteTable {
   constructor(
     private readonly view: View,
     private readonly httpPortsOf?: (service: Service, cluster: Cluster | undefined) => LabelledPorts,
+    private readonly holds?: HoldLimits,
   ) {
     for (const task of view.list('Task')) this.taskChanged(undefined, task);
     for (const service of view.list('Service')) this.serviceChanged(service.ID, service);
@@ -131,7 +133,7 @@ export class RouteTable {
     for (const service of this.view.list('Service')) this.serviceChanged(service.ID, service);
   }
 
-  private serviceChanged(id: string, after: Service | undefined): void {
+  serviceChanged(id: string, after: Service | undefined): void {
     const former = this.services.get(id)?.httpPorts;
     for (const route of this.services.get(id)?.ports.keys() ?? []) {
       this.changedRoutes.add(route);
@@ -162,7 +164,7 @@ export class RouteTable {
     if (owner === undefined || entry === undefined) return undefined;
     const tasks = whole ? [...(this.serving.get(owner)?.values() ?? [])] : [];
     tasks.sort((a, b) => compareCodeUnits(a.ID, b.ID));
-    return buildRoute(entry.service, id, entry.ports.get(id)!, tasks);
+    return { ...buildRoute(entry.service, id, entry.ports.get(id)!, tasks), ...this.holds?.of(owner) };
   }
 
   private endpointChange({ ID, ServiceID }: Route, port: RoutedPort, taskIDs: ReadonlySet<string>): RouteChange {

@@ -36,8 +36,10 @@ export class KernelTraffic implements TrafficSource {
   plan(destinations: Destinations, { services }: NetworkTopology, localNetworks: readonly Network[]): Promise<void> {
     this.hasRules = true;
     this.awaited = [...services.values()].filter(
-      ({ StartsOnDemand, NetworkID, Endpoints }) =>
-        StartsOnDemand && localNetworks.some(({ ID }) => ID === NetworkID) && !Endpoints.some(({ Serving }) => Serving),
+      ({ StartsOnDemand, HoldsClients, NetworkID, Endpoints }) =>
+        (StartsOnDemand || HoldsClients) &&
+        localNetworks.some(({ ID }) => ID === NetworkID) &&
+        !Endpoints.some(({ Serving }) => Serving),
     );
     return this.count({ destinations: new Map([...destinations].filter(([, to]) => to.countedFor !== undefined)) });
   }
@@ -92,11 +94,12 @@ export class KernelTraffic implements TrafficSource {
   }
 
   private async takeAwaited(): Promise<string[]> {
-    if (this.awaited.length === 0) return [];
+    const onDemand = this.awaited.filter(({ StartsOnDemand }) => StartsOnDemand);
+    if (onDemand.length === 0) return [];
     const ipv6 = this.hasIPv6Table ? await this.waiting[6].increases() : undefined;
     const ipv4 = await this.waiting[4].increases();
     const isAwaited = (id: string) => [ipv4, ipv6].some((packets) => packets?.get(waitingCounter(id)));
-    return this.awaited.map(({ ServiceID }) => ServiceID).filter(isAwaited);
+    return onDemand.map(({ ServiceID }) => ServiceID).filter(isAwaited);
   }
 
   /** By task. */

@@ -1,4 +1,5 @@
 import type { Clock } from '../../model/async/clock.js';
+import { hold_ms_max } from '../../model/service/connection-hold.js';
 import type { PortMetrics } from '../traffic/port-metrics.js';
 import { RequestMeter } from '../traffic/request-meter.js';
 import type { BalancedEndpoint, EndpointSelector, EndpointSession } from './endpoint-selector.js';
@@ -24,8 +25,6 @@ const connectTimeout_ms = 1500;
 /** Endpoints tried for one client, within `connectTotal_ms`; then the client is reset. */
 const attempts_max = 64;
 const connectTotal_ms = 10_000;
-/** How long a client waits for a service that starts on demand: its image may have to be pulled. */
-const startTimeout_ms = 120_000;
 /** A client that got our FIN has this long to close its side. */
 const closeTimeout_ms = 5000;
 
@@ -144,8 +143,7 @@ export class ProxiedConnection implements EndpointSession {
   /** No endpoint has taken the connection. */
   private waitOrReset(now_ms: number): void {
     this.waitingSince_ms ??= now_ms;
-    if (now_ms - this.waitingSince_ms < startTimeout_ms && this.host.selector.traffic.demandTask())
-      this.state = 'waiting';
+    if (now_ms - this.waitingSince_ms < hold_ms_max && this.host.selector.traffic.demandTask()) this.state = 'waiting';
     else this.reset();
   }
 

@@ -31,10 +31,10 @@ export class RouteTraffic {
     if (hasFailed) counts.failed += 1;
   }
 
-  /** A client has found no task. Returns whether one will be started for it. */
+  /** A client has found no task. Returns whether one will be started for it, or is on its way. */
   demandTask(): boolean {
     this.isAwaited = this.route?.StartsOnDemand === true;
-    return this.isAwaited;
+    return this.isAwaited || this.route?.HoldsClients === true;
   }
 
   /** `open`: connections by task. */

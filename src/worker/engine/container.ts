@@ -165,6 +165,12 @@ export interface ContainerNetwork {
 
 export type ContainerHealth = '' | 'starting' | 'healthy' | 'unhealthy';
 
+export interface HealthCheck {
+  command: string[];
+  interval_ms: number;
+  timeout_ms: number;
+}
+
 /** A container as inspected. */
 export interface Container extends ContainerSummary {
   /** The short id, unless the user set another one. */
@@ -178,6 +184,7 @@ export interface Container extends ContainerSummary {
   /** As configured when the container was created. */
   stopGrace_ms: number;
   bindings: readonly PortBinding[];
+  healthCheck?: HealthCheck | undefined;
   /** The engine removes the container once it has ended. */
   autoRemove: boolean;
   /** Its own DNS settings, and the host's path of its resolv.conf. */

@@ -12,6 +12,7 @@ import type {
 } from './container.js';
 import { healthOf } from './container-health.js';
 import type { EngineInfo } from './engine.js';
+import { healthCheckOf } from './health-check.js';
 
 // Other versions of the engine omit fields or send null for empty ones, so every field is optional.
 
@@ -107,6 +108,7 @@ export function parseContainer(answer: Docker.ContainerInspectInfo): Container {
     health: isRunning ? healthOf(answer) : '',
     stopGrace_ms:
       ((answer.Config as { StopTimeout?: number | null } | null)?.StopTimeout ?? stopGrace_s_default) * 1000,
+    healthCheck: healthCheckOf(answer.Config),
     autoRemove: answer.HostConfig?.AutoRemove === true,
     resolver: {
       Nameservers: answer.HostConfig?.Dns ?? [],

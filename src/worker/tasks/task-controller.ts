@@ -13,6 +13,7 @@ import { HttpCheck } from '../readiness/http-check.js';
 import type { ProbedContainer } from '../readiness/port-probe.js';
 import { PortWatch } from '../readiness/port-watch.js';
 import { isConsistentWith, matchesSummary } from './container-agreement.js';
+import { EarlyHealthCheck } from './early-health-check.js';
 import { OutsideChanges } from './outside-changes.js';
 import { StepFailures } from './step-failures.js';
 import { TaskContainer } from './task-container.js';
@@ -43,6 +44,7 @@ export class TaskController {
   private readonly outside: OutsideChanges;
   private readonly portWatch: PortWatch;
   private readonly httpCheck: HttpCheck;
+  private readonly earlyHealth: EarlyHealthCheck | undefined;
   private status: TaskStatus;
   private goal: TaskGoal;
   private known: KnownContainer;
@@ -77,6 +79,8 @@ export class TaskController {
     if (!shouldRun(this.goal)) this.beginToEnd();
     this.known = start.known;
     this.paused = start.paused;
+    if (task.ChecksHealthEarly)
+      this.earlyHealth = new EarlyHealthCheck(context, this.startAborted.signal, () => this.startLoop());
     this.backoff = new Backoff(retryFirst_ms, retry_ms_max, context.random);
     if (!isFinal(this.status.State)) context.ports.add(task);
     this.startLoop();
@@ -231,8 +235,9 @@ export class TaskController {
       this.known = 'unknown';
     }
     if (this.awaitsPostStartHooks()) return 'post-start';
+    const known = this.earlyHealth?.revise(this.known, this.status.State) ?? this.known;
     const step = this.outside.revise(
-      nextTaskStep(this.status.State, this.goal, this.known, this.failure?.text ?? ''),
+      nextTaskStep(this.status.State, this.goal, known, this.failure?.text ?? ''),
       this.known,
     );
     return step === 'report-running' && this.httpCheck.health === 'starting' ? 'wait' : step;

@@ -115,6 +115,29 @@ export function kernelContract(boot: () => Promise<Machine>, version?: string): 
     await cluster.setService();
   });
 
+  it('holds the clients of a published port until the successor comes, which sees their addresses', async () => {
+    const held = { HoldsClients: true };
+    await cluster.publish(route(8092, [], held), route(8093, [], { ...held, HostIPs: [entry] }));
+    const waiting = visit(8092);
+    await cluster.assertDropped('client', entry, 8093);
+    await cluster.assertDropped('node1', entry, 8092);
+    assert.deepEqual(await cluster.nodes[0]!.verify(), []);
+    await cluster.publish(route(8092, [2], held), route(8093, []));
+    assert.deepEqual([await waiting], seenBy(2));
+    await cluster.assertRefused('client', entry, 8093);
+  });
+
+  it('holds the clients of a virtual IP, except the tasks of its own service', async () => {
+    const held = service('app', { HoldsClients: true }, {}, { Serving: false });
+    await cluster.setService(held);
+    for (const address of virtualIPs) await cluster.assertRefused('app1', address, 80);
+    await cluster.setService({ ...held, Endpoints: held.Endpoints.slice(1) });
+    const waiting = cluster.reach('app1', virtualIPs[0], 80);
+    for (const address of virtualIPs) await cluster.assertDropped('app1', address, 80);
+    await cluster.setService();
+    assert.equal(await waiting, 'app2 from 10.0.1.2');
+  });
+
   it('leads DNS queries to the daemon', async () => {
     await machine.call('node1', 'listen', gatewayDnsPort);
     await cluster.nodes[0]!.divertQueries([

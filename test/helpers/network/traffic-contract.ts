@@ -137,6 +137,17 @@ export function trafficContract(
     assert.deepEqual(await counts(), [[1, 0, 1]]);
   });
 
+  it('holds a client for a successor, and makes no task wait for it', async () => {
+    await publish([await freePort()]);
+    await publish([], { HoldsClients: true });
+    const client = connect();
+    client.socket.write('first');
+    await new TestClient(echo.port, servers).echo('later'); // by now the first client has arrived
+    assert.deepEqual([plane.drainingTasks(), (await read()).AwaitedServiceIDs], [[], []]);
+    await publish([echo.port], { HoldsClients: true });
+    await eventually(() => client.text === 'first');
+  });
+
   it('resets a waiting client when its port is no longer published', async () => {
     await publish([], { StartsOnDemand: true });
     const client = connect();

@@ -1,3 +1,4 @@
+import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { installProgram } from './programs.js';
 
@@ -39,6 +40,14 @@ export const recipes = {
       ExposedPorts: { '80/tcp': {} },
       StopSignal: 'SIGQUIT',
     },
+  }),
+
+  'node:lts': async () => ({ programs: [process.execPath], config: { Cmd: ['node'] } }),
+
+  'python:3': async () => ({
+    programs: ['/usr/bin/python3'],
+    folders: [realpathSync('/usr/bin/python3').replace('/bin/', '/lib/')],
+    config: { Cmd: ['python3'], Env: ['PYTHONHOME=/usr'] },
   }),
 
   'postgres:18': async () => {

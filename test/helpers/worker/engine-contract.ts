@@ -207,6 +207,12 @@ export function engineContract(under: () => EngineUnderTest): void {
       const event = healthOf(id);
       assert.equal(event?.kind === 'health' && event.health, health);
       assert.equal((await under().engine.inspect(id))?.health, health);
+      const command = [String(health === 'healthy')];
+      assert.deepEqual((await under().engine.inspect(id))?.healthCheck, {
+        command,
+        interval_ms: 300,
+        timeout_ms: 5000,
+      });
       const listed = await under().engine.list({ [label]: 'mine' });
       assert.equal(listed.find((one) => one.id === id)?.health, health);
     }

@@ -8,6 +8,7 @@ import type {
 } from '../../../src/worker/engine/container.js';
 import type { ContainerEvidence } from '../../../src/worker/engine/container-evidence.js';
 import type { EndpointAddresses } from '../../../src/worker/engine/engine-networks.js';
+import { healthCheckOf } from '../../../src/worker/engine/health-check.js';
 
 /** The behaviour of a simulated container, derived from its command. */
 export interface Program {
@@ -122,6 +123,7 @@ export class SimulatedContainer {
       error: '',
       stopGrace_ms,
       bindings: [...this.bindings],
+      healthCheck: healthCheckOf(this.config),
       autoRemove: false,
       address: '',
     };

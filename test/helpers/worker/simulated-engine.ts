@@ -300,6 +300,8 @@ export class SimulatedEngine implements Engine {
       const container = this.getContainer(id);
       if (container.phase !== 'running') throw new ShoalError('name-conflict', `Container ${id} is not running`);
       container.commands.push(command.join(' '));
+      if (command.join() === container.inspect().healthCheck?.command.join())
+        return { exitCode: healthOf(container.config)?.health === 'healthy' ? 0 : 1, output: '' };
       const { ends = { after_ms: 0, exitCode: 0 } } = programOf({ ...container.config, Entrypoint: [], Cmd: command });
       await this.wait(ends.after_ms);
       return { exitCode: ends.exitCode, output: '' };

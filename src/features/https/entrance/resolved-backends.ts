@@ -44,6 +44,7 @@ export class ResolvedBackends {
       Canaries: route.Canaries ?? undefined,
       CountsTraffic: route.CountsTraffic === true,
       StartsOnDemand: route.StartsOnDemand === true,
+      ...(route.HoldsClients && { HoldsClients: true }),
     };
     return {
       route,

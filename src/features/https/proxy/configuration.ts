@@ -11,6 +11,8 @@ export interface ProxyBackend {
   CountsTraffic: boolean;
   /** Without endpoints requests wait, and are reported. */
   StartsOnDemand: boolean;
+  /** Its last task is being replaced: requests that no task takes wait. */
+  HoldsClients?: boolean;
 }
 
 /** All that a proxy knows, by id. What has not changed is the same object as before. */

@@ -22,6 +22,7 @@ export class Exchange implements CallListener, ReplySource {
   private attempts = 0;
   private sendings = 0;
   private isWaiting = false;
+  private wasHeld = false;
   /** When it last waited for a service without tasks. */
   private waitedAt_ms: number | undefined;
   private bodyStalledSince_ms: number | undefined;
@@ -60,8 +61,9 @@ export class Exchange implements CallListener, ReplySource {
     } else if (balancer?.backend.StartsOnDemand && balancer.endpoints.length === 0) {
       awaited.add(balancer.backend.ServiceID);
       this.waitedAt_ms = now_ms;
-      if (now_ms - reply.began_ms < limits.start_ms) this.wait();
-      else this.giveUp(504);
+      this.hold(now_ms);
+    } else if (balancer?.backend.HoldsClients && this.mayBeHeld) {
+      this.hold(now_ms);
     } else if (this.waitedAt_ms !== undefined && now_ms - this.waitedAt_ms < startGrace_ms) this.wait();
     else this.giveUp(this.attempts === 0 ? 503 : 502);
   }
@@ -175,6 +177,18 @@ export class Exchange implements CallListener, ReplySource {
     if (!isDue || (this.backend.Protocol === 'h2c' && !hasLength)) this.bodyStalledSince_ms = undefined;
     else this.bodyStalledSince_ms ??= now_ms;
     return now_ms - (this.bodyStalledSince_ms ?? now_ms) >= this.reply.state.limits.stall_ms;
+  }
+
+  /** Held requests leave half of the proxy's capacity to other services. */
+  private get mayBeHeld(): boolean {
+    const { total, limits } = this.reply.state;
+    return this.wasHeld || total.requests <= limits.overall.requests / 2;
+  }
+
+  private hold(now_ms: number): void {
+    this.wasHeld = true;
+    if (now_ms - this.reply.began_ms < this.reply.state.limits.start_ms) this.wait();
+    else this.giveUp(504);
   }
 
   private wait(): void {

@@ -27,7 +27,7 @@ export const proxyLimits = {
   attempts: 5,
   /** How often one request is sent: it may be what makes tasks crash. */
   sendings: 3,
-  /** For the first task of a service that starts on demand. */
+  /** For the first task of a service that starts on demand, or for a successor. */
   start_ms: 120_000,
 };
 

@@ -3,6 +3,7 @@ import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
@@ -83,8 +84,7 @@ export class AssignmentLedger {
       if (sent?.desiredState === desiredState && sent.index === index) continue;
       this.tasks.set(id, { desiredState, index, spec, attachments });
       dependsOnFiles ||= usesFiles(spec);
-      const RegistryAuth = registryAuthOf(view, shown);
-      Tasks.push(RegistryAuth === '' ? shown : { ...shown, RegistryAuth });
+      Tasks.push(withNodeFields(view, shown));
     }
     // These two read all tasks of the node, and tasks that wait for their drain are asked about with every report of progress.
     const hasChanged = Tasks.length + RemovedTaskIDs.length > 0;
@@ -152,6 +152,14 @@ export class AssignmentLedger {
     for (const id of RemovedConfigIDs) this.configs.delete(id);
     return { Secrets, Configs, RemovedSecretIDs, RemovedConfigIDs };
   }
+}
+
+/** Adds the fields that are sent, but never stored. */
+function withNodeFields(view: View, task: Task): Task {
+  const RegistryAuth = registryAuthOf(view, task);
+  const sent = RegistryAuth === '' ? task : { ...task, RegistryAuth };
+  const mayBeAwaited = task.ReplacesTaskID !== '' && holdTime_ms(task.ServiceLabels, view.cluster()) > 0;
+  return mayBeAwaited ? { ...sent, ChecksHealthEarly: true } : sent;
 }
 
 function noFiles(): Dependencies {

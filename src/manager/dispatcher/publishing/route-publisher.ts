@@ -1,5 +1,6 @@
 import { isHttpBackend } from '../../../model/service/http-backends.js';
 import type { BackendUpdate, RoutesInit } from '../../../model/types.js';
+import { HoldLimits } from '../../../network/routes/hold-limits.js';
 import { NetworkTable } from '../../../network/routes/network-table.js';
 import { RouteTable } from '../../../network/routes/route-table.js';
 import type { Commit, View } from '../../../store/view.js';
@@ -7,6 +8,7 @@ import { routedPortsOf } from '../../reconcile/routed-ports.js';
 
 /** Collects changes of routes and networks for the nodes. */
 export class RoutePublisher {
+  private readonly holds: HoldLimits;
   private readonly routes: RouteTable;
   private readonly networks: NetworkTable;
   private readonly changed = {
@@ -17,9 +19,10 @@ export class RoutePublisher {
   private peersPublished: boolean;
   private nonPeersTaken: readonly string[] | undefined;
 
-  constructor(store: View) {
-    this.routes = new RouteTable(store, routedPortsOf);
-    this.networks = new NetworkTable(store);
+  constructor(private readonly store: View) {
+    this.holds = new HoldLimits(store);
+    this.routes = new RouteTable(store, routedPortsOf, this.holds);
+    this.networks = new NetworkTable(store, this.holds);
     this.peersPublished = this.needsPeers;
   }
 
@@ -53,8 +56,11 @@ export class RoutePublisher {
 
   /** Must be called for every commit, in order. */
   recordCommit(commit: Commit): void {
+    const withNewLimits = this.holds.applyCommit(commit);
     this.routes.applyCommit(commit);
     const { peers, networks } = this.networks.applyCommit(commit);
+    for (const id of withNewLimits)
+      for (const table of [this.routes, this.networks]) table.serviceChanged(id, this.store.get('Service', id));
     const isFirst = this.needsPeers && !this.peersPublished;
     this.peersPublished = this.needsPeers;
     if (isFirst) for (const [id, peer] of this.networks.peers) this.changed.peers.set(id, peer);

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isLaterState } from '../../../../src/model/task/task-states.js';
-import type { Node, Service, Task } from '../../../../src/model/types.js';
+import type { Node, Route, Service, Task } from '../../../../src/model/types.js';
+import { HoldLimits } from '../../../../src/network/routes/hold-limits.js';
 import { objectKinds } from '../../../../src/store/kinds.js';
 import type { View } from '../../../../src/store/view.js';
 import { publishedRoutes } from '../../../helpers/network/published-routes.js';
@@ -114,8 +115,10 @@ function enginesDiffer(cluster: Cluster, view: View): string | undefined {
 }
 
 function planesDiffer(cluster: Cluster, view: View): string | undefined {
-  const routes = publishedRoutes(view);
-  const other = cluster.hosts.find(({ plane }) => !isDeepStrictEqual(inOrder(plane?.routes ?? []), routes));
+  const holds = new HoldLimits(view);
+  const routes = publishedRoutes(view).map((route) => ({ ...route, ...holds.of(route.ServiceID) }));
+  const asSent = ({ HoldsClients: _, ...route }: Route) => route;
+  const other = cluster.hosts.find(({ plane }) => !isDeepStrictEqual(inOrder(plane?.routes.map(asSent) ?? []), routes));
   return other && `${other.name} does not route as the state says`;
 }
 
