@@ -1,6 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { hold_ms_max } from '../../model/service/connection-hold.js';
 import type { PortMetrics } from '../traffic/port-metrics.js';
+import type { HeldClient } from '../traffic/release-queue.js';
 import { RequestMeter } from '../traffic/request-meter.js';
 import type { BalancedEndpoint, EndpointSelector, EndpointSession } from './endpoint-selector.js';
 import { HttpConnectionClose } from './http-connection-close.js';
@@ -17,6 +18,7 @@ export interface ProxiedConnectionHost {
   watchDeadline(connection: ProxiedConnection): void;
   /** An endpoint did not answer; `code` is the system's error, ETIMEDOUT when it took too long. */
   unreachable(target: BalancedEndpoint, code: string): void;
+  retryInTurn(client: HeldClient): void;
   closed(connection: ProxiedConnection): void;
 }
 
@@ -35,7 +37,7 @@ const localErrors = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOTA
  * One client's TCP connection: finds an endpoint, then forwards bytes in both directions until both ends have closed their side, or
  * either breaks. Nothing is read from the client before an endpoint has accepted the connection, so trying the next one loses nothing.
  */
-export class ProxiedConnection implements EndpointSession {
+export class ProxiedConnection implements EndpointSession, HeldClient {
   private state: 'waiting' | 'dialing' | 'open' | 'leaving' | 'closed' = 'dialing';
   private readonly client: Side;
   private readonly server: Side;
@@ -75,7 +77,7 @@ export class ProxiedConnection implements EndpointSession {
 
   /** Times out a pending connect or close. False if nothing is pending any more. */
   expire(now_ms: number): boolean {
-    if (this.state === 'waiting') this.tryAllAgain(now_ms);
+    if (this.state === 'waiting') this.host.retryInTurn(this);
     else if (now_ms >= this.deadline_ms) {
       if (this.state === 'dialing') this.handleConnectFailure('ETIMEDOUT');
       else if (this.state === 'leaving') this.close();
@@ -147,9 +149,10 @@ export class ProxiedConnection implements EndpointSession {
     else this.reset();
   }
 
-  private tryAllAgain(now_ms: number): void {
+  retry(): void {
+    if (this.state !== 'waiting') return;
     this.state = 'dialing';
-    this.began_ms = now_ms;
+    this.began_ms = this.host.clock.monotonic();
     this.tried.clear();
     this.connectToNext();
   }

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
 import { PortMetrics } from '../traffic/port-metrics.js';
+import { type HeldClient, ReleaseQueue } from '../traffic/release-queue.js';
 import type { BalancedEndpoint, EndpointSelector } from './endpoint-selector.js';
 import { ProxiedConnection, type ProxiedConnectionHost } from './proxied-connection.js';
 import { bothFamilies, listenOnAll, type PortSettings, type PublishedPort } from './published-port.js';
@@ -17,6 +18,7 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   private readonly listeners: Server[] = [];
   private readonly connections = new Set<ProxiedConnection>();
   private readonly watched = new Set<ProxiedConnection>();
+  private released: ReleaseQueue | undefined;
   readonly metrics: PortMetrics;
 
   constructor(
@@ -63,6 +65,12 @@ export class TcpPort implements PublishedPort, ProxiedConnectionHost {
   watchDeadline(connection: ProxiedConnection): void {
     this.watched.add(connection);
     this.settings.scheduleTick();
+  }
+
+  retryInTurn(client: HeldClient): void {
+    this.released ??= new ReleaseQueue(this.clock);
+    if (this.selector.size > 0) this.released.add(client);
+    else client.retry();
   }
 
   unreachable(target: BalancedEndpoint, code: string): void {

@@ -57,7 +57,7 @@ async function archiveOf(name: string, recipe: Recipe): Promise<string> {
 /** With the loader, which Go's programs may need without any library. */
 async function librariesOf(program: string): Promise<string[]> {
   const { stdout } = await tryRun('ldd', [program, process.execPath]);
-  const [own = '', ofNode = ''] = stdout.split(`${process.execPath}:`);
+  const [own = '', ofNode = ''] = stdout.split(`\n${process.execPath}:`);
   const pathsIn = (text: string) => [...text.matchAll(/(\/\S+) \(0x/g)].map(([, path]) => resolve(path!));
   return [...pathsIn(own), ...pathsIn(ofNode).filter((path) => path.includes('/ld-linux'))];
 }

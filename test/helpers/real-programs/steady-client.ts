@@ -54,7 +54,8 @@ async function warmUp(target: Target): Promise<void> {
       await send(target, false);
       streak += 1;
     } catch (cause) {
-      if (performance.now() > deadline_ms) throw new Error(`no response: ${target.service}, ${target.path}`, { cause });
+      if (performance.now() > deadline_ms || process.stdin.readableEnded)
+        throw new Error(`no response: ${target.service}, ${target.path}`, { cause });
       streak = 0;
       await sleep(interval_ms);
     }

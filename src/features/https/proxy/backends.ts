@@ -1,5 +1,7 @@
 import type { Clock } from '../../../model/async/clock.js';
+import { getOrAdd } from '../../../model/collections.js';
 import type { TaskTraffic } from '../../../model/types.js';
+import { type HeldClient, ReleaseQueue } from '../../../network/traffic/release-queue.js';
 import type { ProxyBackend } from './configuration.js';
 import type { ProxyLimits } from './limits.js';
 import { RequestBalancer } from './tasks/balancer.js';
@@ -8,6 +10,7 @@ import { TaskEndpoint } from './tasks/task-endpoint.js';
 /** The tasks of all routes, and those that have left but still have requests. */
 export class ProxyBackends {
   private readonly balancers = new Map<string, RequestBalancer>();
+  private readonly released = new WeakMap<RequestBalancer, ReleaseQueue>();
   private readonly draining = new Set<TaskEndpoint>();
 
   constructor(
@@ -33,6 +36,12 @@ export class ProxyBackends {
       this.balancers.set(id, balancer);
       if (balancer.backend !== backend) this.remove(balancer.set(backend));
     }
+  }
+
+  retryInTurn(id: string, request: HeldClient): void {
+    const balancer = this.balancers.get(id);
+    if (balancer?.endpoints.length) getOrAdd(this.released, balancer, () => new ReleaseQueue(this.clock)).add(request);
+    else request.retry();
   }
 
   /** A request of the endpoint has ended. */

@@ -132,15 +132,19 @@ export class Exchange implements CallListener, ReplySource {
   }
 
   reconsider(): void {
-    const mustMove = this.endpoint?.isRemoved && this.call?.isConnecting;
-    if (!mustMove && !this.isWaiting) return;
+    if (this.isWaiting) this.reply.state.backends.retryInTurn(this.backend.RouteID, this);
+    if (!this.endpoint?.isRemoved || !this.call?.isConnecting) return;
     this.cancel();
     this.attempt(this.reply.state.options.clock.monotonic());
   }
 
+  retry(): void {
+    if (this.isWaiting) this.attempt(this.reply.state.options.clock.monotonic());
+  }
+
   check(now_ms: number): void {
     const { endpoint, reply } = this;
-    if (this.isWaiting) this.attempt(now_ms);
+    if (this.isWaiting) this.reconsider();
     else if (this.hasStalledBody(now_ms)) {
       this.cancel();
       reply.connection.isSpoiled = reply.request.version !== '2.0';

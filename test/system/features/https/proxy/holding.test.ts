@@ -23,6 +23,7 @@ describe('a proxy whose service waits for a successor', () => {
     await at.pass(60_000);
     await at.task('a');
     at.configure(['a'], { HoldsClients });
+    await at.clock.advance(1000);
     assert.deepEqual([await statuses(), at.proxy.takeTraffic().awaited], [[200, 200, 503], []]);
   });
 
