@@ -14,6 +14,7 @@ export { createReceiverTestController } from './notifications/test-controller.js
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
+export { createDeploymentOutcomeController } from './stacks/history/outcome-controller.js';
 export { createBackupController } from './volume-data/backups/controller.js';
 export { createBackupCheckController } from './volume-data/backups/verification/controller.js';
 export { createVolumeDataController } from './volume-data/controller.js';

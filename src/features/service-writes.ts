@@ -5,6 +5,7 @@ import { imageUpdateRules } from './image-updates/service-writes.js';
 import { leaseRules } from './leases/service-writes.js';
 import { takeoverRules } from './migration/service-writes.js';
 import { scheduleRules } from './schedules/service-writes.js';
+import { stackRules } from './stacks/service-writes.js';
 import { recoveryRules } from './volume-data/recovery/service-writes.js';
 import { volumeDataRules } from './volume-data/service-writes.js';
 import { standbyRules } from './volume-data/standby/service-writes.js';
@@ -17,6 +18,7 @@ export const serviceRules: readonly ServiceRules[] = [
   leaseRules,
   recoveryRules,
   scheduleRules, // after replicas and image are final: it asks whether an update changes anything, or only starts a run
+  stackRules,
   standbyRules,
   takeoverRules,
   volumeDataRules,

@@ -9,6 +9,7 @@ export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
 export { readinessStatus } from './readiness/status.js';
 export { schedulesStatus } from './schedules/status.js';
+export { stacksStatus } from './stacks/status.js';
 export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';
 export { backupsStatus } from './volume-data/backups/status.js';
 export { backupChecksStatus } from './volume-data/backups/verification/status.js';

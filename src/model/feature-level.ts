@@ -76,6 +76,8 @@ const features = {
   'volume-recovery': 5,
   /** The store has the last output of failed tasks. In a cluster that began at this level, new receivers get it by default. */
   'task-output': 5,
+  /** The history of a stack has outcomes and automatic image updates. */
+  'deployment-outcomes': 5,
   /** Nodes take part in the checks of `shoal doctor`. */
   doctor: 5,
   /** Nodes report the ports on which tasks listen. */

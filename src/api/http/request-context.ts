@@ -31,8 +31,8 @@ export interface Api extends Runtime {
   registryDigests?: Map<string, Promise<RegistryLookup>>;
   /** Where several requests have one answer: it gets the nodes that were silent about each image, and they warn of none. */
   silentNodes?: Map<string, readonly string[]>;
-  /** Its updates are those of a stack's rollback. */
-  isRestoring?: boolean;
+  /** Its updates are those of a stack's rollback. `restoredImages`: the services that also lose automatic image updates, by name. */
+  stackRollback?: { restoredImages: readonly string[] } | undefined;
 }
 
 /** One request and its response. */

@@ -2,7 +2,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import type { Random } from '../../model/random.js';
-import { stackLabel } from '../../model/service/stack-label.js';
+import { versionOfLabel } from '../../model/service/stack-label.js';
 import type { Config, ConfigSpec, OperationInit, Secret, SecretSpec } from '../../model/types.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
 import type { View } from '../../store/view.js';
@@ -17,14 +17,7 @@ import { propose } from './propose.js';
 type Kind = 'Secret' | 'Config';
 type StoredFile = Secret | Config;
 
-/** On an earlier version: the name that it had. */
-const versionOfLabel = 'shoal.version-of';
 const nameLength_max = 64;
-
-/** Whether new content makes a new version: for secrets and configs of stacks. Docker refuses it. */
-export function hasVersions({ Spec }: StoredFile): boolean {
-  return Spec?.Labels[stackLabel] !== undefined && Spec.Labels[versionOfLabel] === undefined;
-}
 
 const versionNumber = ({ Spec }: StoredFile): number => Number(/\.(\d+)$/.exec(Spec?.Name ?? '')?.[1] ?? 0);
 

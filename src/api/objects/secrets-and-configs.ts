@@ -2,6 +2,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
+import { hasVersions } from '../../model/service/stack-label.js';
 import type { Config, ConfigSpec, OperationInit, Secret, SecretSpec } from '../../model/types.js';
 import { checkObjectLabels } from '../../model/validate/names.js';
 import { validateConfigSpec, validateSecretSpec } from '../../model/validate/secrets-and-configs.js';
@@ -11,7 +12,7 @@ import { type Api, type RequestContext, requireManager, versionParameter } from 
 import { sendEmpty, sendJSON } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { isDryRun, sendDryRun } from './dry-run.js';
-import { hasVersions, newVersion, removeUnusedVersions } from './file-versions.js';
+import { newVersion, removeUnusedVersions } from './file-versions.js';
 import { outOfSequenceError, propose } from './propose.js';
 import { resolveReference } from './resolve-reference.js';
 

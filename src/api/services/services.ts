@@ -140,12 +140,20 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const view = await manager.read();
     const current = resolveReference(view, 'Service', context.params.id!);
     if (!isUpToDate(current, version)) throw outOfSequenceError();
-    const change = { view, now: api.clock.now(), before: current, given: rollback === '' ? body : undefined };
-    const service = updatedService({ ...change, isRestored: api.isRestoring });
+    const change = {
+      view,
+      now: api.clock.now(),
+      before: current,
+      given: rollback === '' ? body : undefined,
+      isRestored: api.stackRollback !== undefined,
+      restoresImage: api.stackRollback?.restoredImages.includes(body.Name),
+    };
+    const service = updatedService(change);
     if (rollback === '') service.RegistryAuth = updatedRegistryAuth(context, current, body);
     await rejectLocalNetworks(api, view, service.Spec!);
     const warnings = warningsOf(view, service.Spec!);
-    if (rollback === '') warnings.push(...serviceRules.flatMap((one) => one.warnings?.(service, current, body) ?? []));
+    if (rollback === '')
+      warnings.push(...serviceRules.flatMap((one) => one.warnings?.(service, current, body, change.isRestored) ?? []));
     const checks = resolveSpecReferences(view, service.Spec!);
     if (rollback === '') {
       applyNetworkOptions(view, service.Spec!, current.ID);

@@ -3,10 +3,12 @@ import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { updatedService } from '../../manager/services/write-service.js';
 import { isEnabled } from '../../model/feature-level.js';
+import type { Random } from '../../model/random.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { followsImage } from '../../model/service/image-following.js';
 import type { OperationInit, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { recordImageUpdates } from '../stacks/history/image-updates.js';
 import { findingsOf } from './checks/findings.js';
 import { followedImageOf } from './followed-image.js';
 import { followPolicyOf } from './labels.js';
@@ -35,11 +37,12 @@ class ImageUpdateController implements Controller {
     return kind === 'ImageCheck' || (this.#waiting.size > 0 && ['VolumeBackup', 'VolumeChange', 'Node'].includes(kind));
   }
 
-  plan(view: View, now: number): ControllerPlan {
+  plan(view: View, now: number, random: Random): ControllerPlan {
     this.#waiting = new Set();
     if (!isEnabled('image-updates', view.cluster())) return { transactions: [] };
     const Operations: OperationInit[] = [];
     const [times, services]: [number[], string[]] = [[], []];
+    const updated: Service[] = [];
     for (const service of view.list('Service')) {
       if (Operations.length >= operations_max) break;
       const policy = followPolicyOf(service.Spec);
@@ -55,7 +58,9 @@ class ImageUpdateController implements Controller {
       if (verdict.changesAt_ms !== undefined) times.push(verdict.changesAt_ms);
       if (verdict.code === 'due') services.push(`${service.Spec?.Name}=${verdict.candidate?.image}`);
       Operations.push(...operationsFor(view, service, verdict, now));
+      if (verdict.code === 'due') updated.push(Operations.at(-1)!.Service as Service);
     }
+    Operations.push(...recordImageUpdates(view, updated, random));
     if (Operations.length === 0) return { transactions: [], wakeAt: earliestOf(times) };
     return {
       transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }],

@@ -3,8 +3,9 @@ import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js
 import type { ServiceRules, ServiceUpdate } from '../../manager/services/service-rules.js';
 import { followsImage, isOwnImageUpdate, isRolledBackDigest } from '../../model/service/image-following.js';
 import { isJob } from '../../model/service/service-mode.js';
-import { imageLabel } from '../../model/service/stack-label.js';
+import { imageLabel, stackOf } from '../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
+import { shortImage } from '../../model/wording.js';
 import {
   endOfDigest,
   followedImageAfterRollback,
@@ -33,9 +34,9 @@ export const imageUpdateRules: ServiceRules = {
 function updated(after: Service, update: ServiceUpdate): Service {
   const { before, given, now } = update;
   if (update.isAutomatic) return withImageOnTrial(after, update);
-  if (!remembersImages(after.Spec)) return { ...after, FollowedImage: null };
-  const isOutdated = given && (update.isRestored ? wasReplacedByLeader : isOutdatedFile)(before, given);
+  const isOutdated = keepsPresentImage(update);
   const service = isOutdated ? withPresentImage(after, before) : after;
+  if (!remembersImages(after.Spec)) return { ...service, FollowedImage: replacedImagesOf(before, service.Spec) };
   if (given === undefined || (update.isRestored && !isOutdated) || goesBack(before, service.Spec!))
     return { ...service, FollowedImage: followedImageAfterRollback(before, service.Spec, now) };
   if (before.FollowedImage === null) return service;
@@ -46,6 +47,18 @@ function updated(after: Service, update: ServiceUpdate): Service {
   }
   if (!isUndecided(update)) return { ...service, FollowedImage: { ...state, IsOnTrial: false } };
   return { ...service, PreviousSpec: specBeforeTrial(before, service.Spec!) };
+}
+
+function keepsPresentImage({ before, given, isRestored, restoresImage }: ServiceUpdate): boolean {
+  if (given === undefined || restoresImage) return false;
+  return isRestored ? wasReplacedByLeader(before, given) : remembersImages(given) && isOutdatedFile(before, given);
+}
+
+/** What a stack's service remembers without the label, while it has the leader's image: its history still has the older ones. */
+function replacedImagesOf(before: Service, spec: ServiceSpec | null): Service['FollowedImage'] {
+  const { Replaced, TakenAt } = followedImageOf(before);
+  const hasLeadersImage = Replaced.length > 0 && isSameImage(imageOfSpec(spec), imageOfSpec(before.Spec));
+  return hasLeadersImage && stackOf(before) !== '' ? { ...noFollowedImage, Replaced, TakenAt } : null;
 }
 
 function withImageOnTrial(after: Service, { view, before, now }: ServiceUpdate): Service {
@@ -121,9 +134,21 @@ function isUndecided({ before, view }: ServiceUpdate): boolean {
   return ![...view.tasksOfService(before.ID)].some(({ SpecVersion }) => SpecVersion === before.SpecVersion);
 }
 
-function imageWarnings(after: Service, before: Service, given: ServiceSpec): string[] {
+function imageWarnings(after: Service, before: Service, given: ServiceSpec, isRestored = false): string[] {
   const [{ Name }, asked] = [given, given.TaskTemplate?.ContainerSpec?.Image];
   const present = before.Spec?.TaskTemplate?.ContainerSpec?.Image;
+  if (asked !== present && wasReplacedByLeader(before, given)) {
+    const [isKept, image] = [isSameImage(imageOfSpec(after.Spec), imageOfSpec(before.Spec)), shortImage(present ?? '')];
+    if (isKept && isRestored) {
+      const pinned = given.TaskTemplate?.ImagePin?.Digest;
+      const downgrade = `shoal service update --image ${asked}${pinned ? `@${pinned}` : ''} ${Name}`;
+      return [`service ${Name} keeps ${image} from an automatic update. To downgrade it: ${downgrade}`];
+    }
+    if (!isKept && !remembersImages(given) && isOutdatedFile(before, given))
+      return [
+        `service ${Name} loses its automatic update to ${image}: the file names ${given.Labels[imageLabel]}, and has no label ${imageLabels.follow}`,
+      ];
+  }
   if (!followsImage(after.Spec?.Labels)) return [];
   if (isOutdatedFile(before, given) && isRolledBackDigest(before, imageOfSpec(given)?.digest)) {
     const again = `shoal service update --image ${asked} ${Name}`;

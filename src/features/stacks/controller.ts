@@ -1,7 +1,8 @@
 import type { FeatureController } from '../../manager/controllers/controller.js';
 import { stackOf } from '../../model/service/stack-label.js';
-import type { Deployment, OperationInit } from '../../model/types.js';
+import type { Deployment } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { removeEntry } from './history/entries.js';
 
 const stackKinds = ['Service', 'Network', 'Secret', 'Config'] as const;
 
@@ -24,9 +25,7 @@ export const createStackHistoryController: FeatureController = () => {
       const deployments = [...view.list('Deployment')].filter((one) => doubtful?.has(stackOf(one)) ?? true);
       const empty = emptyStacks(view, deployments);
       doubtful = empty; // the plan may fail
-      const Operations = deployments
-        .filter((deployment) => empty.has(stackOf(deployment)))
-        .map(({ ID }): OperationInit => ({ Action: 'remove', Kind: 'Deployment', ID }));
+      const Operations = deployments.filter((deployment) => empty.has(stackOf(deployment))).map(removeEntry);
       const Time = new Date(now).toISOString();
       return { transactions: Operations.length === 0 ? [] : [{ Operations, Origin: 'stacks', Time }] };
     },

@@ -2,6 +2,7 @@ import { ShoalError } from '../../model/errors.js';
 import type {
   BackupCheckInit,
   ClusterInit,
+  DeploymentInit,
   HttpCertificateInit,
   HttpKeysInit,
   NetworkInit,
@@ -22,6 +23,7 @@ import type {
 interface Updatable {
   BackupCheck: BackupCheckInit;
   Cluster: ClusterInit;
+  Deployment: DeploymentInit;
   HttpCertificate: HttpCertificateInit;
   HttpKeys: HttpKeysInit;
   Node: NodeInit;

@@ -10,6 +10,8 @@ export interface ServiceUpdate {
   given: ServiceSpec | undefined;
   /** The spec is one that its stack had before. */
   isRestored?: boolean | undefined;
+  /** With the image of that time, even if the leader has updated it since. */
+  restoresImage?: boolean | undefined;
   /** The leader's own update to a newer image: `given` is the stored spec with that image. It is rolled back if it fails. */
   isAutomatic?: boolean;
 }
@@ -23,7 +25,7 @@ export interface ServiceRules {
   /** For the answer to any request that stores the spec. `view`: the caller's; in a deployment it has that one's secrets and configs. */
   specWarnings?(spec: ServiceSpec, view: View): string[];
   /** For the answer to an update that is no rollback. */
-  warnings?(after: Service, before: Service, given: ServiceSpec): string[];
+  warnings?(after: Service, before: Service, given: ServiceSpec, isRestored?: boolean): string[];
   /** What the service loses by an update or rollback, for the response. */
   lossWarnings?(after: Service, before: Service, view: View): string[];
   /** What ends with the service, for the response to its removal. */

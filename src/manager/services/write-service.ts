@@ -10,6 +10,7 @@ import type { Service, ServiceInit, ServiceSpec } from '../../model/types.js';
 import { validateServiceSpec } from '../../model/validate/service.js';
 import type { View } from '../../store/view.js';
 import { validateTemplates } from '../../template/index.js';
+import { replacesFailedSpec } from './failed-update.js';
 import type { ServiceUpdate } from './service-rules.js';
 
 /** A new service as it is to be stored. `now`: milliseconds since 1970. */
@@ -31,7 +32,7 @@ export function updatedService(update: ServiceUpdate): Service {
   const updated = complete('Service', {
     ...before,
     Spec: spec,
-    PreviousSpec: rollbackTarget(before, spec),
+    PreviousSpec: rollbackTarget(before, spec, replacesFailedSpec(update)),
     UpdateStatus: null,
     JobStatus: nextJobStatus(spec, now, before),
     BackgroundWrites: null, // a client that has missed this update would undo it
@@ -45,7 +46,7 @@ export function updatedService(update: ServiceUpdate): Service {
  * the replicas change, which the rules decide, and has nodes keep an image, which a refused update must not.
  */
 export function rollbackAfterPinning(service: Service, update: ServiceUpdate): Partial<Service> {
-  const pinned = { ...service, PreviousSpec: rollbackTarget(update.before, service.Spec!) };
+  const pinned = { ...service, PreviousSpec: rollbackTarget(update.before, service.Spec!, replacesFailedSpec(update)) };
   return rollbackFields(update.before, withFeatureRules(pinned, update).PreviousSpec);
 }
 
@@ -79,10 +80,10 @@ export function validateSpecAndTemplates(spec: ServiceSpec): void {
   validateTemplates(spec);
 }
 
-/** What a rollback leads to after an update to `next`. Never a spec whose canaries were not promoted; scaling meanwhile stays. */
-export function rollbackTarget(current: Service, next: ServiceSpec): ServiceSpec | null {
+/** What a rollback leads to after an update to `next`. Never a spec that `hasFailed`, or whose canaries were not promoted; scaling meanwhile stays. */
+export function rollbackTarget(current: Service, next: ServiceSpec, hasFailed = false): ServiceSpec | null {
   const { Spec, PreviousSpec } = current;
-  if (openCanariesOf(current) === undefined || PreviousSpec === null) return Spec;
+  if ((!hasFailed && openCanariesOf(current) === undefined) || PreviousSpec === null) return Spec;
   const isScaled = next.Mode?.Replicated && next.Mode.Replicated.Replicas !== Spec?.Mode?.Replicated?.Replicas;
   return isScaled ? { ...PreviousSpec, Mode: next.Mode } : PreviousSpec;
 }

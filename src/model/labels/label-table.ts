@@ -13,6 +13,7 @@ import { externalLinksLabel } from '../service/external-links.js';
 import { volumeLossLabel, volumePlacementLabel } from '../service/local-volumes.js';
 import { priorityLabel, strategyLabel } from '../service/placement-labels.js';
 import { discoveryLabel } from '../service/proxy-discovery.js';
+import { rollbackTargetLabel } from '../service/rollback-target-label.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
 import { volumeOverlapLabel } from '../volume/overlap.js';
 import { type LabelMap, type LabelPlace, type LabelRow, ownLabel, type TrafficOptions } from './label-row.js';
@@ -29,6 +30,7 @@ export const labelTable: readonly LabelRow[] = [
   dependsOnLabel,
   strategyLabel,
   priorityLabel,
+  rollbackTargetLabel,
   volumePlacementLabel,
   volumeOverlapLabel,
   volumeLossLabel,

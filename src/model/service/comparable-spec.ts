@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import type protobuf from 'protobufjs';
 import { complete, messageType } from '../encoding/codec.js';
 import { exactFieldValue } from '../encoding/int64.js';
@@ -7,8 +8,8 @@ import { withEffectiveDefaults } from './spec-defaults.js';
 
 /** Fields whose presence matters even when they are empty: `Runtime` marks a config for the container's runtime. */
 const significantWhenEmpty: ReadonlySet<string> = new Set(['Runtime']);
-/** Fields that count only when a container is created: a running task need not be replaced for them. */
-const onlyForCreation: ReadonlySet<string> = new Set(['CreateMountpoint']);
+/** Fields that count only when a container is created, or not on Linux: a running task need not be replaced for them. */
+const onlyForCreation: ReadonlySet<string> = new Set(['CreateMountpoint', 'Consistency']);
 /** Lists that Docker's client sends in random order. */
 const unordered: ReadonlySet<string> = new Set(['Secrets', 'Configs']);
 
@@ -21,15 +22,24 @@ export function comparableTaskSpec(spec: TaskSpec): Record<string, unknown> {
   return withoutEmpty(messageType('TaskSpec'), TaskTemplate!);
 }
 
-/** A copy with all defaults, and with one spelling of the image's name. */
+/** A copy with all defaults, and with one spelling of the image's name, the paths of mounts and the lists of aliases. */
 export function normaliseServiceSpec(spec: ServiceSpec): ServiceSpec {
   const normalised = withEffectiveDefaults(spec);
   const { ContainerSpec: container, RestartPolicy: restart } = normalised.TaskTemplate!;
   restart!.MaxAttempts ??= 0;
   restart!.Window ??= 0;
   if (container) container.Image = normaliseImageName(container.Image);
+  for (const mount of container?.Mounts ?? []) {
+    mount.Target = cleanPath(mount.Target);
+    if (mount.Type === 'bind') mount.Source = cleanPath(mount.Source);
+  }
+  for (const network of normalised.TaskTemplate!.Networks) network.Aliases = [...new Set(network.Aliases)];
   return normalised;
 }
+
+/** As the engine reads it. A template may stand for several components, so `..` after one stays. */
+const cleanPath = (path: string): string =>
+  (/\{\{.*\.\./.test(path) ? path : posix.normalize(path)).replace(/(?<=.)\/$/, '');
 
 export const compareAsJSON = (a: unknown, b: unknown) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1);
 

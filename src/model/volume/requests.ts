@@ -7,7 +7,7 @@ import { isNamedVolume, requestedDriverOf, type VolumeDriver } from './storage.j
 
 /**
  * Whether a compose file says that the volume exists already. The API has no field for that: clients give the volumes of a stack its label, and
- * external ones options without labels. A mount that is added with a flag has no options, as a rule.
+ * external ones options without labels. A mount that an update adds has no options, or an empty driver.
  */
 export function isExternalVolume(mount: Mount, serviceLabels: Readonly<Record<string, string>>): boolean {
   const { VolumeOptions: options } = mount;

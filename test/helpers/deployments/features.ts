@@ -136,6 +136,7 @@ const labelUses: Readonly<Record<string, LabelUse>> = {
   'shoal.docker-socket': [['cluster', 'engine'], allKinds, { volumes: ['/var/run/docker.sock:/var/run/docker.sock'] }],
   'shoal.pull-policy': [['always', 'never', 'daily'], except('web')], // which may follow its image, and must pull then
   'shoal.image.follow': [['digest', 'off'], ['web']], // the others need a version in each image's tag
+  'shoal.job.run': [['on-change'], ['job']], // with the other value no deployment is without effect
   'shoal.post-start': [['touch /up', '[{"command":"chown app /data","user":"root"}]']],
   'shoal.pre-stop': [['sync', 'sleep 1']],
   'shoal.networks.shop_lan.ipv4-address': [['10.9.0.2#', '10.9.1.2#'], ['single']],

@@ -26,7 +26,7 @@ const states = ['assigned', 'preparing', 'ready', 'starting', 'running', 'comple
 const workerStep_ms = 100;
 const rounds_max = 5_000;
 
-/** The real API, store and controllers, with three nodes whose tasks do as they are told. Time passes only in `settle` and `live`. */
+/** The real API, store and controllers, with three nodes whose tasks do as they are told. Time passes only in `settle`, `live` and `pass`. */
 export class StackCluster {
   /** An hour after the generated schedules were due. */
   readonly clock = new ManualClock(Date.parse('2030-01-01T04:00:00Z'));
@@ -48,19 +48,30 @@ export class StackCluster {
       .digest('hex')}`;
   engine!: FakeEngine;
   readonly #random: Random;
-  readonly #schedule: ControllerSchedule;
+  #schedule!: ControllerSchedule;
 
-  constructor(seed: number, inputs: Partial<ControllerInputs> = {}) {
+  constructor(
+    seed: number,
+    private readonly inputs: Partial<ControllerInputs> = {},
+  ) {
     this.#random = seededRandom(seed);
     this.api = new ApiFixture({}, this.clock, seededRandom(-seed));
     this.store = this.api.backend.proposer.store;
+    this.changeLeader();
+  }
+
+  /** The controllers lose their memory. */
+  changeLeader(): void {
     const load = {
       of: (id: string): ServiceLoad => {
         const usage = [...this.store.tasksOfService(id)].map(({ ID }) => [ID, { cpus: 0, memory_bytes: 0 }] as const);
         return { ...this.load, usage: new Map(usage) };
       },
     };
-    this.#schedule = new ControllerSchedule(createControllers({ raftStatus: () => undefined, load, ...inputs }), true);
+    this.#schedule = new ControllerSchedule(
+      createControllers({ raftStatus: () => undefined, load, ...this.inputs }),
+      true,
+    );
   }
 
   get host(): string {
@@ -148,11 +159,16 @@ export class StackCluster {
 
   /** Lets some seconds pass, in which services are scaled and scheduled runs end. */
   live(seconds: number): void {
+    this.pass(seconds);
+    this.settle();
+  }
+
+  /** As `live`, without coming to rest afterwards. */
+  pass(seconds: number): void {
     for (const end = this.clock.now() + seconds * 1_000; this.clock.now() < end; ) {
       this.#plan(true);
       if (!this.#work(true)) this.clock.skip(1_000);
     }
-    this.settle();
   }
 
   #plan(withLoad: boolean): boolean {

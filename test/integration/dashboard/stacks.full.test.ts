@@ -78,13 +78,15 @@ describe('stacks in the dashboard', () => {
     await dialog().getByText('somebody', { exact: true }).waitFor();
     assert.equal(imageOf('blog_web'), 'web:1');
     await dialog().getByRole('button', { name: 'Deploy' }).click();
-    await page.getByRole('row', { name: /^2 .*updated web.*; removed cache/ }).waitFor();
+    await page.getByRole('row', { name: /^2 .*updated web.*; removed cache pending/ }).waitFor();
+    await page.getByRole('row', { name: /^1 .* superseded/ }).waitFor();
     assert.deepEqual([imageOf('blog_web'), imageOf('blog_cache')], ['web:2', undefined]);
   });
 
   it('are rolled back from their history, after its dry run', async () => {
     await page.getByRole('row', { name: /^1 / }).getByRole('button', { name: 'Roll back' }).click();
     await dialog().getByText('service blog_cache is created').waitFor();
+    await dialog().getByText('Deployment 1 was not seen to work').waitFor();
     assert.equal(imageOf('blog_web'), 'web:2');
     await dialog().getByRole('button', { name: 'Roll back' }).click();
     await page.getByRole('row', { name: /^3 .*alice back to 1: .*current/ }).waitFor();

@@ -29,6 +29,10 @@ const noBuildFlag = {
   ...booleanFlag('no-build', 'Build no image, even if it is missing'),
   isShoalOnly: true,
 };
+const runJobsFlag = {
+  ...booleanFlag('run-jobs', 'Run jobs without a schedule again, even if nothing has changed'),
+  isShoalOnly: true,
+};
 const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
 
 export const stackDeploy: CommandSpec = {
@@ -44,6 +48,7 @@ export const stackDeploy: CommandSpec = {
     pruneFlag,
     noProgressFlag,
     resolveImageFlag,
+    runJobsFlag,
     timeoutFlag,
   ],
   async run(context, values, [stack = '']) {
@@ -56,9 +61,10 @@ export const stackDeploy: CommandSpec = {
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
     project.notes.print(context, project.services);
     if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
-    await checkCluster(context, stack, plan);
+    const runsJobs = values.get(runJobsFlag);
+    await checkCluster(context, stack, plan, runsJobs);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
-    const options = { ...imageOptions, kept, built: present };
+    const options = { ...imageOptions, kept, runsJobs, built: present };
     const dryRun = values.get(dryRunFlag);
     if (dryRun !== undefined)
       return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);

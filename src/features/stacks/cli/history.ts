@@ -1,21 +1,24 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/output/list-format.js';
+import { oneLine } from '../../../cli/base/output/table.js';
 import { checkStackName } from '../../../compose/names.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { Deployment } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
-import { summaryOf } from '../history/summary.js';
+import { describeOutcome, isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
 import { getHistory } from './apply/send.js';
 
 const listingOf = (stack: string): ListFormat<ApiType<Deployment>> => ({
-  table: ['Number', 'Time', 'By', 'Changes'],
+  table: ['Number', 'Time', 'By', 'Changes', 'Outcome'],
   id: (deployment) => String(deployment.Number),
   columns: [
     { name: 'Number', header: 'NUMBER', value: (deployment) => String(deployment.Number) },
     { name: 'Time', header: 'TIME', value: ({ CreatedAt }) => shortTime(CreatedAt) },
     { name: 'By', header: 'BY', value: authorOf },
     { name: 'Changes', header: 'CHANGES', value: (deployment) => summaryOf(stack, deployment) },
+    { name: 'Outcome', header: 'OUTCOME', value: (deployment) => oneLine(describeOutcome(deployment)) },
+    { name: 'State', header: 'STATE', value: outcomeStateOf },
   ],
 });
 
@@ -33,17 +36,18 @@ export const stackHistory: CommandSpec = {
   async run(context, values, [stack = '']) {
     checkStackName(stack);
     const { Deployments = [], ChangedServices = [] } = await getHistory(context, stack);
-    const last = Deployments.at(-1);
-    if (last === undefined) {
+    if (Deployments.length === 0) {
       throw new CliError(
         `no deployment of a stack ${stack} is recorded. Those by "docker stack deploy" are not, nor any before all managers run shoal 0.3.0 or newer`,
       );
     }
     context.out.write(await formatList(listingOf(stack), Deployments, values));
-    if (ChangedServices.length === 0) return;
+    const last = Deployments.findLast((one) => !isImageUpdate(one));
+    if (last === undefined || ChangedServices.length === 0) return;
     context.err.write(
-      `Changed since, as by "docker stack deploy", "service update" or the rollback of a failed update: ${ChangedServices.join(', ')}\n` +
-        `To undo that: shoal stack rollback --to ${last.Number} ${stack}\n`,
+      `Changed since, as by "docker stack deploy", "service update" or the rollback of a failed update: ${ChangedServices.join(', ')}\n`,
     );
+    if (outcomeStateOf(last) !== 'failed')
+      context.err.write(`To undo that: shoal stack rollback --to ${last.Number} ${stack}\n`);
   },
 };

@@ -1,6 +1,7 @@
 import { silenceWarnings } from '../../../api/services/image-pins.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
+import { deploymentLabels, isUnscheduledJob } from '../labels.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
 import { inOrderOfHandovers, releasePorts } from './handovers.js';
@@ -19,6 +20,11 @@ export interface WantedStack {
   resolvesImages: boolean;
   /** The number of the deployment that had it; 0 if it is no rollback. */
   rollsBackTo: number;
+  /** Of a rollback to an automatic image update: the names of its services. */
+  restoredImages?: readonly string[];
+  /** Jobs run again even if nothing changes. */
+  runsJobs?: boolean;
+  warnings?: string[];
 }
 
 /**
@@ -32,8 +38,15 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
   const decided: Rehearsed = { steps: [], operations: [] };
   for (const { steps, operations } of all) {
     const step = steps[0]!;
-    const isRun = step.Action === 'none' && mayRunAgain(rehearsal.before, step.ID, changesAnything);
-    decided.steps.push(isRun ? { ...step, Action: 'update' } : step, ...steps.slice(1));
+    const unchanged = step.Action === 'none' ? rehearsal.before.get('Service', step.ID) : undefined;
+    const isPlainJob = unchanged !== undefined && isUnscheduledJob(unchanged.Spec!);
+    const isAskedFor =
+      isPlainJob && (wanted.runsJobs || deploymentLabels.jobRun.read(unchanged.Spec!.Labels) === 'always');
+    const isRun = unchanged !== undefined && (isAskedFor || mayRunAgain(rehearsal.before, step.ID, changesAnything));
+    decided.steps.push(
+      isRun ? { ...step, Action: 'update' } : { ...step, IsSkippedJob: isPlainJob },
+      ...steps.slice(1),
+    );
     decided.operations.push(...(step.Action !== 'none' || isRun ? operations : checksOf(rehearsal, step)));
   }
   // They are about all services, and follow the last one.

@@ -39,6 +39,7 @@ export async function deployStack(
     services: Services.map((one) => withKnownImage(one, view.byName('Service', one.Spec!.Name), ResolveImages)),
     keptServices: Prune ? Kept : undefined,
     resolvesImages: ResolveImages,
+    runsJobs: request.RunJobs,
     rollsBackTo: 0,
   }));
 }

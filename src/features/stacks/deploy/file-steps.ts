@@ -1,9 +1,10 @@
 import { requireManager } from '../../../api/http/request-context.js';
-import { hasVersions, retireVersion } from '../../../api/objects/file-versions.js';
+import { retireVersion } from '../../../api/objects/file-versions.js';
 import { propose } from '../../../api/objects/propose.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import { hasVersions } from '../../../model/service/stack-label.js';
 import type { Config, ConfigSpec, DeployStep, OperationInit, Secret, SecretSpec } from '../../../model/types.js';
 import { answerInner } from './inner-request.js';
 import { fileChanges } from './object-changes.js';

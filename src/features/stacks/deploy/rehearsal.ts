@@ -58,7 +58,7 @@ export class Rehearsal {
   }
 
   /** Starts an attempt. `restored`: the services of a rollback, which get the images that their names stood for then. */
-  begin(view: View, restored: readonly StackService[] | undefined): void {
+  begin(view: View, restored: readonly StackService[] | undefined, restoredImages: readonly string[] = []): void {
     // Other stacks take up names, ports and room, also for a caller who does not see them.
     this.before = Store.copyOf(wholeView(view));
     const store = Store.copyOf(this.before);
@@ -86,7 +86,7 @@ export class Rehearsal {
     });
     this.api = {
       ...this.#real,
-      isRestoring: !!restored,
+      stackRollback: restored && { restoredImages },
       backend: restrictBackend(backend, this.context.caller, silentLog),
     };
   }

@@ -10,7 +10,8 @@ import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../
 import { fail } from '../../../model/validate/check.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import type { View } from '../../../store/view.js';
-import { deploymentsOf, HistoryWriter } from '../history/deployments.js';
+import { recordDeployment } from '../history/deployments.js';
+import { deploymentsOf } from '../history/entries.js';
 import { sizeRefusal } from '../limits.js';
 import { decideSteps, type WantedStack } from './decide.js';
 import { previewSteps } from './preview.js';
@@ -30,7 +31,12 @@ export async function transact(
   api: Api,
   context: RequestContext,
   stack: string,
-  { RequestID, User, Fingerprint: agreed }: Pick<DeployRequest, 'RequestID' | 'User' | 'Fingerprint'>,
+  {
+    RequestID,
+    User,
+    Fingerprint: agreed,
+    WithoutPreview,
+  }: Pick<DeployRequest, 'RequestID' | 'User' | 'Fingerprint'> & { WithoutPreview?: boolean },
   wantedIn: (view: View) => WantedStack,
 ): Promise<DeployResult> {
   for (const [field, text] of Object.entries({ RequestID, User })) checkShortText(field, text);
@@ -42,20 +48,25 @@ export async function transact(
     const applied = deploymentsOf(view, stack).find((one) => RequestID !== '' && one.RequestID === RequestID);
     if (applied !== undefined && !isDryRun(context)) return complete('DeployResult', applied);
     const wanted = wantedIn(view);
-    rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services);
-    const history = new HistoryWriter(rehearsal, stack, api.random);
+    rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted.restoredImages);
     const decided = await decideSteps(rehearsal, stack, wanted);
     const Fingerprint = fingerprintOf(decided.steps);
     if (agreed !== '' && agreed !== Fingerprint)
       throw new ShoalError('conflict', `nothing of stack ${stack} was deployed: it has changed since the dry run`);
-    const result = { Number: 0, RolledBackTo: wanted.rollsBackTo, Steps: decided.steps };
+    const result = {
+      Number: 0,
+      RolledBackTo: wanted.rollsBackTo,
+      Steps: decided.steps,
+      Warnings: wanted.warnings ?? [],
+    };
     let operations: OperationInit[] = [];
     if (decided.steps.some(({ Action }) => Action !== 'none')) {
-      const entry = history.add({ ...result, RequestID, Author });
+      const entry = recordDeployment(rehearsal, stack, { ...result, RequestID, Author });
       operations = asOneTransaction([...decided.operations, ...entry.operations]);
       checkDeploymentSize(stack, encodeTransaction({ Operations: operations }).length + envelope_bytes);
       result.Number = entry.number;
     }
+    if (isDryRun(context) && WithoutPreview) return { ...result, Fingerprint };
     if (isDryRun(context))
       return { ...result, Fingerprint, Steps: await previewSteps(api, rehearsal, operations, result.Steps) };
     if (operations.length === 0) return complete('DeployResult', result);

@@ -5,6 +5,18 @@ import type { Deployment } from '../../../model/types.js';
 const names_max = 8;
 const doneWords = { create: 'created', update: 'updated', replace: 'replaced', remove: 'removed' };
 
+export const automaticAuthor = { Kind: 'automatic', Name: 'image update', User: '' };
+
+export const isImageUpdate = ({ Author }: Deployment | ApiType<Deployment>): boolean =>
+  Author?.Kind === automaticAuthor.Kind;
+
+export const outcomeStateOf = ({ Outcome }: Deployment | ApiType<Deployment>): string => Outcome?.State ?? 'unknown';
+
+/** Such as `failed (shop_web.1 failed with exit code 1)`. */
+export function describeOutcome(entry: Deployment | ApiType<Deployment>): string {
+  return `${outcomeStateOf(entry)}${entry.Outcome?.Message ? ` (${entry.Outcome.Message})` : ''}`;
+}
+
 /** Such as `back to 3: updated secret key, web (shop:2); removed old`. */
 export function summaryOf(stack: string, { Author, RolledBackTo, Steps = [] }: ApiType<Deployment>): string {
   if (!Author) return 'as the first recorded deployment found it';

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { Section } from '../../../dashboard/components/page.js';
+import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { Table } from '../../../dashboard/components/table.js';
 import { DayAndTime } from '../../../dashboard/components/time.js';
 import { requestJSON } from '../../../dashboard/data/api.js';
@@ -8,11 +9,15 @@ import { useCluster } from '../../../dashboard/data/live-connection.js';
 import { mayAct } from '../../../dashboard/data/session.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { Deployment, StackHistory } from '../../../model/types.js';
-import { summaryOf } from '../history/summary.js';
+import { isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
 import { deployingRole, stackPath, type TriedChange, tryChange } from './requests.js';
 import { StepsDialog } from './steps-dialog.js';
 
 type ShownDeployment = ApiType<Deployment>;
+
+const tones: Readonly<Record<string, Tone>> = { succeeded: 'good', pending: 'busy', failed: 'bad' };
+/** Outcomes are not part of the live data. */
+const refresh_ms = 3_000;
 
 /** A stack's last deployments, each with the way back to it. */
 export function History({ stack }: { stack: string }) {
@@ -28,8 +33,11 @@ export function History({ stack }: { stack: string }) {
       (error: Error) => setProblem(error.message),
     );
   };
+  const current = deployments.findLast(
+    (one) => !isImageUpdate(one) || !['failed', 'superseded'].includes(outcomeStateOf(one)),
+  );
   const rollback = (deployment: ShownDeployment) =>
-    deployment === deployments.at(-1) && changed.length === 0 ? (
+    deployment === current && changed.length === 0 ? (
       <span class="muted">current</span>
     ) : (
       <button type="button" class="small" onClick={() => tryRollback(deployment.Number ?? 0)}>
@@ -51,6 +59,7 @@ export function History({ stack }: { stack: string }) {
           { title: 'When', isSecondary: true, render: ({ CreatedAt = '' }) => <DayAndTime time={CreatedAt} /> },
           { title: 'Who', isSecondary: true, render: authorOf },
           { title: 'What', isWide: true, render: (deployment) => <Summary stack={stack} deployment={deployment} /> },
+          { title: 'Outcome', render: (deployment) => <Outcome deployment={deployment} /> },
           { title: '', isHidden: !mayAct(deployingRole), render: rollback },
         ]}
       />
@@ -70,7 +79,7 @@ export function History({ stack }: { stack: string }) {
   );
 }
 
-/** Read anew whenever an object of the stack changes. */
+/** Read anew whenever an object of the stack changes, and at intervals. */
 function useHistory(stack: string): ApiType<StackHistory> | undefined {
   const cluster = useCluster();
   const ofStack = (row: { stack?: string }) => row.stack === stack;
@@ -86,18 +95,29 @@ function useHistory(stack: string): ApiType<StackHistory> | undefined {
   const [history, setHistory] = useState<ApiType<StackHistory>>();
   useEffect(() => {
     let isOutdated = false;
-    requestJSON<ApiType<StackHistory>>('GET', stackPath(stack, 'history')).then(
-      (loaded) => !isOutdated && setHistory(loaded),
-      () => undefined, // the connection's state is shown by the frame of the page
-    );
+    const load = () =>
+      requestJSON<ApiType<StackHistory>>('GET', stackPath(stack, 'history')).then(
+        (loaded) => !isOutdated && setHistory(loaded),
+        () => undefined, // the connection's state is shown by the frame of the page
+      );
+    void load();
+    const timer = setInterval(() => document.hidden || load(), refresh_ms);
     return () => {
+      clearInterval(timer);
       isOutdated = true;
     };
   }, [stack, state]);
   return history;
 }
 
-function authorOf({ Author }: ShownDeployment): string {
+function Outcome({ deployment }: { deployment: ShownDeployment }) {
+  const state = outcomeStateOf(deployment);
+  return <Status tone={tones[state] ?? 'idle'}>{state}</Status>;
+}
+
+function authorOf(deployment: ShownDeployment): string {
+  const { Author } = deployment;
+  if (isImageUpdate(deployment)) return 'automatic image update';
   if (!Author) return '';
   const { Kind = '', Name = '', User } = Author;
   return User ? `${User} (${actorText({ Kind, Name })})` : actorText({ Kind, Name });
@@ -113,6 +133,7 @@ function Summary({ stack, deployment }: { stack: string; deployment: ShownDeploy
         <DayAndTime time={CreatedAt} /> {authorOf(deployment)}
       </span>
       {text}
+      {deployment.Outcome?.Message && <span class="stack-cause muted">{deployment.Outcome.Message}</span>}
     </span>
   );
 }

@@ -2,7 +2,7 @@ import { request, requestJSON } from '../../../dashboard/data/api.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { DeployResult } from '../../../model/types.js';
 
-export type ShownResult = ApiType<DeployResult> & { Warnings?: string[] };
+export type ShownResult = ApiType<DeployResult>;
 
 export const deployingRole = 'operate';
 

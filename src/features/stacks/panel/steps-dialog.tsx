@@ -5,6 +5,7 @@ import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { ApiError } from '../../../dashboard/data/api.js';
 import { PreviewDetails } from '../../../dashboard/service/changes/preview-details.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
+import { deploymentLabels } from '../labels.js';
 import type { ShownResult, TriedChange } from './requests.js';
 
 type ShownStep = NonNullable<ShownResult['Steps']>[number];
@@ -58,6 +59,7 @@ export function StepsDialog(props: {
   };
   const isQuiet = ({ Action, Warnings = [] }: ShownStep) => Action === 'none' && Warnings.length === 0;
   const unchanged = steps.filter(isQuiet).map(({ Name }) => Name);
+  const skippedJobs = steps.filter(({ IsSkippedJob }) => IsSkippedJob).map(({ Name }) => Name);
   const changesAnything = steps.some(isChange);
   const buttons = (
     <>
@@ -83,6 +85,12 @@ export function StepsDialog(props: {
           </p>
         ))}
         {!changesAnything && <p>Nothing would change.</p>}
+        {skippedJobs.length > 0 && (
+          <p class="muted">
+            Skipped jobs: {skippedJobs.join(', ')}. With the label {deploymentLabels.jobRun.name}=always, a job runs
+            with every deployment.
+          </p>
+        )}
         {steps.map((step) => !isQuiet(step) && <Step key={`${step.Kind} ${step.Name}`} step={step} />)}
         {changesAnything && unchanged.length > 0 && <p class="muted">Unchanged: {unchanged.join(', ')}</p>}
       </div>

@@ -22,6 +22,7 @@ export async function deployText(api: Api, context: RequestContext): Promise<voi
     User: body.string('User'),
     Fingerprint: body.string('Fingerprint'),
     Prune: body.boolean('Prune'),
+    RunJobs: body.boolean('RunJobs'),
   };
   const read = await readPasted({ stack, compose, variables }, api.clock, context.closed);
   const request = { ...fromJSON('DeployRequest', parseJSON(read.request)), ...options };

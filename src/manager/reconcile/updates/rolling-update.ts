@@ -20,6 +20,7 @@ import { explainListenTimeout, hasListenTimedOut } from './listen-timeout.js';
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
 import { mixedImages } from './mixed-images.js';
 import { forceUpdateOf, hasUntriedUpdate, withForceUpdate } from './own-changes.js';
+import { updatesByRestart } from './update-by-restart.js';
 
 /**
  * Rolling updates and rollbacks. `advanceUpdate` replaces outdated slots, as many at a time as the policy's parallelism allows;
@@ -134,7 +135,7 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
   const outdated = [...reconciler.slots.values()].filter((slot) => isSlotOutdated(reconciler, slot));
   const started = isUpdating(reconciler.service.UpdateStatus);
   const awaitsCanaries = openCanariesOf(reconciler.service) !== undefined;
-  if (outdated.length === 0 && !started && !awaitsCanaries) return;
+  if (outdated.length === 0 && !started && !awaitsCanaries && !updatesByRestart(reconciler)) return;
   if (!started) {
     if (!reconciler.plan.mayWriteService()) return;
     startUpdate(reconciler);

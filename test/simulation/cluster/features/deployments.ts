@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isImageUpdate } from '../../../../src/features/stacks/history/summary.js';
 import type { Service } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import type { World } from '../../world.js';
@@ -12,6 +13,9 @@ interface Write {
   before: Service | undefined;
   after: Service | undefined;
 }
+
+const deploymentsOfUsers = (view: View) =>
+  [...view.list('Deployment')].filter((one) => !isImageUpdate(one)).sort((a, b) => a.Number - b.Number);
 
 /** What compose.md promises of deployments, and of deploying again. */
 export class Deployments {
@@ -56,7 +60,7 @@ export class Deployments {
 
   /** Checks the rollback that `rollBack` makes to one of the deployments that are kept. */
   checkRollback(world: World, view: () => View, rollBack: (to: number) => Promise<CommandResult>): Promise<void> {
-    const { Number: to } = world.pick([...view().list('Deployment')])!;
+    const { Number: to } = world.pick(deploymentsOfUsers(view()))!;
     return this.checkTransaction(view, this.history.get(to)!, () => rollBack(to));
   }
 
@@ -85,6 +89,8 @@ export class Deployments {
         `${name} breaks "compose: a deployment gives each service its version": ${had[0]}, not ${version}`,
       );
     }
+    for (const { Number: number, Outcome } of deploymentsOfUsers(view()).slice(0, -1))
+      assert.notEqual(Outcome?.State, 'pending', `deployment ${number} breaks "compose: the leader records outcomes"`);
     for (const { Number: number } of view().list('Deployment'))
       if (!this.history.has(number)) this.history.set(number, versions);
   }

@@ -56,9 +56,9 @@ describe('the history of a stack', () => {
         .split('\n')
         .map((line) => line.replace(/ {2,}/g, ' | ')),
       [
-        'NUMBER | TIME | BY | CHANGES',
-        '1 | THEN | ada@node1 | created network default, secret key, web (web:1), old (old:latest)',
-        '2 | THEN | ada@node1 | updated web (web:2); removed old',
+        'NUMBER | TIME | BY | CHANGES | OUTCOME',
+        '1 | THEN | ada@node1 | created network default, secret key, web (web:1), old (old:latest) | succeeded',
+        '2 | THEN | ada@node1 | updated web (web:2); removed old | succeeded',
         '',
       ],
     );
@@ -228,7 +228,10 @@ describe('the history of a stack', () => {
     const onSleep = () => cluster.settle();
     const { code, out, err } = await cli(cluster, ['stack', 'rollback', 'shop'], { onSleep });
     assert.deepEqual([code, err, tag()], [0, '', 'web:1']);
-    assert.match(out, /^Rolling back stack shop to deployment 1\nUpdating service shop_web/);
+    assert.match(
+      out,
+      /^Rolling back stack shop to deployment 1\nImage of shop_web: broken:1 -> web:1\nUpdating service shop_web/,
+    );
     const again = await cli(cluster, ['stack', 'rollback', 'shop'], { onSleep });
     assert.equal(again.code, 1, 'it waits for the services, as a deployment does');
   });

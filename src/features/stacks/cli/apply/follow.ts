@@ -2,6 +2,7 @@ import { booleanFlag, type FlagValues, valueFlag } from '../../../../cli/base/co
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { parseDuration } from '../../../../cli/base/output/units.js';
 import type { DeployResult, DeployStep } from '../../../../model/api-types.js';
+import { deploymentLabels } from '../../labels.js';
 import { waitForStack } from './wait.js';
 
 export const noProgressFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
@@ -33,6 +34,11 @@ export async function followDeployment(
 ): Promise<void> {
   for (const step of Steps) {
     context.out.write(describeStep(step, Boolean(RolledBackTo)));
+    if (step.IsSkippedJob) {
+      context.out.write(
+        `Skipping job ${step.Name}: nothing has changed. To run it again, deploy with --run-jobs, or give it the label ${deploymentLabels.jobRun}=always\n`,
+      );
+    }
     for (const warning of step.Warnings ?? []) context.err.write(`${warning}\n`);
   }
   if (values.get(detachFlag)) return;

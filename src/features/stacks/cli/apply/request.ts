@@ -18,6 +18,7 @@ export interface ImageOptions {
 export interface DeployOptions extends ImageOptions {
   /** With pruning, the names of the services that stay. */
   kept: string[] | undefined;
+  runsJobs?: boolean | undefined;
 }
 
 /** The request for a plan, with what only the client has: built images, registry logins, and the digests that those lead to. Completes the plan's services. */
@@ -25,7 +26,7 @@ export async function completeRequest(
   context: CommandContext,
   stack: string,
   plan: StackPlan,
-  { resolve, withAuth, built, kept }: DeployOptions,
+  { resolve, withAuth, built, kept, runsJobs }: DeployOptions,
 ): Promise<DeployRequest> {
   let deployed: ReturnType<typeof getStackServices> | undefined;
   /** The service's image in the cluster, if the file named it the same way last time. */
@@ -39,6 +40,7 @@ export async function completeRequest(
     ...deployRequestOf(plan),
     Prune: kept !== undefined,
     Kept: kept,
+    RunJobs: runsJobs,
     ResolveImages: resolve === 'always',
   };
   for (const service of request.Services ?? []) {

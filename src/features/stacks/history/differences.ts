@@ -1,0 +1,26 @@
+import { isDeepStrictEqual } from 'node:util';
+import { complete } from '../../../model/encoding/codec.js';
+import type { PreviewChange, StackContent } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { serviceChanges } from '../deploy/object-changes.js';
+
+/** The names of the services that only one of the two has, or that have a change which `counts`. Forced updates and logins never do. */
+export function differingServices(
+  view: View,
+  contents: readonly [StackContent, StackContent],
+  counts: (change: PreviewChange, service: string) => boolean = () => true,
+): string[] {
+  const [earlier, later] = contents.map(({ Services }) => new Map(Services.map(({ Spec }) => [Spec!.Name, Spec])));
+  return [...new Set([...earlier!.keys(), ...later!.keys()])].filter((name) => {
+    const [was, is] = [earlier!.get(name), later!.get(name)];
+    if (!was || !is) return true;
+    const changes = serviceChanges(view, complete('Service', { Spec: was }), complete('Service', { Spec: is }));
+    return changes.some((change) => change.Field !== 'TaskTemplate.ForceUpdate' && counts(change, name));
+  });
+}
+
+/** One that only ran a job again, or tried a failed update once more, is nothing to go back to. */
+export function contentsDiffer(view: View, one: StackContent, other: StackContent): boolean {
+  const hasSameFiles = isDeepStrictEqual([one.Secrets, one.Configs], [other.Secrets, other.Configs]);
+  return !hasSameFiles || differingServices(view, [one, other]).length > 0;
+}

@@ -1,0 +1,55 @@
+import { complete } from '../../../model/encoding/codec.js';
+import { newID } from '../../../model/ids.js';
+import type { Random } from '../../../model/random.js';
+import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
+import { hasVersions, stackLabel } from '../../../model/service/stack-label.js';
+import type {
+  Deployment,
+  NetworkAttachmentConfig,
+  OperationInit,
+  ServiceSpec,
+  StackContent,
+} from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { objectsOfStack } from '../stack-objects.js';
+
+/** Of users' deployments, and of automatic image updates besides. */
+export const entries_max = 10;
+
+/** The oldest first. */
+export function deploymentsOf(view: View, stack: string): Deployment[] {
+  return objectsOfStack(view, 'Deployment', stack).sort((a, b) => a.Number - b.Number);
+}
+
+/** The next entry of the stack's history. */
+export function newEntry(view: View, stack: string, random: Random, fields: Partial<Deployment>): Deployment {
+  const number = (deploymentsOf(view, stack).at(-1)?.Number ?? 0) + 1;
+  const Spec = { Name: `${stack}/${number}`, Labels: { [stackLabel]: stack } };
+  const Outcome = { State: 'pending' };
+  return complete('Deployment', { ...fields, ID: newID(random), Spec, Number: number, Outcome });
+}
+
+export const removeEntry = ({ ID }: Deployment): OperationInit => ({ Action: 'remove', Kind: 'Deployment', ID });
+
+export function contentOf(view: View, stack: string, services = objectsOfStack(view, 'Service', stack)): StackContent {
+  const filesOf = (kind: 'Secret' | 'Config') =>
+    objectsOfStack(view, kind, stack)
+      .filter(hasVersions)
+      .map(({ ID, Spec }) => ({ ID, Name: Spec!.Name, Labels: Spec!.Labels }));
+  const Services = services.map(({ Spec, RegistryAuth }) => ({
+    Spec: withNetworkNames(view, Spec!),
+    RegistryAuth,
+    IsImageLocal: false,
+  }));
+  const Networks = objectsOfStack(view, 'Network', stack).map(({ Spec }) => Spec!);
+  return { Networks, Secrets: filesOf('Secret'), Configs: filesOf('Config'), Services };
+}
+
+/** A copy with the names of its networks. */
+export function withNetworkNames(view: View, stored: ServiceSpec): ServiceSpec {
+  const spec = complete('ServiceSpec', stored);
+  for (const attachment of networkAttachmentsOf(spec) as NetworkAttachmentConfig[]) {
+    attachment.Target = view.get('Network', attachment.Target)?.Spec?.Name ?? attachment.Target;
+  }
+  return spec;
+}

@@ -1,0 +1,114 @@
+import { isDeepStrictEqual } from 'node:util';
+import { earliestOf } from '../../../manager/reconcile/plan/plan.js';
+import { hasUntriedUpdate } from '../../../manager/reconcile/updates/own-changes.js';
+import { differenceBetween } from '../../../manager/reconcile/updates/spec-match.js';
+import { judgeRollout } from '../../../manager/status/judge-service.js';
+import type { JudgedService } from '../../../manager/status/judgement.js';
+import { judgeSpec, probation_ms, type SpecOutcome, updateFailureOf } from '../../../manager/status/spec-outcome.js';
+import { isOwnImageUpdate } from '../../../model/service/image-following.js';
+import { scheduleOf } from '../../../model/service/schedule.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import type { Deployment, DeploymentOutcome, Service, ServiceSpec } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { withNetworkNames } from './entries.js';
+import { isImageUpdate, outcomeStateOf } from './summary.js';
+
+// An outcome follows from the stored one and from the services and tasks of now, so a new leader continues where the last one stopped.
+
+/** What a service can say of a deployment. The first that any says counts. */
+const states = ['failed', 'superseded', 'pending', 'unknown', 'succeeded'] as const;
+type Finding = Omit<SpecOutcome, 'state'> & { state: (typeof states)[number] };
+
+const isUndecided = (entry: Deployment) => ['pending', 'unknown'].includes(outcomeStateOf(entry));
+
+/** Whether the outcome of an image update, or of a stack's latest deployment, can still change. */
+export function isOutcomeOpen(entry: Deployment, now_ms: number): boolean {
+  if (entry.Outcome === null) return false;
+  if (entry.Outcome.State === 'succeeded') return now_ms - Date.parse(entry.CreatedAt) < probation_ms;
+  return isUndecided(entry) || !isImageUpdate(entry);
+}
+
+/** The specs that decide an outcome: as for the waiting command, also those that a deployment left unchanged. */
+export function judgedSpecsOf({ Author, Steps, Content }: Deployment): ServiceSpec[] {
+  const names = new Set(Steps.filter(({ Kind }) => Kind === 'service').map(({ Name }) => Name));
+  return Content!.Services.map(({ Spec }) => Spec!).filter(({ Name }) => Author === null || names.has(Name));
+}
+
+/** Of an entry whose outcome is open. `changesAt_ms`: when to look again even if nothing changes. */
+export function judgeDeployment(
+  view: View,
+  entry: Deployment,
+  now_ms: number,
+): { outcome: DeploymentOutcome; changesAt_ms: number | undefined } {
+  const findings = judgedSpecsOf(entry).map((spec) => ({
+    name: spec.Name,
+    ...judgeRecordedSpec(view, entry, spec, now_ms),
+  }));
+  const [worst] = findings.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
+  const { state: State = 'succeeded', name = '', message = '' } = worst ?? {};
+  const Message = message === '' || message.startsWith(name) ? message : `${name}: ${message}`;
+  const isNews = State !== outcomeStateOf(entry) && (isUndecided(entry) || State === 'failed' || State === 'succeeded');
+  return {
+    outcome: isNews ? { State, Message } : entry.Outcome!,
+    changesAt_ms: earliestOf(findings.flatMap(({ changesAt_ms }) => changesAt_ms ?? [])),
+  };
+}
+
+/** The outcome that a deployment keeps when the next one follows it. */
+export function finalOutcome(view: View, entry: Deployment, now_ms: number): DeploymentOutcome | null {
+  const outcome = isOutcomeOpen(entry, now_ms) ? judgeDeployment(view, entry, now_ms).outcome : entry.Outcome;
+  return outcome?.State === 'pending' ? { State: entry.Author ? 'superseded' : 'unknown', Message: '' } : outcome;
+}
+
+function judgeRecordedSpec(view: View, entry: Deployment, spec: ServiceSpec, now_ms: number): Finding {
+  const service = view.byName('Service', spec.Name);
+  if (service === undefined || stackOf(service) !== stackOf(entry))
+    return { state: 'superseded', message: `${spec.Name} was removed` };
+  const of = { view, service, now_ms };
+  const hasImage = imageOf(service.Spec!) === imageOf(spec);
+  if (!(isImageUpdate(entry) ? hasImage : hasRecordedSpec(view, service, spec))) {
+    // Only the leader's rollback leaves no previous spec.
+    const isRolledBack = service.UpdateStatus?.State.startsWith('rollback') && service.PreviousSpec === null;
+    if (isRolledBack && isUndecided(entry))
+      return { state: 'failed', message: `${spec.Name} was rolled back: ${updateFailureOf(of)}` };
+    return { state: 'superseded', message: `${spec.Name} was changed in another way` };
+  }
+  const finding = scheduleOf(service)
+    ? judgeRuns(of, entry)
+    : isIdleAndUntried(service)
+      ? untried(service)
+      : judgeSpec(of);
+  // Image updates and deployments are not blamed for each other.
+  const isOthersFault = isImageUpdate(entry) ? !isOwnImageUpdate(service) : !hasImage;
+  return finding.state === 'failed' && isOthersFault ? { ...finding, state: 'pending', message: '' } : finding;
+}
+
+const imageOf = ({ TaskTemplate }: ServiceSpec) => TaskTemplate?.ContainerSpec?.Image;
+
+/** Apart from scaling, restarts, and automatic image updates. */
+function hasRecordedSpec(view: View, service: Service, recorded: ServiceSpec): boolean {
+  const present = withNetworkNames(view, service.Spec!);
+  const [was, is] = [recorded.TaskTemplate!, present.TaskTemplate!];
+  is.ForceUpdate = was.ForceUpdate;
+  if (service.FollowedImage?.TakenAt) {
+    is.ContainerSpec!.Image = was.ContainerSpec!.Image;
+    is.ImagePin = was.ImagePin;
+  }
+  const reach = ({ Labels, EndpointSpec }: ServiceSpec) => [{ ...Labels }, EndpointSpec?.Ports ?? []];
+  return differenceBetween(was, is, false) === 'none' && isDeepStrictEqual(reach(present), reach(recorded));
+}
+
+const untried = ({ Spec }: Service): Finding => ({ state: 'unknown', message: `${Spec?.Name} has not run yet` });
+
+const isIdleAndUntried = (service: Service) =>
+  service.ScaleStatus !== null && service.Spec?.Mode?.Replicated?.Replicas === 0 && hasUntriedUpdate(service);
+
+/** The runs of a scheduled job say something only about the deployment that changed it. */
+function judgeRuns(of: JudgedService, { Steps, CreatedAt }: Deployment): Finding {
+  if (!Steps.some(({ ID, Action }) => ID === of.service.ID && Action !== 'none')) return { state: 'succeeded' };
+  const runs =
+    judgeRollout(of).Runs?.filter(({ StartedAt = '' }) => Date.parse(StartedAt) >= Date.parse(CreatedAt)) ?? [];
+  if (runs.some(({ State }) => State === 'complete')) return { state: 'succeeded' };
+  const failed = runs.find(({ State }) => State === 'failed');
+  return failed ? { state: 'failed', message: failed.Message || 'its run has failed' } : untried(of.service);
+}

@@ -1,0 +1,82 @@
+import { wholeView } from '../../../api/access/visible-view.js';
+import { ShoalError } from '../../../model/errors.js';
+import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
+import { rollbackTargetLabel } from '../../../model/service/rollback-target-label.js';
+import type { Deployment } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { contentsDiffer } from './differences.js';
+import { deploymentsOf } from './entries.js';
+import { describeOutcome, isImageUpdate, outcomeStateOf } from './summary.js';
+
+/** The oldest first, without automatic image updates. */
+export const userDeploymentsOf = (view: View, stack: string): Deployment[] =>
+  deploymentsOf(view, stack).filter((one) => !isImageUpdate(one));
+
+/** Those that differ from the last one, the newest first. Comparing large stacks is slow, so it ends at the first that may have worked. */
+export function rollbackCandidates(view: View, deployments: readonly Deployment[]): Deployment[] {
+  const [last, ...earlier] = deployments.toReversed();
+  const candidates: Deployment[] = [];
+  for (const one of earlier) {
+    if (!contentsDiffer(view, one.Content!, last!.Content!)) continue;
+    candidates.push(one);
+    if (mayHaveWorked(one)) break;
+  }
+  return candidates;
+}
+
+const mayHaveWorked = (entry: Deployment) => ['succeeded', 'unknown'].includes(outcomeStateOf(entry));
+const hasFailed = (entry: Deployment) => outcomeStateOf(entry) === 'failed';
+
+/** A superseded deployment is the last resort. */
+export const lastWorking = (candidates: readonly Deployment[]): Deployment | undefined =>
+  candidates.find(mayHaveWorked) ?? candidates.find((one) => !hasFailed(one));
+
+/** The deployment with this number, or for 0 the default one. Throws `ShoalError` if there is none. */
+export function chooseRollbackTarget(
+  view: View,
+  stack: string,
+  number: number,
+): { target: Deployment; warnings: string[] } {
+  if (!isEnabled('stack-history', view.cluster())) {
+    const version = versionOfLevel(levelOf('stack-history'));
+    throw new ShoalError(
+      'failed-precondition',
+      `stacks have no history before all managers run shoal ${version} or newer`,
+    );
+  }
+  const all = deploymentsOf(view, stack);
+  if (all.length === 0) throw new ShoalError('not-found', `no deployment of a stack ${stack} is recorded`);
+  const candidates =
+    number === 0
+      ? rollbackCandidates(view, userDeploymentsOf(view, stack))
+      : all.filter((one) => one.Number === number);
+  const [previous] = candidates;
+  if (previous === undefined) {
+    const missing = number === 0 ? `earlier deployment that differs from the last one` : `deployment ${number}`;
+    throw new ShoalError('not-found', `stack ${stack} has no ${missing}: its history has ${describeNumbers(all)}`);
+  }
+  const command = (to: Deployment) => `shoal stack rollback --to ${to.Number} ${stack}`;
+  const working = lastWorking(candidates);
+  const skipsFailed = number === 0 && clusterSetting(rollbackTargetLabel, wholeView(view).cluster()) === 'working';
+  const target = skipsFailed ? working : previous;
+  if (target === undefined) {
+    throw new ShoalError(
+      'failed-precondition',
+      `every earlier deployment of stack ${stack} that differs from the last one has failed. To deploy the newest of them anyway: ${command(previous)}`,
+    );
+  }
+  const skipped = candidates.slice(0, candidates.indexOf(target));
+  const warnings = skipped.map((one) => `Skipping deployment ${one.Number}: ${describeOutcome(one)}`);
+  if (outcomeStateOf(target) !== 'succeeded')
+    warnings.push(`Deployment ${target.Number} was not seen to work. Its outcome: ${describeOutcome(target)}`);
+  if (hasFailed(target) && working) warnings.push(`To skip failed deployments: ${command(working)}`);
+  return { target, warnings };
+}
+
+function describeNumbers(all: readonly Deployment[]): string {
+  const numbers = all.map((one) => one.Number);
+  const [first, last] = [numbers[0]!, numbers.at(-1)!];
+  if (first === last) return `only ${last}`;
+  return last - first < numbers.length ? `${first} to ${last}` : numbers.join(', ');
+}

@@ -1,0 +1,29 @@
+import { labelRow } from '../../model/labels/label-row.js';
+import { oneOf } from '../../model/labels/label-values.js';
+import { isCronjob } from '../../model/service/cronjob.js';
+import { isScheduledJob } from '../../model/service/schedule-labels.js';
+import { isJob } from '../../model/service/service-mode.js';
+import type { ServiceSpec } from '../../model/types.js';
+
+export const isUnscheduledJob = (spec: ServiceSpec): boolean =>
+  isJob(spec.Mode) && !isScheduledJob(spec.Labels) && !isCronjob(spec);
+
+export const deploymentLabels = {
+  jobRun: labelRow('shoal.job.run', oneOf('on-change', 'always'), {
+    help: 'Whether a completed job runs again with every deployment of its stack ("always"), or only with those that change something ("on-change")',
+    default: 'on-change',
+    guide: 'compose.md#deploying-again',
+    level: 5,
+    conflict: (value, spec) =>
+      value === 'always' && !isUnscheduledJob(spec) ? 'applies only to jobs without a schedule' : undefined,
+  }),
+  missingExternal: labelRow('shoal.volume.missing-external', oneOf('fail', 'wait'), {
+    on: 'cluster',
+    flag: 'volume-missing-external',
+    help: 'Whether a deployment fails when an external volume does not exist ("fail"), or only reports the waiting tasks ("wait")',
+    default: 'wait',
+    inNewClusters: 'fail',
+    guide: 'volumes.md#shared-and-external-volumes',
+    level: 5,
+  }),
+};

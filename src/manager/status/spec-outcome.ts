@@ -1,0 +1,97 @@
+import { hasReason } from '../../model/reasons/reasons.js';
+import { isJob } from '../../model/service/service-mode.js';
+import { monitorPeriod_ms } from '../../model/status/rollout.js';
+import { explainNotListening, hasWaited, lacksNeededPort, lateListening_ms } from '../../model/task/readiness.js';
+import type { Task } from '../../model/types.js';
+import { isPaused, isUpdating } from '../reconcile/policy.js';
+import { hasExited } from '../reconcile/restarts/restart-attempts.js';
+import { judgeRollout } from './judge-service.js';
+import type { JudgedService } from './judgement.js';
+import { ServiceSlots, type SlotHistory, stateTimeOf } from './service-slots.js';
+import { explainFailure } from './task-failures.js';
+import { reportUpdate } from './update-report.js';
+
+/** A crash loop that begins within this time is blamed on the new version. Later ones have other causes, as a rule. */
+export const probation_ms = 15 * 60_000;
+/** Fewer may be a wait for another service. */
+const crashes_min = 3;
+/** By then features have said whether a task waits for a node in vain. */
+const placement_ms = 30_000;
+
+export interface SpecOutcome {
+  state: 'pending' | 'succeeded' | 'failed';
+  /** Why it has failed. */
+  message?: string;
+  /** When it may change by time alone, in milliseconds since 1970. */
+  changesAt_ms?: number | undefined;
+}
+
+/** Whether the service's present spec works, by what its tasks have done so far. Not for services with a schedule. */
+export function judgeSpec(of: JudgedService): SpecOutcome {
+  const { service, now_ms } = of;
+  const { FinalFailure, IsReached, Waiting } = judgeRollout(of);
+  if (FinalFailure) return { state: 'failed', message: FinalFailure.Message };
+  const slots = new ServiceSlots(of);
+  const unproven = slots
+    .wanted()
+    .filter((slot) => !slots.isComplete(slot) && (provenAt(slots, slot) ?? Infinity) > now_ms);
+  const times = unproven.map(
+    (slot) => provenAt(slots, slot) ?? (Waiting ? Date.parse(slot[0].CreatedAt) + placement_ms : 0),
+  );
+  const last_ms = times.reduce((last, time) => Math.max(last, time), 0);
+  const changesAt_ms = last_ms > now_ms ? last_ms : undefined;
+  const update = service.UpdateStatus;
+  const deaf = findTaskNotListening(slots);
+  if (deaf && hasWaited(deaf, lateListening_ms) && !isUpdating(update))
+    return {
+      state: 'failed',
+      message: `${slots.nameOf(deaf)} ${explainNotListening(deaf)?.text ?? 'does not listen'}`,
+    };
+  if (IsReached && !deaf && unproven.length === 0 && !isUpdating(update)) {
+    if (!isPaused(update) || hasReason(update, 'task-failed', 'not-listening', 'by-user'))
+      return { state: 'succeeded' };
+  }
+  if (isPaused(update) && !hasReason(update, 'by-user'))
+    return { state: 'failed', message: updateFailureOf(of), changesAt_ms };
+  const looping = unproven.find((slot) => isLooping(slots, slot));
+  if (looping === undefined) return { state: 'pending', changesAt_ms };
+  const [crashed] = crashesOf(slots, looping);
+  const message = `${slots.nameOf(looping[0])} ${crashed ? explainFailure(crashed).Message : 'keeps failing'}`;
+  return { state: 'failed', message, changesAt_ms };
+}
+
+/** Why the service's update was paused or rolled back. */
+export function updateFailureOf(of: JudgedService): string {
+  return reportUpdate(new ServiceSlots(of))?.Culprit?.Message ?? of.service.UpdateStatus?.Message ?? '';
+}
+
+/** Only if no task of the present spec listens where it must: beside one that does, the others may be standbys. */
+function findTaskNotListening(slots: ServiceSlots): Task | undefined {
+  const running = slots.all
+    .map(([task]) => task)
+    .filter((task) => task.Status?.State === 'running' && slots.hasPresentSpec(task));
+  return running.every(lacksNeededPort) ? running[0] : undefined;
+}
+
+/** The newest first. */
+const crashesOf = (slots: ServiceSlots, slot: SlotHistory): Task[] =>
+  slot.filter(
+    (task) => hasExited(task) && slots.hasPresentSpec(task) && slots.isWithin(stateTimeOf(task), probation_ms),
+  );
+
+const isLooping = (slots: ServiceSlots, slot: SlotHistory): boolean =>
+  slots.hasPresentSpec(slot[0]) &&
+  Math.max(crashesOf(slots, slot).length, slots.recentFailures(slot).length) >= crashes_min;
+
+/** When the slot's task will have run long enough; undefined unless it runs. In a crash loop it must clearly outlive the task before it. */
+function provenAt(slots: ServiceSlots, slot: SlotHistory): number | undefined {
+  const [{ service }, [task]] = [slots, slot];
+  if (task.Status?.State !== 'running' || isJob(service.Spec?.Mode)) return undefined;
+  const since_ms = Date.parse(task.Status.RunningAt || stateTimeOf(task));
+  if (isPaused(service.UpdateStatus)) return since_ms + probation_ms;
+  const [crashed] = isLooping(slots, slot) ? crashesOf(slots, slot) : [];
+  const lived_ms = crashed?.Status?.RunningAt
+    ? Date.parse(stateTimeOf(crashed)) - Date.parse(crashed.Status.RunningAt)
+    : 0;
+  return since_ms + monitorPeriod_ms(service) + Math.min(2 * lived_ms, probation_ms);
+}

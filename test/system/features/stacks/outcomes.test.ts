@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
+import { app } from '../../../helpers/image-updates/following-cluster.js';
+
+describe('the outcome of a deployment', () => {
+  let cluster: ReleasingCluster;
+  beforeEach(async () => {
+    cluster = await new ReleasingCluster(1).start();
+  });
+  afterEach(() => cluster.api.stop());
+
+  it('is pending until its tasks have run for the monitoring period, also under a new leader', async () => {
+    await cluster.deploy('good', '', 3);
+    assert.deepEqual(await cluster.history(), ['pending']);
+    cluster.changeLeader();
+    cluster.pass(5);
+    assert.deepEqual(await cluster.history(), ['succeeded']);
+  });
+
+  for (const action of ['pause', 'rollback', 'continue']) {
+    it(`is failed, with the cause, if the failure action is ${action}`, async () => {
+      const settings = `deploy: {update_config: {failure_action: ${action}}}`;
+      await cluster.deploy('good', settings);
+      await cluster.deploy('bad', settings, 0);
+      cluster.changeLeader();
+      cluster.pass(60);
+      assert.match((await cluster.history('{{.Outcome}}')).join(), /^succeeded,failed \(.*shop_web\.1 /);
+      assert.doesNotMatch((await cluster.shoal('stack history shop')).err, /To undo/);
+      await cluster.deploy('fixed', settings, 3);
+      assert.deepEqual(await cluster.history(), ['succeeded', 'failed', 'pending']);
+      cluster.pass(30);
+      assert.deepEqual(await cluster.history(), ['succeeded', 'failed', 'succeeded']);
+    });
+  }
+
+  it('is failed while its task does not listen where a route leads', async () => {
+    await cluster.deploy('slow', 'deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}', 2);
+    const outcomeWith = async (Listening: object) => {
+      cluster.report({ State: 'running', Listening });
+      cluster.pass(20);
+      return (await cluster.history('{{.Outcome}}')).join();
+    };
+    const closed = { Closed: [80], Sockets: ['0.0.0.0:3000'] };
+    assert.equal(await outcomeWith(closed), 'pending');
+    assert.match(await outcomeWith({ ...closed, WaitedMilliseconds: 25_000 }), /^failed .*listens on 0.0.0.0:3000/);
+    assert.equal(await outcomeWith({ Ports: [80] }), 'succeeded');
+  });
+
+  it('is failed if a job fails', async () => {
+    await cluster.deploy('bad', 'restart: "no", deploy: {mode: replicated-job}');
+    assert.match((await cluster.history('{{.Outcome}}')).join(), /^failed .*is not restarted/);
+  });
+
+  it('is failed while a service that it left unchanged keeps failing, until that recovers', async () => {
+    const web = `web: {image: "${cluster.push('bad')}"}`;
+    for (const tag of ['1', '2'])
+      await cluster.change(`${cluster.deployment(`services: {${web}, db: {image: "db:${tag}"}}`)} -d`);
+    assert.deepEqual(await cluster.history(), ['failed', 'failed']);
+    cluster.isBroken = () => false;
+    cluster.pass(60);
+    assert.deepEqual(await cluster.history(), ['failed', 'succeeded']);
+  });
+
+  for (const [age_s, end, state] of [
+    [30, 'failed', 'failed'],
+    [30, 'complete', 'failed'],
+    [1_000, 'failed', 'succeeded'],
+  ] as const) {
+    it(`is ${state} if its tasks end as ${end} again and again, from ${age_s} s on`, async () => {
+      await cluster.deploy('leaky', '', age_s);
+      for (let count = 0; count < 3; count++) {
+        cluster.report({ State: end });
+        cluster.pass(30);
+      }
+      assert.deepEqual(await cluster.history(), [state]);
+    });
+  }
+
+  it('is superseded if another deployment or update comes first, but not after scaling', async () => {
+    await cluster.deploy('1', '', 0);
+    await cluster.deploy('2', '', 0);
+    await cluster.change('service update -d --env-add A=1 shop_web');
+    await cluster.deploy('3', '', 0);
+    await cluster.change('service scale -d shop_web=2');
+    assert.deepEqual(await cluster.history(), ['superseded', 'superseded', 'succeeded']);
+  });
+
+  it('stays succeeded when a later update of a service fails', async () => {
+    await cluster.deploy('good');
+    await cluster.change('service update -d --env-add A=1 shop_web');
+    await cluster.change(`service update -d --update-failure-action rollback --image ${cluster.push('bad')} shop_web`);
+    assert.deepEqual(await cluster.history(), ['succeeded']);
+  });
+
+  it('is unknown until a scheduled job that it changed has run', async () => {
+    await cluster.deploy('good', 'deploy: {labels: {shoal.schedule: "5 * * * *"}}');
+    assert.deepEqual(await cluster.history('{{.Outcome}}'), ['unknown (shop_web has not run yet)']);
+    cluster.pass(300);
+    assert.deepEqual(await cluster.history(), ['succeeded']);
+  });
+
+  it('is unknown if an earlier release has stored it, and a rollback to it says so', async () => {
+    await cluster.deploy('old');
+    const [stored] = cluster.store.list('Deployment');
+    cluster.api.backend.commit({ Operations: [{ Action: 'update', Deployment: { ...stored, Outcome: null } }] });
+    for (const tag of ['bad1', 'bad2']) await cluster.deploy(tag);
+    assert.deepEqual(await cluster.history(), ['unknown', 'failed', 'failed']);
+    assert.match(
+      await cluster.change('stack rollback -d shop'),
+      /Deployment 1 was not seen to work. Its outcome: unknown/,
+    );
+    assert.equal(cluster.build, 'old');
+  });
+
+  it('is recorded for automatic image updates, which push out no deployment', async () => {
+    await cluster.deploy('1.0.0', 'deploy: {labels: {shoal.image.follow: patch}}');
+    for (let patch = 1; patch <= 12; patch++) cluster.release(`1.0.${patch}`, patch === 12 ? 'bad' : undefined);
+    const lines = await cluster.history('{{.Number}}~{{.State}}~{{.By}}:~{{.Changes}}');
+    assert.deepEqual(
+      [lines.length, lines[0]!.slice(0, 11), ...lines.slice(-2)],
+      [
+        11,
+        '1 succeeded',
+        `12 succeeded automatic image update: updated web (${app}:1.0.11)`,
+        `13 failed automatic image update: updated web (${app}:1.0.12)`,
+      ],
+    );
+    assert.equal((await cluster.shoal('stack history shop')).err, '');
+  });
+});

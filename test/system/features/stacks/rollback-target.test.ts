@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict';
+import { cli } from '../../../helpers/cli.js';
+import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
+import { app } from '../../../helpers/image-updates/following-cluster.js';
+
+describe('a rollback', () => {
+  let cluster: ReleasingCluster;
+  beforeEach(async () => {
+    cluster = await new ReleasingCluster(1).start();
+  });
+  afterEach(() => cluster.api.stop());
+
+  const deployAll = async (...tags: string[]) => {
+    for (const tag of tags) await cluster.deploy(tag);
+  };
+  const rollBack = (flags = '') => cluster.change(`stack rollback -d ${flags} shop`);
+
+  describe('of a stack', () => {
+    it('skips failed deployments, and names the images before it changes them', async () => {
+      await deployAll('good', 'bad1', 'bad2');
+      const announced: string[] = [];
+      const onOutput = (text: string) => text.startsWith('Image') && announced.push(text, cluster.build);
+      const { code, err } = await cli(cluster, ['stack', 'rollback', 'shop'], {
+        onOutput,
+        onSleep: () => cluster.pass(1),
+      });
+      assert.deepEqual(announced, [`Image of shop_web: ${app}:bad2 -> ${app}:good\n`, 'bad2']);
+      assert.match(err, /^Skipping deployment 2: failed \(shop_web\.1 .*\)\n$/);
+      assert.deepEqual([code, cluster.build, (await cluster.history()).at(-1)], [0, 'good', 'succeeded']);
+    });
+
+    it('skips them for a token that is limited to the stack', async () => {
+      await deployAll('good', 'bad1', 'bad2');
+      const { body } = await cluster.api.call('POST', '/shoal/tokens/create', {
+        Name: 'ci',
+        Role: 'operate',
+        Stack: 'shop',
+      });
+      const { code, err } = await cli(cluster, ['stack', 'rollback', '-d', 'shop'], {
+        env: { SHOAL_TOKEN: body.Token },
+      });
+      assert.deepEqual([code, cluster.build], [0, 'good'], err);
+    });
+
+    it('takes a superseded deployment only if none has worked', async () => {
+      await cluster.deploy('hasty1', '', 0);
+      await cluster.deploy('good');
+      assert.match(await rollBack('--dry-run'), /Deployment 1 was not seen to work.*\nWould roll back .* 1\n/);
+      await cluster.deploy('hasty2', '', 0);
+      await cluster.deploy('bad');
+      await rollBack();
+      assert.equal(cluster.build, 'good');
+    });
+
+    it('finds the last working deployment after more failures than the history keeps', async () => {
+      await deployAll('older', 'good', ...Array.from({ length: 11 }, (_, at) => `bad${at}`));
+      assert.match((await cluster.shoal('stack rollback --to 3 shop')).err, /its history has 2, 4, 5, .*, 13\n/);
+      await rollBack();
+      assert.equal(cluster.build, 'good');
+    });
+
+    it('changes nothing if all earlier deployments failed, and says how to insist', async () => {
+      await deployAll('bad1', 'bad2');
+      const { code, err } = await cluster.shoal('stack rollback shop');
+      assert.deepEqual([code, cluster.build], [1, 'bad2']);
+      await cluster.followAdvice(err);
+      assert.equal(cluster.build, 'bad1');
+    });
+
+    it('takes the previous deployment in an upgraded cluster, and names the one that worked', async () => {
+      cluster.setCluster({ InitialFeatureLevel: 0 });
+      await deployAll('good', 'bad1', 'bad2');
+      const said = await rollBack();
+      assert.equal(cluster.build, 'bad1');
+      await cluster.followAdvice(said);
+      assert.equal(cluster.build, 'good');
+      await cluster.change('swarm update --rollback-target working');
+      await deployAll('bad3', 'bad4');
+      await rollBack();
+      assert.equal(cluster.build, 'good');
+    });
+  });
+
+  describe('of a stack with automatic image updates', () => {
+    beforeEach(async () => {
+      await cluster.deploy('1.0.0');
+      await cluster.deploy('1.0.0', 'deploy: {labels: {shoal.image.follow: minor}}');
+      for (const tag of ['1.1.0', '1.2.0']) cluster.release(tag);
+    });
+
+    it('keeps them, also to and from a deployment without the label, and says how to downgrade', async () => {
+      assert.match(await rollBack(), /keeps \S+:1.2.0 from an automatic update.*to deployment 1\n/s);
+      await cluster.change('service scale -d shop_web=2');
+      const said = await rollBack('--to 2');
+      assert.equal(cluster.build, '1.2.0');
+      await cluster.followAdvice(said);
+      cluster.check();
+      assert.equal(cluster.build, '1.0.0');
+    });
+
+    it('restores the image of the update that --to names', async () => {
+      assert.match(await rollBack('--to 3'), /Image of shop_web: \S+:1.2.0 -> \S+:1.1.0\n/);
+      cluster.check();
+      assert.equal(cluster.build, '1.1.0');
+    });
+
+    it('by deploying the file without the label warns of the downgrade', async () => {
+      assert.match(await cluster.deploy('1.0.0'), /shop_web loses its automatic update to \S+:1.2.0/);
+    });
+  });
+
+  describe('of a service', () => {
+    beforeEach(() => deployAll('older', 'good'));
+    const update = (tag: string, flags = '', seconds = 30) =>
+      cluster.change(`service update -d --image ${cluster.push(tag)} ${flags} shop_web`, seconds);
+    const afterRollback = async () => {
+      await cluster.change('service rollback -d shop_web');
+      return cluster.build;
+    };
+
+    for (const action of ['pause', 'continue']) {
+      it(`skips updates that failed with the failure action ${action}, and keeps scaling`, async () => {
+        await update('bad1', `--update-failure-action ${action}`);
+        await cluster.change('service scale -d shop_web=2');
+        await update('bad2');
+        assert.deepEqual([await afterRollback(), cluster.service.Spec?.Mode?.Replicated?.Replicas], ['good', 2]);
+      });
+    }
+
+    for (const moment of ['failed', 'ready'])
+      it(`skips a failed update when it is automatic, and the crashing task was ${moment}`, async () => {
+        await update('bad1');
+        while ([...cluster.store.list('Task')].at(-1)?.Status?.State !== moment) cluster.pass(0.1);
+        await update('bad2', '--update-failure-action rollback');
+        assert.deepEqual([cluster.build, cluster.service.UpdateStatus?.State], ['good', 'rollback_completed']);
+      });
+
+    it('skips an update whose tasks never started', async () => {
+      await update('stuck', '--constraint-add node.labels.zone==none');
+      await update('bad', '--constraint-rm node.labels.zone==none');
+      assert.equal(await afterRollback(), 'good');
+    });
+
+    it('skips an update that was still waiting for its task to listen', async () => {
+      await update('deaf', '', 2);
+      cluster.report({ State: 'running', Listening: { Awaited: [80], Closed: [80] } });
+      cluster.pass(10);
+      await update('bad');
+      assert.equal(await afterRollback(), 'good');
+    });
+
+    it('skips no update that was only followed quickly by another', async () => {
+      await update('quick', '', 2);
+      await update('bad');
+      assert.equal(await afterRollback(), 'quick');
+    });
+
+    it('skips no version that worked for long before it began to crash', async () => {
+      cluster.pass(1_000);
+      cluster.isBroken = () => true;
+      cluster.report({ State: 'failed' });
+      cluster.pass(60);
+      await update('attempt');
+      assert.equal(await afterRollback(), 'good');
+    });
+
+    it('skips nothing in an upgraded cluster', async () => {
+      cluster.setCluster({ InitialFeatureLevel: 0 });
+      for (const tag of ['bad1', 'bad2']) await update(tag);
+      assert.equal(await afterRollback(), 'bad1');
+    });
+  });
+});
