@@ -42,7 +42,7 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
   const changesAt_ms = last_ms > now_ms ? last_ms : undefined;
   const update = service.UpdateStatus;
   const deaf = findTaskNotListening(slots);
-  if (deaf && hasWaited(deaf, lateListening_ms) && !isUpdating(update))
+  if (deaf && (hasWaited(deaf, lateListening_ms) || hasLostItsPorts(deaf)) && !isUpdating(update))
     return {
       state: 'failed',
       message: `${slots.nameOf(deaf)} ${explainNotListening(deaf)?.text ?? 'does not listen'}`,
@@ -70,7 +70,15 @@ function findTaskNotListening(slots: ServiceSlots): Task | undefined {
   const running = slots.all
     .map(([task]) => task)
     .filter((task) => task.Status?.State === 'running' && slots.hasPresentSpec(task));
-  return running.every(lacksNeededPort) ? running[0] : undefined;
+  return running.every((task) => lacksNeededPort(task) || hasLostItsPorts(task)) ? running[0] : undefined;
+}
+
+/** Whether its node has given up waiting for all ports of the tasks before it. A port that nothing is declared to lead to may have moved. */
+function hasLostItsPorts({ Status, Readiness, NetworksAttachments }: Task): boolean {
+  const [listening, expected = []] = [Status?.Listening, Readiness?.ExpectedPorts];
+  if (!listening || expected.length === 0 || listening.Awaited.length > 0 || Readiness?.IsOff) return false;
+  const hasNone = listening.Ports.length === 0 && NetworksAttachments.length > 0; // else only declared ports are reported
+  return hasNone || expected.every((port) => listening.Closed.includes(port));
 }
 
 /** The newest first. */

@@ -90,6 +90,7 @@ function hasRecordedSpec(view: View, service: Service, recorded: ServiceSpec): b
   const present = withNetworkNames(view, service.Spec!);
   const [was, is] = [recorded.TaskTemplate!, present.TaskTemplate!];
   is.ForceUpdate = was.ForceUpdate;
+  if (scheduleOf(service)) is.ImagePin = was.ImagePin; // a run may look its tag up again
   if (service.FollowedImage?.TakenAt) {
     is.ContainerSpec!.Image = was.ContainerSpec!.Image;
     is.ImagePin = was.ImagePin;

@@ -46,6 +46,20 @@ describe('the outcome of a deployment', () => {
     assert.equal(await outcomeWith({ Ports: [80] }), 'succeeded');
   });
 
+  for (const [Ports, state] of [
+    [[], 'failed'],
+    [[8080], 'succeeded'],
+  ] as const) {
+    it(`is ${state} if its node gives up waiting for an internal port, and finds [${Ports}] instead`, async () => {
+      await cluster.deploy('1');
+      cluster.report({ State: 'running', Listening: { Ports: [80] } });
+      await cluster.deploy('2', '', 2);
+      cluster.report({ State: 'running', Listening: { Ports } });
+      cluster.pass(20);
+      assert.deepEqual(await cluster.history(), ['succeeded', state]);
+    });
+  }
+
   it('is failed if a job fails', async () => {
     await cluster.deploy('bad', 'restart: "no", deploy: {mode: replicated-job}');
     assert.match((await cluster.history('{{.Outcome}}')).join(), /^failed .*is not restarted/);
