@@ -1,5 +1,8 @@
+import { isUpdating } from '../../manager/reconcile/policy.js';
 import { type FeatureStatus, type JudgedService, serviceProblem } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
+import { clusterSetting } from '../../model/labels/cluster-setting.js';
+import { listenLabels } from '../../model/service/listen-labels.js';
 import type { Problem } from '../../model/status/report.js';
 import { explainNotListening, hasWaited, lacksNeededPort, lateListening_ms } from '../../model/task/readiness.js';
 
@@ -7,6 +10,10 @@ export const readinessStatus: FeatureStatus = {
   judge(found, of) {
     const problem = notListeningProblem(of);
     if (problem === undefined) return found;
+    // The service may work as intended, and an upgrade must not change the exit code of `shoal status` for it.
+    const isTolerated = clusterSetting(listenLabels.onTimeout, of.view.cluster()) === 'continue';
+    if (isTolerated && problem.Severity === 'warning' && !isUpdating(of.service.UpdateStatus))
+      return { ...found, notices: [...found.notices, problem] };
     const down = problem.Severity === 'error' && { State: 'failing', IsUp: false, Message: problem.Message };
     return { ...found, health: { ...found.health, ...down }, problems: [...found.problems, problem] };
   },

@@ -22,8 +22,9 @@ export function isPortWithheld(task: Task, port?: number): boolean {
   const listening = task.Status?.Listening;
   if (!listening) return false;
   const isStarting = !hasWaited(task, usualStart_ms);
-  if (port === undefined) return awaitsPorts(task) && (isStarting || !task.Readiness?.IsAlone);
-  return (isStarting ? listening.Closed : listening.Awaited).includes(port);
+  if (port !== undefined) return (isStarting ? listening.Closed : listening.Awaited).includes(port);
+  const { IsRequired, IsAlone } = task.Readiness ?? {};
+  return awaitsPorts(task) && (IsRequired || listening.Ports.length === 0) && (isStarting || !IsAlone);
 }
 
 /** Whether it is worth holding a connection for the task. */

@@ -37,6 +37,10 @@ export class PortHistory {
     }
   }
 
+  mustListen({ Readiness }: Task): boolean {
+    return this.#awaited.length > 0 && Readiness?.IsRequired === true;
+  }
+
   /** `redirected`: ports that accept connections without a socket. */
   record(task: Task, table: SocketTable, redirected: Iterable<number>, age_ms: number): TaskListening {
     const declared = new Set(declaredPorts(task).values());

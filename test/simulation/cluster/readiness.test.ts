@@ -199,7 +199,7 @@ describe('a service without a health check', function () {
     assert.deepEqual([owner.problems, owner.endpoints], ['', [ID]]);
   });
 
-  story('gets traffic at once where its sockets cannot be seen, and its node says so', async (owner) => {
+  story('gets traffic where its sockets cannot be seen, and its node says so', async (owner) => {
     await owner.create();
     await owner.update('--env-add HIDDEN=1');
     await owner.wait(20);
@@ -225,6 +225,9 @@ describe('a service without a health check', function () {
       await owner.update('--listen-timeout 10s --env-add START=12');
       await owner.wait(15);
       await owner.update('--force --listen-check required', 1);
+      await owner.update('--listen-check auto --env-add START=9999');
+      await owner.wait(30);
+      assert.equal(owner.problems, '');
     },
     { level: 4 },
   );

@@ -1,5 +1,6 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
+import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import { declaredPorts, hasWaited, usualStart_ms } from '../../../model/task/readiness.js';
 import type { Service, Task, TaskReadiness } from '../../../model/types.js';
@@ -41,7 +42,8 @@ export class ExpectedPorts {
     const ports = this.#bySpecVersion.get(task.SpecVersion) ?? (settings.IsOff ? [] : this.#commonPorts(task));
     this.#bySpecVersion.set(task.SpecVersion, ports);
     if (ports.length === 0) return hasSettings(task, settings) ? undefined : { ...nothingExpected, ...settings };
-    const isOnTrial = ['updating', 'paused'].includes(service.UpdateStatus?.State ?? '');
+    const mayFail = updatePolicy.failureAction !== 'continue' || openCanariesOf(service) !== undefined;
+    const isOnTrial = mayFail && ['updating', 'paused'].includes(service.UpdateStatus?.State ?? '');
     return {
       ...settings,
       ExpectedPorts: ports,

@@ -61,6 +61,18 @@ describe("the watch on a task's ports", () => {
       assert.equal(isPortWithheld(await watch(expecting(80), () => [...ports]).at(31)), isWithheld, String(ports));
   });
 
+  it('waits only for the first port where listening is not required', async () => {
+    const { at } = watch({ ...onOverlay, Readiness: { ExpectedPorts: [80, 9100] } }, (age_s) =>
+      age_s < 2 ? [] : [80],
+    );
+    assert.deepEqual([isPortWithheld(await at(1)), isPortWithheld(await at(3))], [true, false]);
+  });
+
+  it('does not take a release for ready that has ended before the first look', async () => {
+    const { at } = watch(expecting(80), () => [], { readSockets: () => Promise.reject(new Error('no such process')) });
+    assert.deepEqual([isPortWithheld(await at(1)), isPortWithheld(await at(10))], [true, false]);
+  });
+
   it('gives a published port traffic while another one is awaited', async () => {
     const task = await watch({ ...publishing(80, 443), ...expecting(80, 443) }, () => [80]).at(90);
     assert.deepEqual([isPortWithheld(task, 80), isPortWithheld(task, 443)], [false, true]);
