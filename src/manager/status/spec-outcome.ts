@@ -77,7 +77,7 @@ function findTaskNotListening(slots: ServiceSlots): Task | undefined {
 function hasLostItsPorts({ Status, Readiness, NetworksAttachments }: Task): boolean {
   const [listening, expected = []] = [Status?.Listening, Readiness?.ExpectedPorts];
   if (!listening || expected.length === 0 || listening.Awaited.length > 0 || Readiness?.IsOff) return false;
-  const hasNone = listening.Ports.length === 0 && NetworksAttachments.length > 0; // else only declared ports are reported
+  const hasNone = listening.Ports.length === 0 && NetworksAttachments.some(({ Addresses }) => Addresses.length > 0); // without an overlay only declared ports are reported
   return hasNone || expected.every((port) => listening.Closed.includes(port));
 }
 
