@@ -4,6 +4,10 @@ import type { Service, Task } from '../types.js';
 
 // What follows from TaskStatus.Listening. A task without it was not observed, and counts as ready once it runs.
 
+/** For this long, clients that have no other task wait for a closed port in any cluster, as they do for a task that refuses them. */
+export const quickStart_ms = 10_000;
+/** An only replica without a TCP port joins its virtual IP when clients are no longer held by default: it may serve UDP. */
+export const slowStart_ms = 120_000;
 /** A port that is closed for this long needs attention. */
 export const lateListening_ms = 25_000;
 /** After this time a closed port that nobody expects gets traffic again: its program may open it on demand. */
@@ -24,13 +28,13 @@ export function isPortWithheld(task: Task, port?: number): boolean {
   const isStarting = !hasWaited(task, usualStart_ms);
   if (port !== undefined) return (isStarting ? listening.Closed : listening.Awaited).includes(port);
   const { IsRequired, IsAlone } = task.Readiness ?? {};
-  return awaitsPorts(task) && (IsRequired || listening.Ports.length === 0) && (isStarting || !IsAlone);
+  const hasPorts = listening.Ports.length > 0;
+  if (IsAlone && hasWaited(task, hasPorts ? usualStart_ms : slowStart_ms)) return false;
+  return awaitsPorts(task) && (IsRequired || !hasPorts);
 }
 
-/** Whether it is worth holding a connection for the task. */
-export function isAboutToListen(task: Task, port?: number): boolean {
-  return task.Status?.State === 'running' && isPortWithheld(task, port) && !hasWaited(task, usualStart_ms);
-}
+/** Whether it has only just started, and has a closed port. */
+export const isAboutToListen = (task: Task): boolean => Boolean(task.Status?.Listening?.Closed.length) && !hasWaited(task, quickStart_ms);
 
 /** The container's TCP ports that clients are sent to, by what leads there: the label of a route, or a published port. */
 export function declaredPorts({ Spec, Http }: Pick<Task, 'Spec' | 'Http'>): Map<string, number> {

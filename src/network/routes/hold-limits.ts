@@ -1,3 +1,4 @@
+import { isAboutToListen } from '../../model/task/readiness.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { holdTime_ms } from '../../model/service/connection-hold.js';
 import type { Cluster, Route, Task } from '../../model/types.js';
@@ -13,14 +14,19 @@ const crashLoop = { restarts: 3, window_ms: 5 * 60_000 };
 export class HoldLimits {
   /** By service, with one such task: the others are searched only when that one no longer counts. */
   private readonly limits = new Map<string, { limit_ms: number; taskID: string }>();
+  /** Services whose running tasks are all about to listen. Their clients wait even without a limit, or an earlier endpoint. */
+  private readonly starting = new Set<string>();
 
   constructor(private readonly view: View) {
-    for (const { ID } of view.list('Service')) this.review(ID);
+    for (const { ID } of view.list('Service')) {
+ this.review(ID);
+ this.reviewStart(ID);
+}
   }
 
-  of(serviceID: string): Pick<Route, 'HoldMilliseconds'> {
+  of(serviceID: string): Pick<Route, 'HoldMilliseconds' | 'HoldsClients'> {
     const known = this.limits.get(serviceID);
-    return known ? { HoldMilliseconds: known.limit_ms } : {};
+    return { ...(known && { HoldMilliseconds: known.limit_ms }), ...(this.starting.has(serviceID) && { HoldsClients: true }) };
   }
 
   /** Call it for each commit, once the view has it. Returns the services whose limits have changed. */
@@ -32,12 +38,27 @@ export class HoldLimits {
         for (const { ID } of this.view.list('Service')) affected.add(ID);
       else if (kind === 'Task') {
         const task = (after ?? before) as Task;
+        if (task.Status?.Listening || this.starting.has(task.ServiceID)) affected.add(task.ServiceID);
         const known = this.limits.get(task.ServiceID);
         if (known ? known.taskID === id : after === undefined || this.isWorthWaitingFor(task))
           affected.add(task.ServiceID);
       }
     }
-    return [...affected].filter((id) => this.review(id));
+    return [...affected].filter((id) => [this.review(id), this.reviewStart(id)].includes(true));
+  }
+
+  /** Returns whether `starting` has changed. */
+  private reviewStart(serviceID: string): boolean {
+    let isStarting = false;
+    for (const task of this.view.tasksOfService(serviceID)) {
+      if (task.DesiredState !== 'running' || task.Status?.State !== 'running') continue;
+      isStarting = isAboutToListen(task);
+      if (!isStarting) break;
+    }
+    if (!isStarting) return this.starting.delete(serviceID);
+    const isNew = !this.starting.has(serviceID);
+    this.starting.add(serviceID);
+    return isNew;
   }
 
   /** Returns whether the limit has changed. */

@@ -1,5 +1,5 @@
 import { listenLabels } from '../../model/service/listen-labels.js';
-import { declaredPorts, lateListening_ms, usualStart_ms } from '../../model/task/readiness.js';
+import { declaredPorts, quickStart_ms, slowStart_ms, lateListening_ms, usualStart_ms } from '../../model/task/readiness.js';
 import type { Task, TaskListening } from '../../model/types.js';
 import { usesHostNetwork } from '../container/ports.js';
 import { acceptsClients, type ListeningSocket, type SocketTable } from './port-probe.js';
@@ -67,7 +67,7 @@ export class PortHistory {
     const missing = [...declared].filter((port) => !this.#open.has(port) && isNeeded(port));
     const Closed = [...new Set([...Awaited, ...missing])].slice(0, ports_max);
     this.#hasServed ||= Closed.length === 0;
-    const marks_ms = [0, lateListening_ms, usualStart_ms, ...(Awaited.length > 0 ? [timeout_ms] : [])];
+    const marks_ms = [0, quickStart_ms, lateListening_ms, usualStart_ms, ...(Awaited.length > 0 ? [slowStart_ms, timeout_ms] : [])];
     const waited_ms = this.#hasServed ? usualStart_ms : Math.max(...marks_ms.filter((mark_ms) => mark_ms <= age_ms));
     const listensElsewhere =
       Awaited.some(hasSocket) ||

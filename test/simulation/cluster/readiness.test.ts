@@ -145,6 +145,14 @@ describe('a service without a health check', function () {
     assert.deepEqual([owner.service.UpdateStatus?.State, owner.fewestEndpoints], ['paused', 2]);
   });
 
+  story('lets clients wait for the first 10 s of a start, as for a task that refuses them', async (owner) => {
+    await owner.create('-e START=20');
+    const isHeld = () => Boolean(owner.hosts[1]!.kernelRoutes[0]!.HoldsClients);
+    assert.equal(isHeld(), true);
+    await owner.wait(7);
+    assert.equal(isHeld(), false);
+  });
+
   story('fails canaries that do not listen', async (owner) => {
     await owner.create('--replicas 3 --listen-timeout 10s --label shoal.canary.replicas=1');
     assert.match(await owner.update(loopback, 1), cause);
