@@ -95,7 +95,10 @@ describe('nginx without a health check', function () {
 
   it('answers a request that comes a few seconds before its first task listens', async () => {
     await create('early', '-p 8081:80 -e START=7');
-    assert.equal(await dockerOutput(manager(), ...`run --rm shoal/web:1 wget -qO- ${manager().address}:8081`.split(' ')), 'ok');
+    assert.equal(
+      await dockerOutput(manager(), ...`run --rm shoal/web:1 wget -qO- ${manager().address}:8081`.split(' ')),
+      'ok',
+    );
   });
 
   it('is reported when most requests of its route fail', async () => {

@@ -1,8 +1,5 @@
-import { isUpdating } from '../../manager/reconcile/policy.js';
 import { type FeatureStatus, type JudgedService, serviceProblem } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
-import { clusterSetting } from '../../model/labels/cluster-setting.js';
-import { listenLabels } from '../../model/service/listen-labels.js';
 import type { Problem } from '../../model/status/report.js';
 import { explainNotListening, hasWaited, lacksNeededPort, lateListening_ms } from '../../model/task/readiness.js';
 
@@ -10,10 +7,6 @@ export const readinessStatus: FeatureStatus = {
   judge(found, of) {
     const problem = notListeningProblem(of);
     if (problem === undefined) return found;
-    // The service may work as intended, and an upgrade must not change the exit code of `shoal status` for it.
-    const isTolerated = clusterSetting(listenLabels.onTimeout, of.view.cluster()) === 'continue';
-    if (isTolerated && problem.Severity === 'warning' && !isUpdating(of.service.UpdateStatus))
-      return { ...found, notices: [...found.notices, problem] };
     const down = problem.Severity === 'error' && { State: 'failing', IsUp: false, Message: problem.Message };
     return { ...found, health: { ...found.health, ...down }, problems: [...found.problems, problem] };
   },
@@ -32,7 +25,7 @@ function notListeningProblem(of: JudgedService): Problem | undefined {
     Message: `${new ServiceSlots(of).nameOf(late[0]!)} ${why.text}`,
     Details: running.length > 1 ? `Affects ${late.length} of ${running.length} running tasks.` : '',
     Remedy:
-      "Unless it is still starting, make the program listen on 0.0.0.0 at that port, or correct the service's port. If the port is meant to be closed, give the service the label shoal.listen=off.",
+      "Unless it is still starting, make the program listen on 0.0.0.0 at that port, or correct the service's port. If the port is meant to be closed, or opens only once the old task has stopped, give the service the label shoal.listen=off.",
     Facts: { task: late[0]!.ID, ...why.reasons[0]!.Facts },
   });
 }

@@ -34,7 +34,8 @@ export function isPortWithheld(task: Task, port?: number): boolean {
 }
 
 /** Whether it has only just started, and has a closed port. */
-export const isAboutToListen = (task: Task): boolean => Boolean(task.Status?.Listening?.Closed.length) && !hasWaited(task, quickStart_ms);
+export const isAboutToListen = (task: Task): boolean =>
+  Boolean(task.Status?.Listening?.Closed.length) && !hasWaited(task, quickStart_ms);
 
 /** The container's TCP ports that clients are sent to, by what leads there: the label of a route, or a published port. */
 export function declaredPorts({ Spec, Http }: Pick<Task, 'Spec' | 'Http'>): Map<string, number> {

@@ -1,6 +1,6 @@
-import { isAboutToListen } from '../../model/task/readiness.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { holdTime_ms } from '../../model/service/connection-hold.js';
+import { isAboutToListen } from '../../model/task/readiness.js';
 import type { Cluster, Route, Task } from '../../model/types.js';
 import type { Commit, View } from '../../store/view.js';
 
@@ -19,14 +19,17 @@ export class HoldLimits {
 
   constructor(private readonly view: View) {
     for (const { ID } of view.list('Service')) {
- this.review(ID);
- this.reviewStart(ID);
-}
+      this.review(ID);
+      this.reviewStart(ID);
+    }
   }
 
   of(serviceID: string): Pick<Route, 'HoldMilliseconds' | 'HoldsClients'> {
     const known = this.limits.get(serviceID);
-    return { ...(known && { HoldMilliseconds: known.limit_ms }), ...(this.starting.has(serviceID) && { HoldsClients: true }) };
+    return {
+      ...(known && { HoldMilliseconds: known.limit_ms }),
+      ...(this.starting.has(serviceID) && { HoldsClients: true }),
+    };
   }
 
   /** Call it for each commit, once the view has it. Returns the services whose limits have changed. */

@@ -32,7 +32,7 @@ export class MachinePortProbe implements PortProbe {
     const directory = `${this.proc}/${container.pid}`;
     const recent = this.#recent.get(container);
     if (recent === undefined) this.#checkProcess(container);
-    const { ipv4, ipv6, closed } = countSockets(directory);
+    const { ipv4, ipv6 } = countSockets(directory);
     const [counts, at_ms] = [`${ipv4} ${ipv6}`, this.clock.monotonic()];
     if (recent?.counts === counts && at_ms - recent.at_ms < reuse_ms) return recent.table;
     const all = await this.#reads.run(async () => [
@@ -40,7 +40,7 @@ export class MachinePortProbe implements PortProbe {
       ...(ipv6 > 0 ? await readListening(`${directory}/net/tcp6`) : []),
     ]);
     const listening = all.filter(({ address }) => address !== engineResolver);
-    const table = { listening, hasConnections: ipv4 + ipv6 + closed > all.length };
+    const table = { listening };
     this.#recent.set(container, { counts, at_ms, table });
     return table;
   }
@@ -89,13 +89,13 @@ export class MachinePortProbe implements PortProbe {
   }
 }
 
-function countSockets(directory: string): Record<'ipv4' | 'ipv6' | 'closed', number> {
+function countSockets(directory: string): Record<'ipv4' | 'ipv6', number> {
   let text = readFileSync(`${directory}/net/sockstat`, 'latin1');
   try {
     text += readFileSync(`${directory}/net/sockstat6`, 'latin1');
   } catch {} // a kernel without IPv6
   const count = (pattern: RegExp) => Number(pattern.exec(text)?.[1] ?? 0);
-  return { ipv4: count(/^TCP: inuse (\d+)/m), ipv6: count(/^TCP6: inuse (\d+)/m), closed: count(/ tw (\d+)/) };
+  return { ipv4: count(/^TCP: inuse (\d+)/m), ipv6: count(/^TCP6: inuse (\d+)/m) };
 }
 
 /** The kernel lists listening sockets (state 0A) first, so the connections of a busy server are not read. */

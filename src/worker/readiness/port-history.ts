@@ -1,5 +1,11 @@
 import { listenLabels } from '../../model/service/listen-labels.js';
-import { declaredPorts, quickStart_ms, slowStart_ms, lateListening_ms, usualStart_ms } from '../../model/task/readiness.js';
+import {
+  declaredPorts,
+  lateListening_ms,
+  quickStart_ms,
+  slowStart_ms,
+  usualStart_ms,
+} from '../../model/task/readiness.js';
 import type { Task, TaskListening } from '../../model/types.js';
 import { usesHostNetwork } from '../container/ports.js';
 import { acceptsClients, type ListeningSocket, type SocketTable } from './port-probe.js';
@@ -22,7 +28,6 @@ export class PortHistory {
   readonly #stable = new Set<number>();
   #firstOpen_ms: number | undefined;
   #awaited: readonly number[];
-  #hadConnections = false;
   /** It has had traffic, which is never taken away again: a server may close its port while it serves a client. */
   #hasServed: boolean;
 
@@ -49,7 +54,6 @@ export class PortHistory {
     const reachable = [...sockets.filter(acceptsClients).map(({ port }) => port), ...redirected];
     const counts = (port: number) => declared.has(port) || (port < firstEphemeralPort && isOnOverlay(task));
     this.#recordOpen(task, reachable.filter(counts), declared, age_ms);
-    this.#hadConnections ||= table.hasConnections;
 
     const timeout_ms = task.Readiness?.TimeoutMilliseconds || listenLabels.timeout.read({});
     const hasSocket = (port: number) => sockets.some((one) => one.port === port);
@@ -67,19 +71,20 @@ export class PortHistory {
     const missing = [...declared].filter((port) => !this.#open.has(port) && isNeeded(port));
     const Closed = [...new Set([...Awaited, ...missing])].slice(0, ports_max);
     this.#hasServed ||= Closed.length === 0;
-    const marks_ms = [0, quickStart_ms, lateListening_ms, usualStart_ms, ...(Awaited.length > 0 ? [slowStart_ms, timeout_ms] : [])];
+    const marks_ms = [
+      0,
+      quickStart_ms,
+      lateListening_ms,
+      usualStart_ms,
+      ...(Awaited.length > 0 ? [slowStart_ms, timeout_ms] : []),
+    ];
     const waited_ms = this.#hasServed ? usualStart_ms : Math.max(...marks_ms.filter((mark_ms) => mark_ms <= age_ms));
-    const listensElsewhere =
-      Awaited.some(hasSocket) ||
-      reachable.some((port) => port < firstEphemeralPort && !task.Readiness?.ExpectedPorts.includes(port));
-    const mayShareLock = this.#hadConnections || hasWritableMount(task);
     return {
       Ports: [...this.#stable].filter((port) => this.#open.has(port)).sort((a, b) => a - b),
       Awaited,
       Closed,
       Sockets: Closed.length > 0 ? describeSockets(sockets, Closed) : [],
       WaitedMilliseconds: Closed.length > 0 ? waited_ms : 0,
-      MayAwaitLock: Awaited.length > 0 && age_ms >= timeout_ms / 2 && mayShareLock && !listensElsewhere,
     };
   }
 
@@ -103,8 +108,6 @@ export class PortHistory {
 
 const isRouted = ({ Http }: Task, port: number) => Http?.Ports.some(({ Port }) => Port === port) ?? false;
 const publishesUDP = ({ Spec }: Task) => Spec?.EndpointPorts.some(({ Protocol }) => Protocol === 'udp') ?? false;
-const hasWritableMount = ({ Spec }: Task) =>
-  Spec?.ContainerSpec?.Mounts.some(({ Source, ReadOnly }) => Source !== '' && !ReadOnly) ?? false;
 
 /** Those with a closed port's number come first. */
 function describeSockets(sockets: readonly ListeningSocket[], closed: readonly number[]): string[] {

@@ -9,8 +9,6 @@ export interface ListeningSocket {
 /** The TCP sockets in a container's network namespace. */
 export interface SocketTable {
   listening: readonly ListeningSocket[];
-  /** Open ones, or recently closed ones. */
-  hasConnections: boolean;
 }
 
 export type ProbedContainer = Pick<Container, 'id' | 'pid' | 'address'>;

@@ -105,7 +105,7 @@ export class PortWatch {
       this.#failingSince_ms = undefined;
     } catch (error) {
       if (this.#failingSince_ms === undefined && !this.listening && history.mustListen(this.task))
-        this.listening = history.record(this.task, { listening: [], hasConnections: false }, [], this.#age_ms);
+        this.listening = history.record(this.task, { listening: [] }, [], this.#age_ms);
       this.#failingSince_ms ??= this.#age_ms;
       if (this.listening && this.#age_ms - this.#failingSince_ms < unknownAfter_ms) return;
       failure = messageOf(error);

@@ -26,7 +26,7 @@ class Owner extends ScriptedScenario {
     const isLockedOut =
       LOCK && this.hosts.some(({ engine }) => engine.running().some(({ id }) => engine.age_ms(id) > age_ms));
     const listening = isLockedOut || age_ms < Number(START) * 1000 ? [] : [{ address, port: Number(PORT) }];
-    return { listening, hasConnections: Boolean(LOCK), redirected: NAT ? [80] : [], status: this.status };
+    return { listening, redirected: NAT ? [80] : [], status: this.status };
   };
 
   get hosts() {
@@ -180,7 +180,7 @@ describe('a service without a health check', function () {
     ['has an optional port and a UDP port', '-p 9229:9229 -p 9053:53/udp', '--force'],
     ['moves its port along with the published one', '', '--env-add PORT=3000 --publish-rm 80 --publish-add 8080:3000'],
     ['redirects its port by NAT', '', '--env-add PORT=3000 --env-add NAT=1'],
-    ['listens only once the old task has released a lock', '--update-order start-first -e LOCK=1', '--force'],
+    ['listens only once the old task has released a lock', '-e LOCK=1', '--force'],
     ['listens on one replica at a time', '--replicas 3 -e LOCK=1', '--force'],
     ['has the check switched off', '--listen-check off', loopback],
     ['continues after failures', '--replicas 2 --update-failure-action continue', loopback],
@@ -192,11 +192,16 @@ describe('a service without a health check', function () {
     });
   }
 
-  story('never gives up the old task for a lock if listening is required', async (owner) => {
-    await owner.create('--listen-timeout 10s --listen-check required --update-order start-first -e LOCK=1');
-    await owner.update('--force', 1);
-    assert.equal(owner.fewestEndpoints, 1);
-  });
+  story(
+    'keeps the old task while a start-first successor waits for its lock, until the check is off',
+    async (owner) => {
+      await owner.create('--listen-timeout 10s --update-order start-first -e LOCK=1');
+      await owner.update('--force', 1);
+      assert.equal(owner.fewestEndpoints, 1);
+      await owner.update('--listen-check off');
+      assert.equal(owner.tasks.length, 1);
+    },
+  );
 
   story('loses its problem by the label that the problem names, without a restart', async (owner) => {
     await owner.create('-e START=9999');
@@ -233,9 +238,7 @@ describe('a service without a health check', function () {
       await owner.update('--listen-timeout 10s --env-add START=12');
       await owner.wait(15);
       await owner.update('--force --listen-check required', 1);
-      await owner.update('--listen-check auto --env-add START=9999');
-      await owner.wait(30);
-      assert.equal(owner.problems, '');
+      await owner.update('--listen-check auto --replicas 1 --update-order start-first --env-rm START --env-add LOCK=1');
     },
     { level: 4 },
   );

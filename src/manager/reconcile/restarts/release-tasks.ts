@@ -10,7 +10,6 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskEnded, isTaskPrepared, isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
-import { awaitedLockReason } from '../updates/listen-timeout.js';
 import { mustRelocate } from './replace-tasks.js';
 import { restartDelayedUntil } from './restart-delay.js';
 
@@ -72,10 +71,7 @@ function stopAwaitedTask(reconciler: ServiceReconciler, slot: Slot): void {
   const running = slot.live.length > 1 ? slot.runningTask : undefined;
   if (running === undefined) return;
   for (const task of slot.live) {
-    const StopFirstReason =
-      reportedOverlapReason(task, running) ||
-      awaitedLeaseReason(task, running) ||
-      awaitedLockReason(reconciler, task, running);
+    const StopFirstReason = reportedOverlapReason(task, running) || awaitedLeaseReason(task, running);
     if (StopFirstReason === '') continue;
     reconciler.plan.changeTask(task, { StopFirstReason });
     reconciler.stopTask(slot, running);

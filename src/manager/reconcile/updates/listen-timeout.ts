@@ -2,7 +2,6 @@ import { type Explanation, explained } from '../../../model/reasons/reasons.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import { awaitsPorts, explainNotListening, hasWaited } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
-import { isPaused } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isTaskRunning } from '../slots/task-state.js';
 
@@ -23,16 +22,4 @@ export function hasListenTimedOut({ service, specMatch }: ServiceReconciler, tas
 export function explainListenTimeout(task: Task): Explanation {
   const { text = 'does not listen', reasons = [] } = explainNotListening(task) ?? {};
   return explained(`a timeout of task ${task.ID}: it ${text}`, ...reasons);
-}
-
-/** Only stopping the old task shows whether its successor waits for a lock, or is broken. */
-export function awaitedLockReason({ service, specMatch }: ServiceReconciler, successor: Task, running: Task): string {
-  if (successor === running || !successor.Status?.Listening?.MayAwaitLock || !isTaskRunning(successor)) return '';
-  if (
-    listenLabels.mode.read(service.Spec?.Labels) === 'required' ||
-    isPaused(service.UpdateStatus) ||
-    !specMatch.isUpToDate(successor)
-  )
-    return '';
-  return 'the new task does not listen while the old one runs, and may wait for a lock';
 }

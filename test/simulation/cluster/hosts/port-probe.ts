@@ -7,13 +7,13 @@ import type { WatchedEngine } from './engine.js';
 export type SimulatedServer = (
   container: SimulatedContainer,
   age_ms: number,
-) => { listening: ListeningSocket[]; hasConnections?: boolean; redirected?: number[]; status?: number };
+) => { listening: ListeningSocket[]; redirected?: number[]; status?: number };
 
 export function simulatedPortProbe(engine: WatchedEngine, server: SimulatedServer): PortProbe {
   const stateOf = ({ id }: ProbedContainer) => {
     const container = engine.running().find((one) => one.id === id);
     if (container === undefined) throw new Error('no such process');
-    return { hasConnections: false, redirected: [], status: 200, ...server(container, engine.age_ms(id)) };
+    return { redirected: [], status: 200, ...server(container, engine.age_ms(id)) };
   };
   const accepts = async (container: ProbedContainer, port: number) => {
     const { listening, redirected } = stateOf(container);

@@ -44,7 +44,11 @@ export const scalingPromises: readonly GuidePromise[] = [
         ({ PreemptedBy, UpdatedAt }) => PreemptedBy !== '' && now - Date.parse(UpdatedAt) < period_ms,
       );
       const isMeasured = tasks.some(isServing) && !makesRoom;
-      const isHeld = isUpdating(service) || !isMeasured || (isPaused(service) && cannotRun(versionOf(service.Spec)));
+      const hasFormerTasks = tasks.some((task) => isServing(task) && task.SpecVersion !== service.SpecVersion);
+      const isHeld =
+        isUpdating(service) ||
+        !isMeasured ||
+        (isPaused(service) && (hasFormerTasks || cannotRun(versionOf(service.Spec))));
       const least = isMeasured ? needed : Math.min(needed, 1);
       const isWrong = replicas < least || (replicas > needed && !isHeld);
       return isWrong && `it has ${replicas} replicas for ${load.requestsPerSecond} requests a second`;
