@@ -117,6 +117,7 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
         (await problems()).map(({ Code }) => Code),
         ['image-rolled-back'],
       );
+      assert.match(JSON.stringify(await problems()), / of \S+:1\.0\.2 failed/);
     });
 
     for (const client of ['shoal', 'docker'] as const) {

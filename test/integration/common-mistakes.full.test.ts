@@ -156,7 +156,11 @@ describe('common mistakes, all in one cluster', function () {
     const outputs = [];
     const texts = await statusTexts();
     for (const { name } of commonMistakes) {
-      for (const line of commandsIn(naming(name, texts))) outputs.push(await must(line));
+      for (const line of commandsIn(naming(name, texts))) {
+        const { code, stdout, stderr } = await shoal(host(), ...splitWords(line));
+        assert.equal(code, 0, `${line}: ${stderr}`);
+        outputs.push(stdout, stderr);
+      }
     }
     assert.match(outputs.join(), /db: Permission denied/);
     assert.deepEqual((await report()).Problems.filter(isAbout('low-limit')), []);
