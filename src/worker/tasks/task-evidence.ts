@@ -96,9 +96,9 @@ export class TaskEvidence {
       ...this.context.files.assigned.secretTextsOf(this.task),
       ...variables.flatMap(([name, value]) => (isSecretName(name) ? value : [])),
     ];
-    const linesOf = (text: string) => lastLinesOf(concealKnown(text, secrets));
+    // These lines reach backups, and the CI logs of commands that wait.
+    const linesOf = (text: string) => lastLinesOf(concealKnown(text, secrets)).map(concealPair);
     const checkOutput = check && (check.output.trim() || `(no output, exit code ${check.exitCode})`);
-    // A check may repeat its command, whose secrets viewers must not see.
-    return { Log: linesOf(log), HealthCheck: linesOf(checkOutput ?? '').map(concealPair) };
+    return { Log: linesOf(log), HealthCheck: linesOf(checkOutput ?? '') };
   }
 }

@@ -87,12 +87,12 @@ describe('the reasons that a node reports', () => {
   });
 
   it('come with the last lines as plain text of limited size, without the secrets of the task', async () => {
-    const log = `${`${'😀'.repeat(9_000)}\n`.repeat(30)}\x1b[31mred\x1b]0;title\x07\u202e\0text\r\n\nlogin hunter22\n`;
+    const log = `${`${'😀'.repeat(9_000)}\n`.repeat(30)}\x1b[31mred\x1b]0;title\x07\u202e\0text\r\n\nlogin hunter22 db://u:pw@db\n`;
     await run({ Env: ['DB_PASSWORD=hunter22'] }, exitWith(1, { log }));
     assert.deepEqual(lastStatus().Output?.Log, [
       ...Array(4).fill(`${'😀'.repeat(149)}…`),
       'red  text',
-      'login ********',
+      'login ******** db://u:********@db',
     ]);
   });
 
