@@ -20,7 +20,7 @@ const placement_ms = 30_000;
 
 export interface SpecOutcome {
   state: 'pending' | 'succeeded' | 'failed';
-  /** Why it has failed. */
+  /** Why it has failed, with the name of the service or its task. */
   message?: string;
   /** When it may change by time alone, in milliseconds since 1970. */
   changesAt_ms?: number | undefined;
@@ -30,7 +30,7 @@ export interface SpecOutcome {
 export function judgeSpec(of: JudgedService): SpecOutcome {
   const { service, now_ms } = of;
   const { FinalFailure, IsReached, Waiting } = judgeRollout(of);
-  if (FinalFailure) return { state: 'failed', message: FinalFailure.Message };
+  if (FinalFailure) return { state: 'failed', message: `${service.Spec?.Name}: ${FinalFailure.Message}` };
   const slots = new ServiceSlots(of);
   const unproven = slots
     .wanted()
@@ -52,7 +52,7 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
       return { state: 'succeeded' };
   }
   if (isPaused(update) && !hasReason(update, 'by-user'))
-    return { state: 'failed', message: updateFailureOf(of), changesAt_ms };
+    return { state: 'failed', message: culpritOf(of) ?? `${service.Spec?.Name}: ${update?.Message}`, changesAt_ms };
   const looping = unproven.find((slot) => isLooping(slots, slot));
   if (looping === undefined) return { state: 'pending', changesAt_ms };
   const [crashed] = crashesOf(slots, looping);
@@ -60,9 +60,9 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
   return { state: 'failed', message, changesAt_ms };
 }
 
-/** Why the service's update was paused or rolled back. */
-export function updateFailureOf(of: JudgedService): string {
-  return reportUpdate(new ServiceSlots(of))?.Culprit?.Message ?? of.service.UpdateStatus?.Message ?? '';
+/** The failure of the task for which the service's update was paused or rolled back. */
+export function culpritOf(of: JudgedService): string | undefined {
+  return reportUpdate(new ServiceSlots(of))?.Culprit?.Message;
 }
 
 /** Only if no task of the present spec listens where it must: beside one that does, the others may be standbys. */

@@ -4,7 +4,7 @@ import { hasUntriedUpdate } from '../../../manager/reconcile/updates/own-changes
 import { differenceBetween } from '../../../manager/reconcile/updates/spec-match.js';
 import { judgeRollout } from '../../../manager/status/judge-service.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
-import { judgeSpec, probation_ms, type SpecOutcome, updateFailureOf } from '../../../manager/status/spec-outcome.js';
+import { culpritOf, judgeSpec, probation_ms, type SpecOutcome } from '../../../manager/status/spec-outcome.js';
 import { isOwnImageUpdate } from '../../../model/service/image-following.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -40,13 +40,9 @@ export function judgeDeployment(
   entry: Deployment,
   now_ms: number,
 ): { outcome: DeploymentOutcome; changesAt_ms: number | undefined } {
-  const findings = judgedSpecsOf(entry).map((spec) => ({
-    name: spec.Name,
-    ...judgeRecordedSpec(view, entry, spec, now_ms),
-  }));
+  const findings = judgedSpecsOf(entry).map((spec) => judgeRecordedSpec(view, entry, spec, now_ms));
   const [worst] = findings.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
-  const { state: State = 'succeeded', name = '', message = '' } = worst ?? {};
-  const Message = message === '' || message.startsWith(name) ? message : `${name}: ${message}`;
+  const { state: State = 'succeeded', message: Message = '' } = worst ?? {};
   const isNews = State !== outcomeStateOf(entry) && (isUndecided(entry) || State === 'failed' || State === 'succeeded');
   return {
     outcome: isNews ? { State, Message } : entry.Outcome!,
@@ -70,7 +66,10 @@ function judgeRecordedSpec(view: View, entry: Deployment, spec: ServiceSpec, now
     // Only the leader's rollback leaves no previous spec.
     const isRolledBack = service.UpdateStatus?.State.startsWith('rollback') && service.PreviousSpec === null;
     if (isRolledBack && isUndecided(entry))
-      return { state: 'failed', message: `${spec.Name} was rolled back: ${updateFailureOf(of)}` };
+      return {
+        state: 'failed',
+        message: `${spec.Name} was rolled back: ${culpritOf(of) ?? service.UpdateStatus?.Message}`,
+      };
     return { state: 'superseded', message: `${spec.Name} was changed in another way` };
   }
   const finding = scheduleOf(service)
@@ -111,5 +110,7 @@ function judgeRuns(of: JudgedService, { Steps, CreatedAt }: Deployment): Finding
     judgeRollout(of).Runs?.filter(({ StartedAt = '' }) => Date.parse(StartedAt) >= Date.parse(CreatedAt)) ?? [];
   if (runs.some(({ State }) => State === 'complete')) return { state: 'succeeded' };
   const failed = runs.find(({ State }) => State === 'failed');
-  return failed ? { state: 'failed', message: failed.Message || 'its run has failed' } : untried(of.service);
+  return failed
+    ? { state: 'failed', message: `${of.service.Spec?.Name}: ${failed.Message || 'its run has failed'}` }
+    : untried(of.service);
 }
