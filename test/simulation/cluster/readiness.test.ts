@@ -100,6 +100,23 @@ describe('a service without a health check', function () {
   const loopback = '--env-add ADDRESS=127.0.0.1';
   const cause = /listens on 127.0.0.1:80, but published port 8080 leads to port 80/;
 
+  for (const [next, isLeft] of [
+    ['--force', true],
+    ['--force --connection-hold 0s', false],
+    ['--rollback', false],
+  ] as const) {
+    story(`${isLeft ? 'serves' : 'does not wait for'} the clients of a gap of 20 s before ${next}`, async (owner) => {
+      await owner.create();
+      await owner.update('--env-add START=20 --update-monitor 1s');
+      const [serving] = owner.endpoints;
+      await owner.update(`-d ${next}`);
+      await owner.wait(15);
+      assert.equal(owner.endpoints.includes(serving!), isLeft);
+      await owner.wait(10);
+      assert.equal(owner.endpoints.includes(serving!), false);
+    });
+  }
+
   for (const [flags, fewest] of [
     ['--replicas 3', 2],
     ['--update-order start-first', 1],

@@ -10,6 +10,7 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isTaskEnded, isTaskPrepared, isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
+import { heldClientsDueBy } from '../updates/held-clients.js';
 import { mustRelocate } from './replace-tasks.js';
 import { restartDelayedUntil } from './restart-delay.js';
 
@@ -24,6 +25,7 @@ const stopTimeout_ms = 60_000;
  *  - for the end of its restart delay (restart-delay.ts);
  *  - for the tasks of lower priority whose resources it takes over (placement/priorities.ts);
  *  - unless successors start first: until it is prepared and the task before it has stopped;
+ *  - in an update right after another: for the clients that were held for the task before it (updates/held-clients.ts);
  *  - for every other task of the slot that is still stopping; for one with its volume, however long that takes;
  *  - where the task before it must leave its node, and is the last one that a proxy would find: until another slot has one again.
  */
@@ -47,6 +49,11 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
     if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '' || overlaps(slot.runningTask)) {
       if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) continue;
       if (staysForProxies(reconciler, slot)) continue;
+      const clientsDueBy = slot.runningTask && heldClientsDueBy(reconciler, slot.runningTask);
+      if (clientsDueBy !== undefined) {
+        reconciler.wakeAt(clientsDueBy);
+        continue;
+      }
       // Tasks that this plan creates are not to be stopped by it.
       for (const other of slot.live.filter((one) => one !== task && !reconciler.isNew(one))) {
         reconciler.stopTask(slot, other);
