@@ -39,8 +39,7 @@ export class MachinePortProbe implements PortProbe {
       ...(ipv4 > 0 ? await readListening(`${directory}/net/tcp`) : []),
       ...(ipv6 > 0 ? await readListening(`${directory}/net/tcp6`) : []),
     ]);
-    const listening = all.filter(({ address }) => address !== engineResolver);
-    const table = { listening };
+    const table = all.filter(({ address }) => address !== engineResolver);
     this.#recent.set(container, { counts, at_ms, table });
     return table;
   }

@@ -50,7 +50,7 @@ export class PortHistory {
   record(task: Task, table: SocketTable, redirected: Iterable<number>, age_ms: number): TaskListening {
     const declared = new Set(declaredPorts(task).values());
     // Other sockets of the host are not the task's.
-    const sockets = table.listening.filter(({ port }) => declared.has(port) || !usesHostNetwork(task));
+    const sockets = table.filter(({ port }) => declared.has(port) || !usesHostNetwork(task));
     const reachable = [...sockets.filter(acceptsClients).map(({ port }) => port), ...redirected];
     const counts = (port: number) => declared.has(port) || (port < firstEphemeralPort && isOnOverlay(task));
     this.#recordOpen(task, reachable.filter(counts), declared, age_ms);

@@ -6,10 +6,8 @@ export interface ListeningSocket {
   port: number;
 }
 
-/** The TCP sockets in a container's network namespace. */
-export interface SocketTable {
-  listening: readonly ListeningSocket[];
-}
+/** The listening TCP sockets in a container's network namespace. */
+export type SocketTable = readonly ListeningSocket[];
 
 export type ProbedContainer = Pick<Container, 'id' | 'pid' | 'address'>;
 

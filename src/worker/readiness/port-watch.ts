@@ -105,7 +105,7 @@ export class PortWatch {
       this.#failingSince_ms = undefined;
     } catch (error) {
       if (this.#failingSince_ms === undefined && !this.listening && history.mustListen(this.task))
-        this.listening = history.record(this.task, { listening: [] }, [], this.#age_ms);
+        this.listening = history.record(this.task, [], [], this.#age_ms);
       this.#failingSince_ms ??= this.#age_ms;
       if (this.listening && this.#age_ms - this.#failingSince_ms < unknownAfter_ms) return;
       failure = messageOf(error);
@@ -125,7 +125,7 @@ export class PortWatch {
    */
   async #read(probe: PortProbe, container: ProbedContainer, history: PortHistory): Promise<TaskListening> {
     const table = await probe.readSockets(container);
-    for (const { port } of table.listening.filter(acceptsClients)) this.#redirected.delete(port);
+    for (const { port } of table.filter(acceptsClients)) this.#redirected.delete(port);
     const record = () => history.record(this.task, table, this.#redirected, this.#age_ms);
     const found = record();
     if (found.Closed.length === 0) return found;

@@ -303,7 +303,7 @@ class NodeAgent implements Agent {
     if (controller !== undefined) {
       controller.update(task);
       if (isFinal(task.Status?.State ?? '')) this.check.remove(task.ID);
-      if (isFull) controller.reportAgain(task.Status);
+      if (isFull) controller.reporter.reportAgain(task.Status);
       return;
     }
     // Before the first container list anything may exist. Afterwards a container that is not among the orphans does not exist, unless the

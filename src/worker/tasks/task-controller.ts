@@ -15,6 +15,7 @@ import { PortWatch } from '../readiness/port-watch.js';
 import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { EarlyHealthCheck } from './early-health-check.js';
 import { OutsideChanges } from './outside-changes.js';
+import { StatusReporter } from './status-reporter.js';
 import { StepFailures } from './step-failures.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
@@ -39,13 +40,13 @@ const retry_ms_max = 30_000;
  * what it remembers having done: after a call without an answer it inspects the container.
  */
 export class TaskController {
+  readonly reporter: StatusReporter;
   private readonly taskContainer: TaskContainer;
   private readonly evidence: TaskEvidence;
   private readonly outside: OutsideChanges;
   private readonly portWatch: PortWatch;
   private readonly httpCheck: HttpCheck;
   private readonly earlyHealth: EarlyHealthCheck | undefined;
-  private status: TaskStatus;
   private goal: TaskGoal;
   private known: KnownContainer;
   /** Why the task cannot continue. */
@@ -72,9 +73,9 @@ export class TaskController {
     this.taskContainer = new TaskContainer(task, context);
     this.evidence = new TaskEvidence(task, context, this.taskContainer);
     this.outside = new OutsideChanges(task, context);
-    this.portWatch = new PortWatch(task, context, () => this.reportListening());
+    this.portWatch = new PortWatch(task, context, () => this.reporter.reportListening(this.portWatch.listening));
     this.httpCheck = new HttpCheck(task, context, () => this.followHttpCheck());
-    this.status = task.Status ?? initialStatus;
+    this.reporter = new StatusReporter(task.ID, task.Status ?? initialStatus, context);
     this.goal = goalOf(task);
     if (!shouldRun(this.goal)) this.beginToEnd();
     this.known = start.known;
@@ -84,6 +85,10 @@ export class TaskController {
     this.backoff = new Backoff(retryFirst_ms, retry_ms_max, context.random);
     if (!isFinal(this.status.State)) context.ports.add(task);
     this.startLoop();
+  }
+
+  private get status(): TaskStatus {
+    return this.reporter.status;
   }
 
   /** The stop grace period of the container, or the time for which proxies may keep it if that is longer; undefined once the task has ended. */
@@ -101,7 +106,7 @@ export class TaskController {
 
   update(task: Task): void {
     if (task.Status && isFinal(task.Status.State) && isLaterState(task.Status.State, this.status.State)) {
-      this.status = task.Status; // ended by the managers: what still runs must stop
+      this.reporter.status = task.Status; // ended by the managers: what still runs must stop
       this.context.files.removeFiles(task.ID);
     }
     if (this.taskContainer.setHttpPorts(task)) this.mustReviewPorts = true;
@@ -161,12 +166,6 @@ export class TaskController {
     this.endChecks();
     this.cancelRetry?.();
     await this.loop;
-  }
-
-  /** Reports the status again if the managers' copy is outdated. */
-  reportAgain(reported: TaskStatus | null): void {
-    if (reported === null || hasNewInformation(this.status, reported))
-      this.context.reportStatus(this.task.ID, this.status);
   }
 
   // ---------------------------------------------------------------- the loop
@@ -284,7 +283,7 @@ export class TaskController {
         return;
       case 'stop':
         this.beginToEnd();
-        if (this.failure) this.clearAddresses();
+        if (this.failure) this.reporter.clearAddresses();
         if (this.failure && endByError(this.failure, true).state === 'failed') await this.evidence.collect();
         if (this.known === undefined) return; // removed meanwhile
         await this.taskContainer.stop(this.existingContainer());
@@ -348,7 +347,7 @@ export class TaskController {
   private showStepFailures(): void {
     const { lasting } = this.stepFailures;
     if (lasting === undefined) return;
-    this.reportError(lasting);
+    this.reporter.reportError(lasting);
     if (isFinal(this.status.State) || this.goal === 'removed' || this.goal === 'unassigned')
       this.context.cleanupFailures.set(containerName(this.task), lasting.text);
   }
@@ -357,7 +356,7 @@ export class TaskController {
     this.backoff.reset();
     if (this.stepFailures.lasting) this.context.cleanupFailures.set(containerName(this.task), undefined);
     this.stepFailures.reset();
-    if (hasReason(this.status, 'step-retried')) this.reportError(explained(''));
+    if (hasReason(this.status, 'step-retried')) this.reporter.reportError(explained(''));
   }
 
   /** The engine refuses to inspect a container whose files are damaged, but lists it. That is enough to end the task, unless it still serves. */
@@ -389,12 +388,7 @@ export class TaskController {
     if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure || isListedOnly) return;
     const { State: state } = this.status;
     this.httpCheck.begin(this.probed(this.known));
-    if (this.known.health === 'starting')
-      void this.evidence.watchHealth(
-        () => this.status,
-        (status) => this.report(status),
-        this.startAborted.signal,
-      );
+    if (this.known.health === 'starting') void this.evidence.watchHealth(this.reporter, this.startAborted.signal);
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
       state === 'running'
@@ -433,21 +427,6 @@ export class TaskController {
     this.startLoop();
   }
 
-  private reportListening(): void {
-    if (this.status.State !== 'running') return;
-    // Managers order reports by their time, even if the clock has been set back.
-    const Timestamp = new Date(Date.parse(this.status.Timestamp) + 1).toISOString();
-    this.status = { ...this.status, Timestamp, Listening: this.portWatch.listening };
-    this.context.reportStatus(this.task.ID, this.status);
-  }
-
-  /** Takes a failing task out of load balancing before it is stopped, which may take its whole stop grace period. */
-  private clearAddresses(): void {
-    if (this.status.Addresses.length === 0) return;
-    this.status = { ...this.status, Addresses: [], Timestamp: timestamp(this.context.clock) };
-    this.context.reportStatus(this.task.ID, this.status);
-  }
-
   /** From this report on, other nodes send clients to the task. */
   private async reportRunning(): Promise<void> {
     await this.forwardPorts();
@@ -460,33 +439,26 @@ export class TaskController {
 
   private report(status: TaskStatus): void {
     const { State: state } = status;
-    this.status = status;
     if (isFinal(state)) {
       this.endChecks();
       this.context.files.removeFiles(this.task.ID);
       this.context.ports.release(this.task.ID);
     }
-    this.context.reportStatus(this.task.ID, this.status, state === 'ready' && this.goal === 'ready');
+    this.reporter.report(status, state === 'ready' && this.goal === 'ready');
   }
 
   /** What a task that is being prepared or started waits for: shown where its error would be. */
   private reportProgress(why: Explanation): void {
     const { lasting } = this.stepFailures;
     if (['preparing', 'starting'].includes(this.status.State))
-      this.reportError(lasting?.text.endsWith(why.text) ? lasting : why);
-  }
-
-  private reportError({ text, reasons }: Explanation): void {
-    if (isFinal(this.status.State) || this.status.Err === text) return;
-    this.status = { ...this.status, Err: text, Reasons: text === '' ? [] : reasons }; // with the time at which the state began
-    this.context.reportStatus(this.task.ID, this.status);
+      this.reporter.reportError(lasting?.text.endsWith(why.text) ? lasting : why);
   }
 
   private async reportContainerEnd(container: Container | undefined): Promise<void> {
     this.endChecks();
     const plain = this.outside.plainEnd(container);
     if (plain !== undefined) return this.reportEnd(plain);
-    this.clearAddresses(); // the engine may take its time
+    this.reporter.clearAddresses(); // the engine may take its time
     const end = await this.outside.findEnd(this.taskContainer.id, container);
     if (!this.ended && !isFinal(this.status.State)) await this.reportEnd(end);
     this.known = 'unknown'; // `docker restart` may have started it again meanwhile
@@ -494,7 +466,7 @@ export class TaskController {
 
   private async reportEnd({ state, why }: TaskEnd): Promise<void> {
     if (!this.evidence.isUnexpected(state)) return this.reportState(state, why);
-    this.clearAddresses(); // the engine may take its time
+    this.reporter.clearAddresses(); // the engine may take its time
     const status = await this.evidence.explain(this.statusAt(state, why));
     if (!this.ended && !isFinal(this.status.State)) this.report(status);
   }

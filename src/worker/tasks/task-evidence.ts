@@ -10,6 +10,7 @@ import { splitPair } from '../../model/text.js';
 import type { Task, TaskOutput, TaskStatus } from '../../model/types.js';
 import type { ContainerEvidence } from '../engine/container-evidence.js';
 import { findCause } from './failure-causes.js';
+import type { StatusReporter } from './status-reporter.js';
 import type { TaskContext } from './task-context.js';
 
 /** The report of a failure, and so the task's successor, waits at most this long: less than an update's default monitoring period. */
@@ -58,19 +59,16 @@ export class TaskEvidence {
   }
 
   /** Reports the output of failed health checks for as long as the task is starting. */
-  async watchHealth(
-    current: () => TaskStatus,
-    report: (status: TaskStatus) => void,
-    signal: AbortSignal,
-  ): Promise<void> {
+  async watchHealth(reporter: StatusReporter, signal: AbortSignal): Promise<void> {
     if (this.#isWatching) return;
     this.#isWatching = true;
-    const isStarting = () => !signal.aborted && current().State === 'starting';
+    const isStarting = () => !signal.aborted && reporter.status.State === 'starting';
     for (let polls = 1; isStarting(); polls++) {
       await pause(this.context.clock, exponentialDelay(polls, healthPoll_ms_first, healthPoll_ms_max), signal);
       const evidence = isStarting() ? await this.#read() : undefined;
       const Output = evidence?.failedCheck && this.#outputOf(evidence.log, evidence.failedCheck);
-      if (Output && isStarting() && !isDeepStrictEqual(Output, current().Output)) report({ ...current(), Output });
+      if (Output && isStarting() && !isDeepStrictEqual(Output, reporter.status.Output))
+        reporter.report({ ...reporter.status, Output });
     }
   }
 

@@ -36,7 +36,7 @@ describe("the probe of a machine's ports", () => {
     const port = await listen('127.0.0.2');
     const mapped = await listen(existsSync('/proc/net/tcp6') ? '::ffff:127.0.0.3' : '127.0.0.3');
     await listen('127.0.0.11');
-    const found = (await probe.readSockets(container)).listening.map((one) => `${one.address}:${one.port}`);
+    const found = (await probe.readSockets(container)).map((one) => `${one.address}:${one.port}`);
     assert.ok(found.includes(`127.0.0.2:${port}`) && found.includes(`127.0.0.3:${mapped}`), String(found));
     assert.ok(!found.some((one) => one.startsWith('127.0.0.11:')));
   });

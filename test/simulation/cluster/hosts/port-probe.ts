@@ -20,7 +20,7 @@ export function simulatedPortProbe(engine: WatchedEngine, server: SimulatedServe
     return [...redirected, ...listening.filter(acceptsClients).map((one) => one.port)].includes(port);
   };
   return {
-    readSockets: async (container) => stateOf(container),
+    readSockets: async (container) => stateOf(container).listening,
     accepts,
     async requestStatus(container, port) {
       if (await accepts(container, port)) return stateOf(container).status;

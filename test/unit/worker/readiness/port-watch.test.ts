@@ -19,7 +19,7 @@ function watch(init: TaskInit, portsAt: (age_s: number) => number[], own: Partia
   const counts = { reports: 0, connections: 0 };
   const socketOf = (port: number) => ({ address: port < 0 ? '127.0.0.1' : '[::]', port: Math.abs(port) });
   const observation = new PortObservation({
-    readSockets: async () => ({ listening: portsAt(clock.monotonic() / 1000).map(socketOf) }),
+    readSockets: async () => portsAt(clock.monotonic() / 1000).map(socketOf),
     accepts: async () => ++counts.connections < 0,
     requestStatus: () => assert.fail(),
     ...own,
