@@ -23,7 +23,6 @@ export async function run(args: string[]): Promise<void> {
       replicas: { type: 'string', default: '1,3' },
       starts: { type: 'string', default: '0,5,20' },
       updates: { type: 'string', default: '20' },
-      pause: { type: 'string', default: '0' },
       vs: { type: 'string' },
     },
   });
@@ -37,19 +36,10 @@ export async function run(args: string[]): Promise<void> {
     ),
   );
   for (const isSwarm of values.vs ? [false, true] : [false])
-    report(
-      isSwarm ? 'Docker Swarm' : 'Shoal',
-      workloads,
-      await measure(isSwarm, workloads, Number(values.updates), Number(values.pause)),
-    );
+    report(isSwarm ? 'Docker Swarm' : 'Shoal', workloads, await measure(isSwarm, workloads, Number(values.updates)));
 }
 
-async function measure(
-  isSwarm: boolean,
-  workloads: readonly Workload[],
-  updates: number,
-  pause_s: number,
-): Promise<Tally[]> {
+async function measure(isSwarm: boolean, workloads: readonly Workload[], updates: number): Promise<Tally[]> {
   const daemonFlags = isSwarm ? undefined : [];
   const lab = await Lab.up({ name: 'bupd', hosts: 2, sharedEngine: undefined, engineFlags: [], daemonFlags });
   try {
@@ -60,7 +50,6 @@ async function measure(
     await served.deploy();
     const updateOften = async (workload: Workload) => {
       for (let count = 0; count < updates; count++) {
-        if (count > 0) await sleep(pause_s * 1000);
         await served.update(workload);
         if (isSwarm) await sleep(workload.start_s * 1000); // its updates end before the program has started
       }
