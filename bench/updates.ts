@@ -21,7 +21,7 @@ export async function run(args: string[]): Promise<void> {
     options: {
       programs: { type: 'string', default: Object.keys(servers).join() },
       replicas: { type: 'string', default: '1,3' },
-      starts: { type: 'string', default: '0,5,20' },
+      starts: { type: 'string', default: '20,0,5' },
       updates: { type: 'string', default: '20' },
       vs: { type: 'string' },
     },
@@ -30,10 +30,14 @@ export async function run(args: string[]): Promise<void> {
   const programs = values.programs.split(',') as Workload['program'][];
   if (!programs.every((one) => one in servers)) throw new Error(`--programs: known are ${Object.keys(servers)}`);
   const numbers = (list: string) => list.split(',').map(Number);
-  const workloads = programs.flatMap((program) =>
-    numbers(values.replicas).flatMap((replicas) =>
-      numbers(values.starts).map((start_s) => ({ program, replicas, start_s })),
-    ),
+  const starts = numbers(values.starts);
+  // Programs and starts are paired in turn: all combinations at once would overload two cores.
+  const workloads = numbers(values.replicas).flatMap((replicas) =>
+    Array.from({ length: Math.max(programs.length, starts.length) }, (_, at) => ({
+      program: programs[at % programs.length]!,
+      replicas,
+      start_s: starts[at % starts.length]!,
+    })),
   );
   for (const isSwarm of values.vs ? [false, true] : [false])
     report(isSwarm ? 'Docker Swarm' : 'Shoal', workloads, await measure(isSwarm, workloads, Number(values.updates)));

@@ -20,7 +20,9 @@ export interface Tally extends Pick<Target, 'service' | 'path'> {
   longest_ms: number;
 }
 
-const interval_ms = 500;
+const targets: Target[] = JSON.parse(process.argv.at(-1)!);
+/** For each target. At most eight requests a second in all. */
+const interval_ms = Math.max(500, 125 * targets.length);
 const timeout_ms = 120_000;
 /** Enough to have reached every replica. */
 const warmUpRequests = 6;
@@ -82,7 +84,6 @@ async function measure(target: Target): Promise<Tally> {
   return tally;
 }
 
-const targets: Target[] = JSON.parse(process.argv.at(-1)!);
 process.stdin.resume();
 await Promise.all(targets.map(warmUp));
 console.log('ready');
