@@ -55,7 +55,7 @@ export class ServiceReconciler {
   /** Whether new tasks are the first of an update that had none to replace. */
   isTrial = false;
   readonly expectedPorts = new ExpectedPorts(this);
-  readonly #httpPorts: LabelledPorts;
+  readonly httpPorts: LabelledPorts;
   readonly #newTasks = new Set<Task>();
 
   /** `jobIteration`: of a run that goes on beside the latest one. */
@@ -64,7 +64,7 @@ export class ServiceReconciler {
     this.context = context;
     this.service = service;
     this.taskTemplate = taskTemplateOf(service, cluster?.TaskDefaults?.LogDriver ?? null);
-    this.#httpPorts = routedPortsOf(service, context.view.cluster());
+    this.httpPorts = routedPortsOf(service, context.view.cluster());
     const mode = service.Spec?.Mode;
     this.isGlobal = isGlobal(mode);
     this.jobIteration = isJob(mode) ? (jobIteration ?? service.JobStatus?.JobIteration?.Index ?? 0) : undefined;
@@ -204,7 +204,7 @@ export class ServiceReconciler {
       AwaitedTaskIDs: [],
       ExpectedVolumes: [],
       IsTrial: this.isTrial,
-      ...((canaries && this.#httpPortsOfVersion(SpecVersion)) ?? newHttpPorts(this.#httpPorts)),
+      ...((canaries && this.#httpPortsOfVersion(SpecVersion)) ?? newHttpPorts(this.httpPorts)),
     };
     const readiness = this.expectedPorts.ofNewTask(task, slot);
     if (readiness !== undefined) task.Readiness = readiness;
@@ -224,14 +224,14 @@ export class ServiceReconciler {
   updateHttpPorts({ live }: Slot): void {
     for (const task of live) {
       if (this.isNew(task)) continue;
-      const change = changedHttpPorts(task, this.#httpPorts, () => this.specMatch.hasPresentSpec(task));
+      const change = changedHttpPorts(task, this.httpPorts, () => this.specMatch.hasPresentSpec(task));
       if (change !== undefined) this.plan.changeTask(task, change);
     }
   }
 
   /** Those of the newest task of that spec; undefined if it has none. */
   #httpPortsOfVersion(specVersion: number): Pick<Task, 'Http'> | undefined {
-    if (this.#httpPorts.size === 0) return undefined;
+    if (this.httpPorts.size === 0) return undefined;
     let newest: Task | undefined;
     for (const task of this.context.view.tasksOfService(this.service.ID)) {
       if (task.SpecVersion === specVersion && (newest === undefined || isOlder(newest, task))) newest = task;

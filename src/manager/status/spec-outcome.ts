@@ -1,4 +1,5 @@
 import { hasReason } from '../../model/reasons/reasons.js';
+import { repointedHttpPorts } from '../../model/service/http-backends.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { monitorPeriod_ms } from '../../model/status/rollout.js';
 import { explainNotListening, hasWaited, lacksNeededPort, lateListening_ms } from '../../model/task/readiness.js';
@@ -95,7 +96,8 @@ const isLooping = (slots: ServiceSlots, slot: SlotHistory): boolean =>
 function provenAt(slots: ServiceSlots, slot: SlotHistory): number | undefined {
   const [{ service }, [task]] = [slots, slot];
   if (task.Status?.State !== 'running' || isJob(service.Spec?.Mode)) return undefined;
-  const since_ms = Date.parse(task.Status.RunningAt || stateTimeOf(task));
+  const repointedAt_ms = repointedHttpPorts(service, task).length > 0 ? Date.parse(service.UpdatedAt) : 0;
+  const since_ms = Math.max(Date.parse(task.Status.RunningAt || stateTimeOf(task)), repointedAt_ms);
   if (isPaused(service.UpdateStatus)) return since_ms + probation_ms;
   const [crashed] = isLooping(slots, slot) ? crashesOf(slots, slot) : [];
   const lived_ms = crashed?.Status?.RunningAt

@@ -1,4 +1,4 @@
-import type { Task, TaskHttpPort } from '../types.js';
+import type { Service, Task, TaskHttpPort } from '../types.js';
 
 const prefix = 'http/';
 
@@ -18,6 +18,11 @@ export function httpTargetsOf({ Http }: Pick<Task, 'Http'>): number[] {
 /** Whether only another container can have one of the task's HTTP ports. */
 export function lacksHttpPort({ Http, Status }: Task): boolean {
   return !!Status?.Lacking && (Http?.Ports ?? []).some(({ Port }) => Status.Lacking?.Ports.includes(Port));
+}
+
+/** The task's routes whose port label was changed by the service's last update. That replaces no task. */
+export function repointedHttpPorts({ Spec, PreviousSpec }: Service, { Http }: Task): TaskHttpPort[] {
+  return (PreviousSpec && Http?.Ports.filter(({ Label }) => Spec?.Labels[Label] !== PreviousSpec.Labels[Label])) ?? [];
 }
 
 const isReachedAt = ({ Status }: Task, port: number) =>

@@ -170,6 +170,47 @@ describe('a service without a health check', function () {
     assert.equal(isHeld(), false);
   });
 
+  for (const replicas of [1, 3]) {
+    story(`fails again when its failed update is repeated, and keeps its rollback (${replicas})`, async (owner) => {
+      await owner.create(`--replicas ${replicas} --listen-timeout 20s`);
+      await owner.update(`-d ${loopback}`);
+      await owner.wait(5);
+      for (const flags of [loopback, loopback, '--env-add V=2']) assert.match(await owner.update(flags, 1), cause);
+      await owner.shoal('service rollback web');
+      assert.deepEqual([owner.fewestEndpoints, owner.endpoints.length, owner.problems], [replicas - 1, replicas, '']);
+    });
+  }
+
+  story('serves again by the command that is suggested while a release is awaited', async (owner) => {
+    await owner.create();
+    await owner.update(`-d ${loopback}`);
+    await owner.wait(30);
+    await owner.shoal(/shoal (service rollback \S+)/.exec(await owner.shoal('status', 1))![1]!);
+    assert.deepEqual([owner.endpoints.length, owner.problems], [1, '']);
+  });
+
+  story('fails a change that leads its route to a closed port, and rolls back to the open one', async (owner) => {
+    await owner.shoal('network create -d overlay --subnet 10.77.0.0/24 net');
+    await owner.create('--network net -l shoal.http.host=web.test -l shoal.http.plain=serve --http-port 80');
+    await owner.wait(10);
+    const { ID } = owner.tasks[0]!;
+    const state = () => [owner.service.Spec?.Labels['shoal.http.port'], owner.tasks[0]!.ID];
+    for (const port of [81, 81, 82])
+      assert.match(await owner.update(`--http-port ${port}`, 1), new RegExp(`paused.*route leads to port ${port}`));
+    await owner.shoal('service rollback web');
+    assert.deepEqual([...state(), owner.problems], ['80', ID, '']);
+    assert.match(await owner.update('--http-port 81 --update-failure-action rollback', 1), /rolled back/);
+    assert.deepEqual(state(), ['80', ID]);
+  });
+
+  story('is not expected to listen where a broken release did', async (owner) => {
+    await owner.shoal('network create -d overlay --subnet 10.77.0.0/24 net');
+    await owner.create('--network net --listen-timeout 10s');
+    await owner.update('--env-add PORT=4000', 1);
+    await owner.update('--env-rm PORT');
+    assert.deepEqual(owner.tasks[0]!.Readiness?.ExpectedPorts, [80]);
+  });
+
   story('fails canaries that do not listen', async (owner) => {
     await owner.create('--replicas 3 --listen-timeout 10s --label shoal.canary.replicas=1');
     assert.match(await owner.update(loopback, 1), cause);

@@ -7,7 +7,7 @@ import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
-import { awaitsPorts } from '../../../model/task/readiness.js';
+import { awaitsPorts, lacksNeededPort } from '../../../model/task/readiness.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import type { Cluster, Node, Service, Task, Volume, VolumeChange } from '../../../model/types.js';
 import { isHeldBack } from '../../../model/volume/overlap.js';
@@ -206,6 +206,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is) || lacksHttpPort(before) !== lacksHttpPort(after)) return true;
+  if (after.Http?.Ports.some(({ FormerPort }) => FormerPort !== 0) && lacksNeededPort(after)) return true;
   if (is === 'pending' && hasReason(after.Status, 'address-in-use')) return true; // a spared task may have to give it up
   if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))
     return true;

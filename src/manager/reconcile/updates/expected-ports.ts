@@ -2,8 +2,8 @@ import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
-import { declaredPorts, hasWaited, usualStart_ms } from '../../../model/task/readiness.js';
-import type { Service, Task, TaskReadiness } from '../../../model/types.js';
+import { declaredPorts, hasWaited, lacksNeededPort, usualStart_ms } from '../../../model/task/readiness.js';
+import type { Cluster, Service, Task, TaskReadiness } from '../../../model/types.js';
 import type { ReconcileContext } from '../context.js';
 import type { UpdatePolicy } from '../policy.js';
 import type { Slot } from '../slots/slot.js';
@@ -47,7 +47,7 @@ export class ExpectedPorts {
     return {
       ...settings,
       ExpectedPorts: ports,
-      IsRequired: isOnTrial && (isStrict(service) || clusterSetting(listenLabels.onTimeout, cluster) === 'fail'),
+      IsRequired: isOnTrial && mustListen(service, cluster),
       IsAlone: slots.size === 1 && !(updatePolicy.startFirst && slot.runningTask),
     };
   }
@@ -103,15 +103,19 @@ function hasSettings({ Readiness }: Task, { IsOff, TimeoutMilliseconds }: Settin
   return (Readiness?.IsOff ?? false) === IsOff && (Readiness?.TimeoutMilliseconds ?? 0) === TimeoutMilliseconds;
 }
 
-const isStrict = ({ Spec }: Service) => listenLabels.mode.read(Spec?.Labels) === 'required';
+/** Whether a closed port can fail the service's updates. */
+export const mustListen = ({ Spec }: Service, cluster: Cluster | undefined): boolean =>
+  listenLabels.mode.read(Spec?.Labels) === 'required' || clusterSetting(listenLabels.onTimeout, cluster) === 'fail';
 
-/** A broken release passes on what was expected of it. Undefined: unknown. */
+/** A broken release passes on what was expected of it, but not what it listens on instead. Undefined: unknown. */
 function knownPorts(task: Task): readonly number[] | undefined {
   const { Status, Readiness } = task;
   if (!Status?.Listening)
     return Readiness?.ExpectedPorts.length && !Status?.RunningAt ? Readiness.ExpectedPorts : undefined;
   const mayBeStandby = !Readiness?.IsRequired && hasWaited(task, usualStart_ms);
-  return [...Status.Listening.Ports, ...(mayBeStandby ? [] : Status.Listening.Awaited)];
+  const wanted = [...declaredPorts(task).values(), ...(Readiness?.ExpectedPorts ?? [])];
+  const open = Status.Listening.Ports.filter((port) => wanted.includes(port) || !lacksNeededPort(task));
+  return [...open, ...(mayBeStandby ? [] : Status.Listening.Awaited)];
 }
 
 /** A declared port moves with its route or published port, and is dropped with it. */

@@ -1,25 +1,54 @@
 import { type Explanation, explained } from '../../../model/reasons/reasons.js';
+import { repointedHttpPorts } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
-import { awaitsPorts, explainNotListening, hasWaited } from '../../../model/task/readiness.js';
+import {
+  awaitsPorts,
+  explainNotListening,
+  hasWaited,
+  quickStart_ms,
+  usualStart_ms,
+} from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isTaskRunning } from '../slots/task-state.js';
+import { mustListen } from './expected-ports.js';
 
 // Nodes report how long a task has not listened: by the leader's clock, an outage of the managers would fail updates.
 
 /** Whether the task fails its update by not listening. It is not stopped for that: it may be in the middle of a migration. */
-export function hasListenTimedOut({ service, specMatch }: ServiceReconciler, task: Task): boolean {
-  if (
-    !task.Readiness?.IsRequired ||
-    !awaitsPorts(task) ||
-    !isTaskRunning(task) ||
-    listenLabels.mode.read(service.Spec?.Labels) === 'off'
-  )
+export function hasListenTimedOut(reconciler: ServiceReconciler, task: Task): boolean {
+  if (!owesPort(reconciler, task)) return false;
+  return !awaitsPorts(task) || hasWaited(task, listenLabels.timeout.read(reconciler.service.Spec?.Labels));
+}
+
+/**
+ * Whether a change that replaces no task is an update all the same, so that its failure action applies: it repeats an update whose task does not listen,
+ * or has led a route to a closed port.
+ */
+export function updatesByClosedPort(reconciler: ServiceReconciler): boolean {
+  const { service, slots, now } = reconciler;
+  if (service.UpdateStatus !== null || now - Date.parse(service.UpdatedAt) > usualStart_ms) return false;
+  return [...slots.values()].some(({ live }) => live.some((task) => owesPort(reconciler, task)));
+}
+
+function owesPort(reconciler: ServiceReconciler, task: Task): boolean {
+  const { service, specMatch } = reconciler;
+  if (!task.Status?.Listening?.Closed.length || !isTaskRunning(task)) return false;
+  if (listenLabels.mode.read(service.Spec?.Labels) === 'off' || !specMatch.hasPresentSpec(task)) return false;
+  return awaitsPorts(task) ? task.Readiness?.IsRequired === true : isRoutedToClosedPort(reconciler, task);
+}
+
+/** Its program has started and listens elsewhere, so there is nothing to wait for. */
+function isRoutedToClosedPort({ service, httpPorts, context }: ServiceReconciler, task: Task): boolean {
+  const { Closed, Sockets } = task.Status!.Listening!;
+  if (Sockets.length === 0 || !hasWaited(task, quickStart_ms) || !mustListen(service, context.view.cluster()))
     return false;
-  return hasWaited(task, listenLabels.timeout.read(service.Spec?.Labels)) && specMatch.hasPresentSpec(task);
+  return repointedHttpPorts(service, task).some(
+    ({ Label, Port, FormerPort }) => FormerPort !== 0 && httpPorts.get(Label) === Port && Closed.includes(Port),
+  );
 }
 
 export function explainListenTimeout(task: Task): Explanation {
   const { text = 'does not listen', reasons = [] } = explainNotListening(task) ?? {};
-  return explained(`a timeout of task ${task.ID}: it ${text}`, ...reasons);
+  return explained(`${awaitsPorts(task) ? 'a timeout' : 'a closed port'} of task ${task.ID}: it ${text}`, ...reasons);
 }

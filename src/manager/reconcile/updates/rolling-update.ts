@@ -16,7 +16,7 @@ import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
-import { explainListenTimeout, hasListenTimedOut } from './listen-timeout.js';
+import { explainListenTimeout, hasListenTimedOut, updatesByClosedPort } from './listen-timeout.js';
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
 import { mixedImages } from './mixed-images.js';
 import { forceUpdateOf, hasUntriedUpdate, withForceUpdate } from './own-changes.js';
@@ -57,8 +57,12 @@ export function startTrial(reconciler: ServiceReconciler): boolean {
  * it went back to its previous spec, or this plan has no room to write its status.
  */
 export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
-  const { service } = reconciler;
-  if (!isUpdating(service.UpdateStatus) || openCanariesOf(service)) return false; // of canaries none may fail
+  if (openCanariesOf(reconciler.service)) return false; // of canaries none may fail
+  if (updatesByClosedPort(reconciler)) {
+    if (!reconciler.plan.mayWriteService()) return true;
+    startUpdate(reconciler);
+  }
+  if (!isUpdating(reconciler.service.UpdateStatus)) return false;
   const policy = reconciler.updatePolicy;
   if (policy.failureAction === 'continue') return false;
   const { failed, attempted } = countFailures(reconciler, policy);
