@@ -44,6 +44,10 @@ export async function waitForStack(
   );
 }
 
+function withoutRollbackProblem({ Problems = [], ...rollout }: Rollout): Rollout {
+  return { ...rollout, Problems: Problems.filter(({ Code }) => Code !== 'update-rolled-back') };
+}
+
 /** What is remembered of a service between two looks at it. */
 class WatchedService {
   name = '';
@@ -92,10 +96,7 @@ class StackWatcher {
       const verdicts = services.map((service) => [service.Name, this.#follow(service, now)] as const);
       for (const [name, { text }] of verdicts) lines.show({ id: name, text });
       for (const service of services)
-        problems.record(
-          service.IsReached && options.unchanged?.has(service.ID) ? { ...service, Problems: [] } : service,
-          lines,
-        );
+        problems.record(options.unchanged?.has(service.ID) ? withoutRollbackProblem(service) : service, lines);
       const failed = verdicts.filter(([, { state }]) => state === 'failed');
       if (failed.length > 0) return await this.#fail(failed, services);
       if (verdicts.every(([, { state }]) => state === 'done')) return;
