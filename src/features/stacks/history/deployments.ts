@@ -7,7 +7,7 @@ import type { Rehearsal } from '../deploy/rehearsal.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { differingServices } from './differences.js';
 import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry } from './entries.js';
-import { finalOutcome } from './outcomes.js';
+import { finalOutcome, findAlreadyBroken } from './outcomes.js';
 import { lastWorking, rollbackCandidates, userDeploymentsOf } from './rollback-target.js';
 import { isImageUpdate } from './summary.js';
 
@@ -33,7 +33,14 @@ export function recordDeployment(
   if (last === undefined && objectsOfStack(before, 'Service', stack).length > 0)
     create(closed(newEntry(store, stack, api.random, { Content: contentOf(before, stack) })));
   const steps = Steps.map((step) => ({ ...step, Changes: [] }));
-  const entry = newEntry(store, stack, api.random, { ...fields, Steps: steps, Content: contentOf(store, stack) });
+  const previous = userDeploymentsOf(store, stack).at(-1); // with the outcome just written
+  const AlreadyBroken = previous?.Author ? findAlreadyBroken(before, previous, Steps, api.clock.now()) : [];
+  const entry = newEntry(store, stack, api.random, {
+    ...fields,
+    AlreadyBroken,
+    Steps: steps,
+    Content: contentOf(store, stack),
+  });
   create(entry);
   return { number: entry.Number, operations: [...operations, ...expiredDeployments(store, stack).map(removeEntry)] };
 }

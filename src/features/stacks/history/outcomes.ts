@@ -8,10 +8,10 @@ import { culpritOf, judgeSpec, probation_ms, type SpecOutcome } from '../../../m
 import { isOwnImageUpdate } from '../../../model/service/image-following.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { Deployment, DeploymentOutcome, Service, ServiceSpec } from '../../../model/types.js';
+import type { Deployment, DeploymentOutcome, DeployStep, Service, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { withNetworkNames } from './entries.js';
-import { isImageUpdate, outcomeStateOf } from './summary.js';
+import { isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';
 
 // An outcome follows from the stored one and from the services and tasks of now, so a new leader continues where the last one stopped.
 
@@ -40,7 +40,11 @@ export function judgeDeployment(
   entry: Deployment,
   now_ms: number,
 ): { outcome: DeploymentOutcome; changesAt_ms: number | undefined } {
-  const findings = judgedSpecsOf(entry).map((spec) => judgeRecordedSpec(view, entry, spec, now_ms));
+  const findings = judgedSpecsOf(entry).map((spec): Finding => {
+    const finding = judgeRecordedSpec(view, entry, spec, now_ms);
+    if (!isNotWorking(finding) || !entry.AlreadyBroken.includes(spec.Name)) return finding;
+    return { ...finding, state: 'unknown', message: `${spec.Name} had already stopped working` };
+  });
   const [worst] = findings.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
   const { state: State = 'succeeded', message: Message = '' } = worst ?? {};
   const isNews = State !== outcomeStateOf(entry) && (isUndecided(entry) || State === 'failed' || State === 'succeeded');
@@ -55,6 +59,28 @@ export function finalOutcome(view: View, entry: Deployment, now_ms: number): Dep
   const outcome = isOutcomeOpen(entry, now_ms) ? judgeDeployment(view, entry, now_ms).outcome : entry.Outcome;
   return outcome?.State === 'pending' ? { State: entry.Author ? 'superseded' : 'unknown', Message: '' } : outcome;
 }
+
+/**
+ * The names of the services that `steps` leave unchanged, and that stopped working after a deployment that worked. A rollback would not fix them, so they
+ * must not make it skip every release since. `last`: the deployment before, with its final outcome.
+ */
+export function findAlreadyBroken(
+  view: View,
+  last: Deployment,
+  steps: readonly DeployStep[],
+  now_ms: number,
+): string[] {
+  const unchanged = new Set(
+    steps.filter(({ Kind, Action }) => Kind === 'service' && Action === 'none').map(({ Name }) => Name),
+  );
+  return last
+    .Content!.Services.map(({ Spec }) => Spec!)
+    .filter(({ Name }) => unchanged.has(Name) && (mayHaveWorked(last) || last.AlreadyBroken.includes(Name)))
+    .filter((spec) => isNotWorking(judgeRecordedSpec(view, last, spec, now_ms)))
+    .map(({ Name }) => Name);
+}
+
+const isNotWorking = ({ state }: Finding) => state === 'failed' || state === 'pending';
 
 function judgeRecordedSpec(view: View, entry: Deployment, spec: ServiceSpec, now_ms: number): Finding {
   const service = view.byName('Service', spec.Name);

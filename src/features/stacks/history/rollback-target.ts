@@ -7,7 +7,7 @@ import type { Deployment } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { contentsDiffer } from './differences.js';
 import { deploymentsOf } from './entries.js';
-import { describeOutcome, isImageUpdate, outcomeStateOf } from './summary.js';
+import { describeOutcome, isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';
 
 /** The oldest first, without automatic image updates. */
 export const userDeploymentsOf = (view: View, stack: string): Deployment[] =>
@@ -25,7 +25,6 @@ export function rollbackCandidates(view: View, deployments: readonly Deployment[
   return candidates;
 }
 
-const mayHaveWorked = (entry: Deployment) => ['succeeded', 'unknown'].includes(outcomeStateOf(entry));
 const hasFailed = (entry: Deployment) => outcomeStateOf(entry) === 'failed';
 
 /** A superseded deployment is the last resort. */

@@ -12,6 +12,8 @@ export const isImageUpdate = ({ Author }: Deployment | ApiType<Deployment>): boo
 
 export const outcomeStateOf = ({ Outcome }: Deployment | ApiType<Deployment>): string => Outcome?.State ?? 'unknown';
 
+export const mayHaveWorked = (entry: Deployment): boolean => ['succeeded', 'unknown'].includes(outcomeStateOf(entry));
+
 /** Such as `failed (shop_web.1 failed with exit code 1)`. */
 export function describeOutcome(entry: Deployment | ApiType<Deployment>): string {
   return `${outcomeStateOf(entry)}${entry.Outcome?.Message ? ` (${entry.Outcome.Message})` : ''}`;

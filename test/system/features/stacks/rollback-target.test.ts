@@ -42,6 +42,31 @@ describe('a rollback', () => {
       assert.deepEqual([code, cluster.build], [0, 'good'], err);
     });
 
+    for (const [cause, breakWorker] of Object.entries({
+      crashes: async () => {
+        const { isBroken } = cluster;
+        cluster.isBroken = (image) => image.startsWith('worker') || isBroken(image);
+        cluster.report({ State: 'failed' });
+        cluster.pass(60);
+      },
+      'has lost its node': () => cluster.change('node update --availability drain node3'),
+    })) {
+      it(`skips no good release because another service ${cause}`, async () => {
+        const worker = 'worker: {image: worker, deploy: {placement: {constraints: [node.hostname==node3]}}}';
+        const release = (tag: string, seconds?: number) =>
+          cluster.change(
+            `${cluster.deployment(`services: {web: {image: "${cluster.push(tag)}"}, ${worker}}`)} -d`,
+            seconds,
+          );
+        await release('1', 1_000);
+        await breakWorker();
+        for (const tag of ['2', 'bad1', '3', 'bad2']) await release(tag);
+        assert.deepEqual(await cluster.history(), ['succeeded', 'unknown', 'failed', 'unknown', 'failed']);
+        assert.match(await rollBack(), /unknown \(shop_worker had already stopped working\)/);
+        assert.equal(cluster.buildOf(cluster.store.byName('Service', 'shop_web')!.Spec), '3');
+      });
+    }
+
     it('takes a superseded deployment only if none has worked', async () => {
       await cluster.deploy('hasty1', '', 0);
       await cluster.deploy('good');
