@@ -255,12 +255,13 @@ describe('a deployment and its dry run', () => {
     assert.deepEqual((await deployer.deploy()).objects, ['update service shop_web']);
   });
 
-  const runAgainst = async (routes: Record<string, Answer>) => {
+  const runAgainst = async (routes: Record<string, Answer>, commands = ['deploy -d', 'diff']) => {
     const daemon = await startFakeDaemon({ 'GET /services': [], 'GET /networks': [], ...routes });
     write('web: {image: web}');
     const run = (...words: string[]) =>
       deployer.shoal('-H', daemon.host, 'stack', ...words, '--resolve-image=never', '-c', deployer.file, 'shop');
-    const results = [await run('deploy', '-d'), await run('diff')];
+    const results = [];
+    for (const command of commands) results.push(await run(...command.split(' ')));
     await daemon.close();
     return { results, sent: daemon.requests.filter(({ method }) => method !== 'GET') };
   };
@@ -271,6 +272,13 @@ describe('a deployment and its dry run', () => {
       'POST /shoal/stacks/shop/deploy': new ErrorResponse(413, 'Request Entity Too Large'),
     });
     for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 the stack is too large for a proxy/);
+  });
+
+  it('send nothing to a daemon that would ignore --run-jobs', async () => {
+    const commands = ['deploy -d --run-jobs', 'deploy --dry-run --run-jobs'];
+    const { results, sent } = await runAgainst({ 'GET /shoal/stacks/shop/history': {} }, commands);
+    for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 --run-jobs needs shoal 0.4.0 or newer/);
+    assert.deepEqual(sent, []);
   });
 
   it('send nothing to an older daemon, and say what to do', async () => {

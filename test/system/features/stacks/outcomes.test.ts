@@ -113,6 +113,29 @@ describe('the outcome of a deployment', () => {
     assert.deepEqual(await cluster.history(), ['succeeded']);
   });
 
+  it('is failed if the first run of a scheduled job that it changed fails', async () => {
+    await cluster.deploy('bad', 'restart: "no", deploy: {labels: {shoal.schedule: "5 * * * *"}}', 330);
+    assert.match((await cluster.history('{{.Outcome}}')).join(), /^failed \(shop_web: /);
+  });
+
+  for (const [tag, state] of [
+    ['good', 'succeeded'],
+    ['bad', 'failed'],
+  ] as const) {
+    it(`is unknown while a service that it changed is idle, and ${state} once a ${tag} release wakes`, async () => {
+      const labels =
+        'shoal.scale.min: "0", shoal.scale.max: "1", shoal.scale.connections: "9", shoal.scale.down-delay: 5s';
+      const idle = `ports: ["80:80"], deploy: {labels: {${labels}}}`;
+      cluster.load = { ...cluster.load, openConnections: 0 };
+      await cluster.deploy('1', idle, 600);
+      await cluster.deploy(tag, idle);
+      assert.deepEqual(await cluster.history(), ['succeeded', 'unknown']);
+      cluster.load = { ...cluster.load, openConnections: 1, isAwaited: true };
+      cluster.pass(60);
+      assert.deepEqual(await cluster.history(), ['succeeded', state]);
+    });
+  }
+
   it('is unknown if an earlier release has stored it, and a rollback to it says so', async () => {
     await cluster.deploy('old');
     const [stored] = cluster.store.list('Deployment');
