@@ -1,14 +1,13 @@
 import { Links } from '../../../dashboard/components/links.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { Table } from '../../../dashboard/components/table.js';
-import type { RouteRow } from '../api/answers.js';
-import { shownStateOf } from '../api/answers.js';
+import { type RouteRow, shownStateOf } from '../api/answers.js';
 import { Reasons } from './reasons.js';
 
 const states: Readonly<Record<ReturnType<typeof shownStateOf>, readonly [Tone, string]>> = {
   served: ['good', 'served'],
   refused: ['bad', 'refused'],
-  failing: ['bad', 'Failing'],
+  failing: ['bad', 'failing'],
   'no-certificate': ['warning', 'no certificate'],
 };
 
