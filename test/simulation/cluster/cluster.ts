@@ -180,7 +180,7 @@ export class Cluster {
   }
 
   /** Starts everything and waits until the nodes are part of it. `hasNewDefaults`: otherwise its settings are those of an upgraded cluster. */
-  async found({ hasNewDefaults = false } = {}): Promise<void> {
+  async found({ hasNewDefaults = false, labels = {} } = {}): Promise<void> {
     for (const host of this.hosts) host.start();
     await this.world.run(20_000, () => this.leader !== undefined);
     const { leader } = this;
@@ -192,7 +192,7 @@ export class Cluster {
       ...(raftID > 0 && { ManagerStatus: { Addr: address }, RaftID: raftID }),
     }));
     const FeatureLevel = this.level > oldestLevel ? this.level : 0;
-    const Labels = { [rebalancingLabels.cluster.name]: this.rebalances ? 'on' : 'off' };
+    const Labels = { [rebalancingLabels.cluster.name]: this.rebalances ? 'on' : 'off', ...labels };
     const Raft = { SnapshotInterval: 60, LogEntriesForSlowFollowers: 20 }; // so that some managers need one
     leader
       .propose({

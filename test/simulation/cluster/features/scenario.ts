@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { messageOf, outOfSequenceText } from '../../../../src/model/errors.js';
 import { seededRandom } from '../../../../src/model/random.js';
+import { rollbackTargetLabel } from '../../../../src/model/service/rollback-target-label.js';
 import type { Service } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { World } from '../../world.js';
@@ -80,7 +81,7 @@ class FeaturesScenario extends ScriptedScenario {
 
   private async play(): Promise<void> {
     const { world } = this;
-    await this.cluster.found();
+    await this.cluster.found({ labels: { [rollbackTargetLabel.name]: this.seed % 2 ? 'working' : 'previous' } });
     await this.receivers.add(this.stage);
     await this.deploy();
     for (const service of this.services())
