@@ -81,7 +81,7 @@ class FeaturesScenario extends ScriptedScenario {
 
   private async play(): Promise<void> {
     const { world } = this;
-    await this.cluster.found({ labels: { [rollbackTargetLabel.name]: this.seed % 2 ? 'working' : 'previous' } });
+    await this.cluster.found({ labels: this.seed % 2 ? { [rollbackTargetLabel.name]: 'working' } : {} });
     await this.receivers.add(this.stage);
     await this.deploy();
     for (const service of this.services())
