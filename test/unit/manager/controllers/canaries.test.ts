@@ -201,6 +201,17 @@ describe('canaries', () => {
     assert.equal(images(), 'web:2 web:2');
   });
 
+  it('are not promoted while the service is scaled to zero, and are tried once it is scaled up', () => {
+    start(3);
+    deploy();
+    cluster.scale('web', 0);
+    pass(3600);
+    assert.equal(status().State, 'starting');
+    cluster.scale('web', 2);
+    pass(1);
+    assert.deepEqual([status().State, images().split(' ').sort()], ['observing', ['web:1', 'web:2']]);
+  });
+
   it('that have failed do not come back when the service is scaled to zero and up again', () => {
     start(1, { UpdateConfig: { Order: 'start-first' } });
     cluster.taskOutcome = ({ Spec }) => (Spec?.ContainerSpec?.Image === 'web:2' ? 'rejected' : 'running');

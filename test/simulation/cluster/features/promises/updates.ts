@@ -75,6 +75,8 @@ export const updatePromises: readonly GuidePromise[] = [
       const image = versionOf(service.Spec);
       const awaitsUser = isPaused(service) || service.CanaryStatus?.State === 'passed';
       if (isScheduled(service) || cannotRun(image) || awaitsUser) return false;
+      if (replicasOf(service) === 0 && service.CanaryStatus?.State === 'starting')
+        return tasks.some(isWanted) && 'it has tasks while its canaries wait for replicas';
       const stale = tasks.some(isUnplaced)
         ? undefined
         : tasks.find((task) => isWanted(task) && imageOf(task.Spec) !== image);
