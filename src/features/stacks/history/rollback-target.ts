@@ -60,9 +60,13 @@ export function chooseRollbackTarget(
   const skipsFailed = number === 0 && clusterSetting(rollbackTargetLabel, wholeView(view).cluster()) === 'working';
   const target = skipsFailed ? working : previous;
   if (target === undefined) {
+    const last = userDeploymentsOf(view, stack).at(-1)!;
+    const advice = mayHaveWorked(last)
+      ? `To undo changes since the last one, as by "service update": ${command(last)}`
+      : `To deploy the newest of them anyway: ${command(previous)}`;
     throw new ShoalError(
       'failed-precondition',
-      `every earlier deployment of stack ${stack} that differs from the last one has failed. To deploy the newest of them anyway: ${command(previous)}`,
+      `every earlier deployment of stack ${stack} that differs from the last one has failed. ${advice}`,
     );
   }
   const skipped = candidates.slice(0, candidates.indexOf(target));

@@ -92,6 +92,13 @@ describe('a rollback', () => {
       assert.equal(cluster.build, 'bad1');
     });
 
+    it('names the last deployment if only that one worked', async () => {
+      await deployAll('bad1', 'good');
+      await cluster.change(`service update -d --image ${cluster.push('bad2')} shop_web`);
+      await cluster.followAdvice((await cluster.shoal('stack rollback shop')).err);
+      assert.equal(cluster.build, 'good');
+    });
+
     it('takes the previous deployment in an upgraded cluster, and names the one that worked', async () => {
       cluster.setCluster({ InitialFeatureLevel: 0 });
       await deployAll('good', 'bad1', 'bad2');
