@@ -93,6 +93,18 @@ describe('nginx without a health check', function () {
     await run('service rm alone');
   });
 
+  it('fails a change of its route to a closed port with both clients, and is rolled back without a restart', async () => {
+    await create('moved', `${routed('moved')} --update-monitor 15s`);
+    const tasks = await run('service ps -q moved');
+    const update = (port: number) => `service update --label-add shoal.http.port=${port} moved`;
+    await assert.rejects(dockerOutput(manager(), ...update(81).split(' ')), /paused.*route leads to port 81/);
+    for (const port of [81, 82]) await assert.rejects(run(update(port)), new RegExp(`paused.*leads to port ${port}`));
+    await run('service rollback moved');
+    const request = `run --rm shoal/web:1 wget -qO- ${byRoute('moved')}`;
+    assert.equal(await dockerOutput(manager(), ...request.split(' ')), 'ok');
+    assert.equal(await run('service ps -q moved'), tasks);
+  });
+
   it('answers a request that comes a few seconds before its first task listens', async () => {
     await create('early', '-p 8081:80 -e START=7');
     assert.equal(

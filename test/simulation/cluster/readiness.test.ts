@@ -190,25 +190,14 @@ describe('a service without a health check', function () {
   });
 
   story('fails a change that leads its route to a closed port, and rolls back to the open one', async (owner) => {
-    await owner.shoal('network create -d overlay --subnet 10.77.0.0/24 net');
-    await owner.create('--network net -l shoal.http.host=web.test -l shoal.http.plain=serve --http-port 80');
-    await owner.wait(10);
-    const { ID } = owner.tasks[0]!;
-    const state = () => [owner.service.Spec?.Labels['shoal.http.port'], owner.tasks[0]!.ID];
+    await owner.create('--listen-timeout 10s -l shoal.http.host=web.test -l shoal.http.plain=serve --http-port 80');
+    const routedPort = () => owner.service.Spec?.Labels['shoal.http.port'];
     for (const port of [81, 81, 82])
       assert.match(await owner.update(`--http-port ${port}`, 1), new RegExp(`paused.*route leads to port ${port}`));
     await owner.shoal('service rollback web');
-    assert.deepEqual([...state(), owner.problems], ['80', ID, '']);
+    assert.deepEqual([routedPort(), owner.problems], ['80', '']);
     assert.match(await owner.update('--http-port 81 --update-failure-action rollback', 1), /rolled back/);
-    assert.deepEqual(state(), ['80', ID]);
-  });
-
-  story('is not expected to listen where a broken release did', async (owner) => {
-    await owner.shoal('network create -d overlay --subnet 10.77.0.0/24 net');
-    await owner.create('--network net --listen-timeout 10s');
-    await owner.update('--env-add PORT=4000', 1);
-    await owner.update('--env-rm PORT');
-    assert.deepEqual(owner.tasks[0]!.Readiness?.ExpectedPorts, [80]);
+    assert.equal(routedPort(), '80');
   });
 
   story('fails canaries that do not listen', async (owner) => {

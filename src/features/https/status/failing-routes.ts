@@ -22,6 +22,7 @@ export class RouteFailures {
   /** '' if nothing is known against the route. */
   describe(route: HttpRoute): string {
     const [task] = this.#servingTasks(route);
+    if (!task && route.Backend && this.#isRestarting(route)) return 'no task runs: the last one has failed';
     if (task && !this.#hasListener(route)) return `${task.Name} ${explainNotListening(task)?.text}`;
     return this.#failingHosts(route).length > 0 ? 'most requests get a 5xx response' : '';
   }
@@ -47,6 +48,10 @@ export class RouteFailures {
         });
       },
     );
+  }
+
+  #isRestarting({ ServiceID }: HttpRoute): boolean {
+    return [...this.view.tasksOfService(ServiceID)].some((task) => isTaskWanted(task) && task.Failures.length > 0);
   }
 
   #failingHosts({ ServiceID, Hosts }: HttpRoute): string[] {

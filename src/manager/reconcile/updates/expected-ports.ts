@@ -1,6 +1,7 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import { declaredPorts, hasWaited, lacksNeededPort, usualStart_ms } from '../../../model/task/readiness.js';
 import type { Cluster, Service, Task, TaskReadiness } from '../../../model/types.js';
@@ -115,6 +116,9 @@ function knownPorts(task: Task): readonly number[] | undefined {
   const mayBeStandby = !Readiness?.IsRequired && hasWaited(task, usualStart_ms);
   const wanted = [...declaredPorts(task).values(), ...(Readiness?.ExpectedPorts ?? [])];
   const open = Status.Listening.Ports.filter((port) => wanted.includes(port) || !lacksNeededPort(task));
+  // Its route has another port now, which only its successor can be given.
+  const listens = Status.Listening.Ports.length + Status.Listening.Sockets.length > 0;
+  if (listens && lacksHttpPort(task)) open.push(...Status.Lacking!.Ports);
   return [...open, ...(mayBeStandby ? [] : Status.Listening.Awaited)];
 }
 

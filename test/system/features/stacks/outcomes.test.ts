@@ -46,6 +46,40 @@ describe('the outcome of a deployment', () => {
     assert.equal(await outcomeWith({ Ports: [80] }), 'succeeded');
   });
 
+  it('does not depend on the port at which a broken release listened instead', async () => {
+    await cluster.deploy('1');
+    cluster.report({ State: 'running', Listening: { Ports: [80] } });
+    await cluster.deploy('2', '', 2);
+    cluster.report({ State: 'running', Listening: { Ports: [4000], Awaited: [80], Closed: [80] } });
+    await cluster.deploy('3', '', 2);
+    const task = [...cluster.store.list('Task')].find(({ DesiredState }) => DesiredState === 'running');
+    assert.deepEqual(task?.Readiness?.ExpectedPorts, [80]);
+  });
+
+  it('is failed if it only leads a route to a closed port, and is rolled back for that', async () => {
+    const routedTo = (port: number) =>
+      `deploy: {update_config: {failure_action: rollback}, labels: {shoal.http.host: shop.test, shoal.http.port: "${port}"}}`;
+    const image = cluster.push('1');
+    const deploy = (port: number, seconds: number) =>
+      cluster.change(`${cluster.deployment(`services: {web: {image: "${image}", ${routedTo(port)}}}`)} -d`, seconds);
+    await deploy(80, 30);
+    await deploy(81, 2);
+    const Listening = { Ports: [80], Closed: [81], Sockets: ['0.0.0.0:80'], WaitedMilliseconds: 60_000 };
+    cluster.report({ State: 'running', Listening });
+    cluster.pass(20);
+    assert.deepEqual(await cluster.history(), ['succeeded', 'failed']);
+    assert.equal(cluster.store.byName('Service', 'shop_web')?.Spec?.Labels['shoal.http.port'], '80');
+  });
+
+  it('agrees with the list of routes while no task runs', async () => {
+    await cluster.deploy(
+      'bad',
+      'deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80", shoal.http.plain: serve}}',
+    );
+    assert.deepEqual(await cluster.history(), ['failed']);
+    assert.match((await cluster.shoal('route ls')).out, /Failing +no task runs/);
+  });
+
   for (const [Ports, state] of [
     [[], 'failed'],
     [[8080], 'succeeded'],
