@@ -75,3 +75,11 @@ export interface Proposer {
 }
 
 export type { Operation };
+
+/**
+ * The whole state behind a caller's view, for choosing and checking what must be unique in the cluster, such as subnets. What it has of other stacks must
+ * not reach the caller.
+ */
+export function wholeView(view: View): View {
+  return view.all ?? view;
+}

@@ -109,13 +109,7 @@ export class VisibleView implements View {
   }
 }
 
-/**
- * The whole state behind a caller's view, for choosing and checking what must be unique in the cluster, such as subnets. What it has of other stacks must
- * not reach the caller.
- */
-export function wholeView(view: View): View {
-  return view instanceof VisibleView ? view.all : view;
-}
+export { wholeView } from '../../store/view.js';
 
 /** A caller's view for deciding where their tasks go: an admin may have given those a volume of somebody else. */
 export function withAllVolumes(view: View): View {

@@ -1,3 +1,4 @@
+import { wholeView } from '../../store/view.js';
 import type { FeatureStatus } from '../../manager/status/judgement.js';
 import { visibleRoutes } from './api/route-rows.js';
 import { httpRoutesOf } from './routes/http-routes.js';
@@ -10,7 +11,7 @@ import { refusedRouteProblems, unreachableTaskProblems } from './status/route-pr
 
 export const httpsStatus: FeatureStatus = {
   problems(view, now_ms) {
-    const all = httpRoutesOf(view.all ?? view);
+    const all = httpRoutesOf(wholeView(view));
     const routes = visibleRoutes(view, all);
     if (routes.length === 0) return [];
     return [

@@ -1,3 +1,4 @@
+import { isUpdating } from '../../manager/reconcile/policy.js';
 import { adviceFor } from '../../manager/status/advice.js';
 import {
   type FeatureStatus,
@@ -25,12 +26,11 @@ export const leasesStatus: FeatureStatus = {
 /** Tasks from before the label have no lease. An update that is under way replaces them, unless their node is down. */
 function withUnguardedTask(found: Judgement, { view, service }: JudgedService): Judgement {
   const Name = service.Spec?.Name;
-  const isUpdating = ['updating', 'rollback_started'].includes(service.UpdateStatus?.State ?? '');
   const isUnguarded = ({ Spec, Status, NodeID }: Task) =>
     Spec?.LeaseMilliseconds === undefined &&
     NodeID !== '' &&
     !isFinal(Status?.State ?? '') &&
-    !(isUpdating && isNodeUp(view, NodeID));
+    !(isUpdating(service.UpdateStatus) && isNodeUp(view, NodeID));
   const task = [...view.tasksOfService(service.ID)].find(isUnguarded);
   if (task === undefined) return found;
   const problem = serviceProblem('lease-missing', service, {

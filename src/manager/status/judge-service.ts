@@ -6,6 +6,7 @@ import { measureRollout, type Rollout } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
+import { isUpdating } from '../reconcile/policy.js';
 import { adviceByReason } from './advice.js';
 import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
 import { retriedStepProblem } from './retried-steps.js';
@@ -36,28 +37,39 @@ export function judgeService(of: JudgedService): Judgement {
   return judgeSlots(new ServiceSlots(of), []);
 }
 
-/** How far the service has come towards its present spec. */
+/** How far the service has come towards its present spec, and what holds it up. */
 export function judgeRollout(of: JudgedService): Rollout {
   const slots = new ServiceSlots(of);
   const judgement = judgeSlots(slots, []);
+  const measured = measureSlots(slots, judgement);
+  const Warning = closedPortWarning(slots, judgement);
+  const Problems = rolloutProblems(slots, judgement, measured.Waiting?.For === 'node');
+  return amendByFeatures({ ...measured, Warning, Problems }, of, judgement);
+}
+
+/** `judgeRollout` without the problems, for which all nodes are searched. */
+export function judgeProgress(slots: ServiceSlots): Omit<Rollout, 'Warning' | 'Problems'> {
+  const judgement = judgeSlots(slots, []);
+  return amendByFeatures(measureSlots(slots, judgement), slots, judgement);
+}
+
+function amendByFeatures(found: Rollout, of: JudgedService, judgement: Judgement): Rollout {
+  return featureStatuses.reduce((last, { rollout }) => rollout?.(last, of, judgement) ?? last, found);
+}
+
+function measureSlots(slots: ServiceSlots, { finalFailure }: Judgement): Rollout {
+  const { view, service } = slots;
   const tasks = slots.tasks
     .filter((task) => slots.hasPresentSpec(task))
-    .map((task) => asShownInProgress(task, of.service))
+    .map((task) => asShownInProgress(task, service))
     .map((task) => (task.NodeID === '' ? { ...task, NodeID: task.TargetNodeID } : task));
-  const measured = measureRollout(of.service, tasks, (id) => isNodeUp(of.view, id));
+  const measured = measureRollout(service, tasks, (id) => isNodeUp(view, id));
   // With a task history limit of 0 or 1, only its successor knows of a task that failed.
   const known = new Set(measured.Failures.map(({ Slot }) => Slot));
   const forgotten = tasks.flatMap((task) =>
     known.has(slots.keyOf(task)) ? [] : task.Failures.slice(-1).map(({ At }) => ({ Slot: slots.keyOf(task), At })),
   );
-  const found = {
-    ...measured,
-    Failures: [...measured.Failures, ...forgotten],
-    FinalFailure: judgement.finalFailure,
-    Warning: closedPortWarning(slots, judgement),
-    Problems: rolloutProblems(slots, judgement, measured.Waiting?.For === 'node'),
-  };
-  return featureStatuses.reduce<Rollout>((last, { rollout }) => rollout?.(last, of, judgement) ?? last, found);
+  return { ...measured, Failures: [...measured.Failures, ...forgotten], FinalFailure: finalFailure };
 }
 
 /** `dependents`: the services that are judged by this one. */
@@ -115,8 +127,8 @@ function findFinalFailure(
 ): Rollout['FinalFailure'] {
   const { view, service, now_ms } = slots;
   // An update has an outcome of its own, and replaces tasks of another spec.
-  const isUpdating = ['updating', 'rollback_started'].includes(service.UpdateStatus?.State ?? '');
-  const [task] = lacking.find((slot) => !isUpdating && slots.isAbandoned(slot) && slots.hasPresentSpec(slot[0])) ?? [];
+  const candidates = isUpdating(service.UpdateStatus) ? [] : lacking;
+  const [task] = candidates.find((slot) => slots.isAbandoned(slot) && slots.hasPresentSpec(slot[0])) ?? [];
   if (task !== undefined) {
     const { State = '', Err } = task.Status ?? {};
     const what = Err || (isFinal(State) ? `its state is ${State}` : 'its node is down');

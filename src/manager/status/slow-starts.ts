@@ -1,5 +1,6 @@
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import type { Task } from '../../model/types.js';
+import { isUpdating } from '../reconcile/policy.js';
 import { adviceByReason } from './advice.js';
 import { serviceProblem } from './judgement.js';
 import { isTaskWanted, type ServiceSlots, type SlotHistory, stateTimeOf } from './service-slots.js';
@@ -44,13 +45,13 @@ export function overdueProblem(
 
 /** The same for a new task whose predecessor keeps the service up. */
 export function stalledUpdateProblem(slots: ServiceSlots, { Name, Update }: ServiceHealth): Problem | undefined {
-  if (Update?.State !== 'updating' && Update?.State !== 'rollback_started') return undefined;
+  if (!isUpdating(slots.service.UpdateStatus)) return undefined;
   const isStarting = (task: Task) => isTaskWanted(task) && ['preparing', 'starting'].includes(task.Status?.State ?? '');
   const task = slots.tasks.find((one) => isStarting(one) && !slots.isWithin(stateTimeOf(one), start_ms_max));
   if (task === undefined) return undefined;
   return serviceProblem('update-stalled', slots.service, {
     Message: `The update of ${Name} has waited for a task for more than 10 minutes`,
-    Details: Update.Progress?.Message ?? '',
+    Details: Update?.Progress?.Message ?? '',
     ...overdueAdvice(Name, task),
   });
 }

@@ -6,7 +6,7 @@ import { explainNotListening, hasWaited, lacksNeededPort, lateListening_ms } fro
 import type { Task } from '../../model/types.js';
 import { isPaused, isUpdating } from '../reconcile/policy.js';
 import { hasExited } from '../reconcile/restarts/restart-attempts.js';
-import { judgeRollout } from './judge-service.js';
+import { judgeProgress } from './judge-service.js';
 import type { JudgedService } from './judgement.js';
 import { ServiceSlots, type SlotHistory, stateTimeOf } from './service-slots.js';
 import { explainFailure } from './task-failures.js';
@@ -30,9 +30,9 @@ export interface SpecOutcome {
 /** Whether the service's present spec works, by what its tasks have done so far. Not for services with a schedule. */
 export function judgeSpec(of: JudgedService): SpecOutcome {
   const { service, now_ms } = of;
-  const { FinalFailure, IsReached, Waiting } = judgeRollout(of);
-  if (FinalFailure) return { state: 'failed', message: `${service.Spec?.Name}: ${FinalFailure.Message}` };
   const slots = new ServiceSlots(of);
+  const { FinalFailure, IsReached, Waiting } = judgeProgress(slots);
+  if (FinalFailure) return { state: 'failed', message: `${service.Spec?.Name}: ${FinalFailure.Message}` };
   const unproven = slots
     .wanted()
     .filter((slot) => !slots.isComplete(slot) && (provenAt(slots, slot) ?? Infinity) > now_ms);

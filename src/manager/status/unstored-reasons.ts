@@ -1,7 +1,7 @@
 import { isEnabled } from '../../model/feature-level.js';
 import { seededRandom } from '../../model/random.js';
 import type { Task, TaskStatus } from '../../model/types.js';
-import type { View } from '../../store/view.js';
+import { type View, wholeView } from '../../store/view.js';
 import type { Plan } from '../reconcile/plan/plan.js';
 import { reconcile } from '../reconcile/reconcile.js';
 
@@ -24,7 +24,7 @@ const isUnexplained = ({ Status }: Task) => Status?.State === 'pending' && Statu
 /** The task with the reasons for which it is pending, at any feature level. `now_ms`: since 1970. */
 export function withReasons(view: View, task: Task, now_ms: number): Task {
   if (!isUnexplained(task) || isEnabled('reasons', view.cluster())) return task;
-  const all = view.all ?? view;
+  const all = wholeView(view);
   let found = findings.get(all);
   const isRecent = found?.statuses.has(task.Status) && Math.abs(now_ms - found.at_ms) < finding_ms;
   if (found === undefined || (found.index !== all.index && !isRecent)) {

@@ -2,7 +2,7 @@ import { newProblem } from '../../../manager/status/judgement.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { HttpRoute } from '../../../model/types.js';
 import { countOf, shortTime } from '../../../model/wording.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import type { CertificateRow } from '../api/answers.js';
 import { certificateRows } from '../api/certificate-rows.js';
 
@@ -12,7 +12,7 @@ const day_ms = 24 * 3_600_000;
 
 export function certificateProblems(view: View, now_ms: number, routes: readonly HttpRoute[]): Problem[] {
   return certificateRows(view, now_ms, routes).flatMap((row) => {
-    const found = findingOf(view.all ?? view, row, now_ms);
+    const found = findingOf(wholeView(view), row, now_ms);
     if (found === undefined) return [];
     const { ID, Name, NotAfter, Err, NextAttemptAt, Services } = row;
     const retry = Date.parse(NextAttemptAt) > now_ms ? ` (next attempt at ${shortTime(NextAttemptAt)})` : '';

@@ -2,7 +2,7 @@ import { newProblem } from '../../../manager/status/judgement.js';
 import { abbreviatedNodeList, nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Node } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { entrancePortsPublishedBy } from '../publishing/settings.js';
 import { httpRoleOf } from '../routes/node-roles.js';
 
@@ -39,7 +39,7 @@ function noProxyProblem(nodes: readonly Node[]): Problem[] {
 }
 
 function takenPortProblems(view: View): Problem[] {
-  return [...(view.all ?? view).list('Service')].flatMap((service) => {
+  return [...wholeView(view).list('Service')].flatMap((service) => {
     const ports = entrancePortsPublishedBy(service);
     if (ports.length === 0) return [];
     const { ID, Spec, Endpoint } = service;

@@ -5,7 +5,7 @@ import { abbreviatedList } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import { explainNotListening } from '../../../model/task/readiness.js';
 import type { HttpRoute } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 
 export const backendPortOf = ({ Backend }: HttpRoute): number => Number(Backend?.RouteID.split('/').at(-1) ?? 0);
 
@@ -14,7 +14,7 @@ export class RouteFailures {
   readonly #reported: ReadonlySet<string>;
 
   constructor(private readonly view: View) {
-    const nodes = [...(view.all ?? view).list('Node')].filter(({ Status }) => Status?.State === 'ready');
+    const nodes = [...wholeView(view).list('Node')].filter(({ Status }) => Status?.State === 'ready');
     const reported = nodes.flatMap(({ Description }) => Description?.Http?.Failing?.Hosts ?? []);
     this.#reported = new Set(reported.map(({ ServiceID, Host }) => `${ServiceID} ${Host}`));
   }
@@ -60,7 +60,7 @@ export class RouteFailures {
 
   #servingTasks({ ServiceID }: HttpRoute) {
     return [...this.view.tasksOfService(ServiceID)].filter(
-      (task) => isTaskWanted(task) && runsOnLiveNode(this.view.all ?? this.view, task),
+      (task) => isTaskWanted(task) && runsOnLiveNode(wholeView(this.view), task),
     );
   }
 

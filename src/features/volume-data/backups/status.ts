@@ -6,7 +6,7 @@ import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { endedBackups } from './ended-backups.js';
 import { shortSnapshotID } from './labels.js';
 import { isOverdue, retryTime } from './planned-runs.js';
@@ -47,7 +47,7 @@ export const backupsStatus: FeatureStatus = {
 function whyUnusable(view: View, { ServiceName, Location }: VolumeBackup): string | undefined {
   const service = view.byName('Service', ServiceName);
   try {
-    if (Location !== '' && backupLabelsOf(view, service?.Spec)) settingsOf(view.all ?? view, service!);
+    if (Location !== '' && backupLabelsOf(view, service?.Spec)) settingsOf(wholeView(view), service!);
     return undefined;
   } catch (thrown) {
     return messageOf(thrown);
@@ -78,7 +78,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   if (!suspect && failure === undefined && unusable === undefined && !isOverdue(record, now_ms)) return [];
   const [subject, node] = [subjectOf(record), record.NodeID && nodeNameByID(view, record.NodeID)];
   const Facts = { volumes: Volumes.join(','), ...(service && { service }), ...(node && { node }) };
-  const obstacle = obstacleTo(view.all ?? view, record);
+  const obstacle = obstacleTo(wholeView(view), record);
   const command = (flags: string) => {
     if (isClusterState(record) && flags === '') return 'shoal swarm backup';
     return obstacle ? '' : `shoal volume backup ${flags}--node ${nodeArgument(view, record)} ${Volumes[0]}`;
