@@ -1,12 +1,29 @@
+import { hasReason } from '../../model/reasons/reasons.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import type { Problem } from '../../model/status/report.js';
 import { slotKey, slotName } from '../../model/task/task-names.js';
+import { stateOrder } from '../../model/task/task-states.js';
 import type { Excerpt, Task } from '../../model/types.js';
 import { formatBytes } from '../../model/units.js';
 import type { View } from '../../store/view.js';
 import { originalFailures } from '../reconcile/restarts/crash-loop.js';
 import { isOlder } from '../reconcile/slots/task-state.js';
 import { adviceByReason, causeOf } from './advice.js';
+import { isNodeUp } from './service-slots.js';
+
+/** Why a node has not started a task's program. */
+const reasonsBeforeStart = [
+  'create-failed',
+  'start-failed',
+  'port-in-use',
+  'dependency',
+  'dependency-missing',
+  'volume-empty',
+  'volume-in-use',
+  'lease-held',
+  'lease-unanswered',
+  'lease-unguarded',
+] as const;
 
 const memoryLimitOf = ({ Spec }: Task): number => Spec?.Resources?.Limits?.MemoryBytes ?? 0;
 
@@ -94,5 +111,18 @@ export function withTaskEvidence(view: View, problem: Problem): Problem {
   const task = view.get('Task', problem.Facts.task ?? '');
   if (task === undefined) return problem;
   const [reason, Excerpts] = [causeOf(task.Status), problem.Excerpts ?? excerptsOf(view, task)];
-  return { ...problem, Facts: { ...(reason && { reason }), ...problem.Facts }, ...(Excerpts && { Excerpts }) };
+  return {
+    ...problem,
+    Facts: { ...(reason && { reason }), ...problem.Facts },
+    ...(Excerpts && { Excerpts }),
+    ...(!hasLog(view, task) && { HasNoLog: true }),
+  };
+}
+
+/** `RunningAt` alone does not tell: a program may exit, or fail its health check, before its task counts as running. */
+function hasLog(view: View, { NodeID, Status }: Task): boolean {
+  if (!Status || !isNodeUp(view, NodeID)) return false;
+  if (Status.RunningAt) return true;
+  if (Status.State === 'rejected' || stateOrder(Status.State) < stateOrder('starting')) return false;
+  return !hasReason(Status, ...reasonsBeforeStart);
 }

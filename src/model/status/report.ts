@@ -20,6 +20,8 @@ export interface Problem {
   Facts: Readonly<Record<string, string>>;
   /** Output of tasks, for those who may read their logs. */
   Excerpts?: readonly Excerpt[] | undefined;
+  /** The log of `Facts.task` cannot be read: its program never ran, or its node is down. */
+  HasNoLog?: boolean;
 }
 
 /** Whether a service is up. */
@@ -104,6 +106,6 @@ export function excerptLines({ Title, Lines }: Excerpt): string[] {
   return [`${Title}${Lines.length > 0 ? ':' : ''}`, ...Lines.map((line) => `| ${line}`)];
 }
 
-/** Empty if the problem names no task. A task with a terminal needs --raw. */
-export const logCommandOf = ({ Facts }: Problem): string =>
-  Facts.task ? `shoal service logs --raw --tail 100 ${Facts.task}` : '';
+/** Empty if the problem names no task with a log. A task with a terminal needs --raw. */
+export const logCommandOf = ({ Facts, HasNoLog }: Problem): string =>
+  Facts.task && !HasNoLog ? `shoal service logs --raw --tail 100 ${Facts.task}` : '';
