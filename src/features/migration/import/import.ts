@@ -1,11 +1,12 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
-import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import { booleanFlag, type Flag, type FlagValues, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../../../cli/base/errors.js';
 import { registryAuthFor } from '../../../cli/service/pin-image.js';
 import { checkBackupFile, passphraseFlag, readPassphrase, saveBackup } from '../../../cli/swarm/backup.js';
 import type { ImportRequest, ImportResult, Secret } from '../../../model/api-types.js';
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
+import { quoteShellWord } from '../../../model/shell-words.js';
 import { isPlaceholder, takeoverRecordOf } from '../takeover/record.js';
 import { type DockerHost, openDockerHost } from './docker-host.js';
 import { type ImportPlan, planImport } from './plan.js';
@@ -67,8 +68,22 @@ export const sourceFlags = [
   registryAuthFlag,
 ];
 
+/** Those that the next command needs too: without --from it would turn to another Docker Swarm. */
+export const lastingSourceFlags = [fromFlag, certPathFlag, secretsFromFlag, helperImageFlag, registryAuthFlag];
+
 export const openSource = (context: CommandContext, values: FlagValues): Promise<DockerHost> =>
   openDockerHost(context, values.get(fromFlag) ?? defaultSource, values.get(certPathFlag));
+
+/** The given ones of these flags for a suggested command, each after a space. */
+export function repeatFlags(values: FlagValues, flags: readonly Flag<unknown>[]): string {
+  return flags
+    .flatMap((flag) =>
+      [values.get(flag) || []]
+        .flat()
+        .map((value) => ` --${flag.name}${value === true ? '' : ` ${quoteShellWord(String(value))}`}`),
+    )
+    .join('');
+}
 
 /** The value of `ImportRequest.Existing`. */
 export function onDifferenceOf(values: FlagValues): string {
@@ -90,7 +105,9 @@ export const swarmImport: CommandSpec = {
     try {
       const swarm = await readSwarm(source.client);
       if (swarm.services.some((service) => takeoverRecordOf(service.Spec) || isPlaceholder(service)))
-        throw new CliError('a takeover of this Docker Swarm is under way: see `shoal swarm takeover --dry-run`');
+        throw new CliError(
+          `a takeover of this Docker Swarm is under way: see \`shoal swarm takeover --dry-run${repeatFlags(values, lastingSourceFlags)}\``,
+        );
       const plan = planImport(swarm);
       plan.request.Existing = onDifference;
       plan.request.Hold = !values.get(startFlag);

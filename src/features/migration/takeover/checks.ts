@@ -15,14 +15,15 @@ import { sideNames, takeoverRecordOf } from './record.js';
 import { expectedTasks } from './service-move.js';
 
 // What must be put right before a command changes anything: a sentence for each problem, with what to do.
+// `flags` are appended to a suggested takeover command.
 
-export function takeoverProblems(clusters: Clusters, pairs: MoveGroup): string[] {
+export function takeoverProblems(clusters: Clusters, pairs: MoveGroup, flags = ''): string[] {
   const omitted = planImportOf(clusters.docker, pairs).report.filter(
     ({ Kind, Result }) => Kind === 'service' && Result === 'omitted',
   );
   const isUnderWay = pairs.some(hasBegun);
   return [
-    ...rollbackProblems(clusters),
+    ...rollbackProblems(clusters, flags),
     ...nodeProblems(clusters, pairs),
     ...releasedJobProblems(clusters, pairs),
     ...omitted.map(({ Name, Remarks }) => `service ${Name}: ${Remarks.join('; ')}`),
@@ -99,17 +100,19 @@ function releasedJobProblems({ shoal }: Clusters, pairs: MoveGroup): string[] {
 const isBeingConfirmed = ({ shoal }: Clusters) =>
   shoal.services.some(({ Spec }) => takeoverRecordOf(Spec)?.isConfirmed);
 
-export function rollbackProblems(clusters: Clusters): string[] {
-  return isBeingConfirmed(clusters) ? ['the takeover is confirmed. Complete that: shoal swarm takeover --confirm'] : [];
+export function rollbackProblems(clusters: Clusters, flags = ''): string[] {
+  return isBeingConfirmed(clusters)
+    ? [`the takeover is confirmed. Complete that: shoal swarm takeover --confirm${flags}`]
+    : [];
 }
 
-export function confirmationProblems(clusters: Clusters): string[] {
+export function confirmationProblems(clusters: Clusters, flags = ''): string[] {
   return groupServices(clusters)
     .flat()
     .flatMap((pair) => {
       const { name, docker, shoal } = pair;
       if (shoal === undefined || !hasMoved(pair))
-        return `service ${name}: it has not moved. Run shoal swarm takeover, or give it up: docker service rm ${name}`;
+        return `service ${name}: it has not moved. Run shoal swarm takeover${flags}, or give it up: docker service rm ${name}`;
       // A `stack deploy` removes the record here. That of a confirmation has no hosts.
       const layout = (shoal.record ?? docker.record)?.layout ?? [];
       const [running, expected] = [shoal.runningHosts().length, expectedTasks(shoal, layout)];

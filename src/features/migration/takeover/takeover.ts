@@ -10,9 +10,11 @@ import {
   applyImport,
   compareImport,
   helperImageFlag,
+  lastingSourceFlags,
   onDifferenceOf,
   openSource,
   registryAuthFlag,
+  repeatFlags,
   sourceFlags,
 } from '../import/import.js';
 import { readSwarm } from '../import/read-swarm.js';
@@ -62,6 +64,11 @@ const socketMountFlag = textFlag(
   "What services that mount Docker's socket get in its place (default the socket of their node's daemon)",
 );
 
+const sameSource = (values: FlagValues) => repeatFlags(values, lastingSourceFlags);
+/** For services that are yet to move. */
+const sameOptions = (values: FlagValues) =>
+  repeatFlags(values, [...lastingSourceFlags, stopFirstFlag, socketMountFlag]);
+
 export const swarmTakeover: CommandSpec = {
   usage: '[OPTIONS] [NAME...]',
   flags: [
@@ -98,7 +105,7 @@ export const swarmTakeover: CommandSpec = {
       signal,
     };
     const action = values.get(confirmFlag) ? confirm : values.get(rollbackFlag) ? rollBack : takeOver;
-    const advice = `Run the same command to continue${action === takeOver ? ', or go back with: shoal swarm takeover --rollback' : '.'}`;
+    const advice = `Run the same command to continue${action === takeOver ? `, or go back with: shoal swarm takeover --rollback${sameSource(values)}` : '.'}`;
     const began = context.clock.monotonic();
     const follow: Takeover['follow'] = (plan) =>
       runSteps(context, access, plan, { ...pace, began }).catch((cause) => {
@@ -150,7 +157,7 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
     ({ Kind, Name, Reason }) =>
       `${Kind} ${Name}: ${Reason}${Kind === 'service' ? '' : ' (see --overwrite and --skip-existing)'}`,
   );
-  refuseFor([...takeoverProblems(clusters, pairs), ...refusals]);
+  refuseFor([...takeoverProblems(clusters, pairs, sameSource(values)), ...refusals]);
   const awaited = awaitedNodes(clusters, pairs);
   if (awaited.length > 0) out.write(`The takeover cannot end without\n  ${awaited.join('\n  ')}\n`);
   else if (values.get(dryRunFlag)) out.write('Nothing stands in the way.\n');
@@ -173,16 +180,16 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   out.write(`\n${all.length - left} of ${all.length} services have moved to Shoal.\n`);
   if (pairs.some(({ method }) => method === 'job'))
     out.write(`To run a job again:   shoal service update --constraint-rm ${importHoldConstraint} JOB\n`);
-  out.write('To go back:           shoal swarm takeover --rollback\n');
+  out.write(`To go back:           shoal swarm takeover --rollback${sameSource(values)}\n`);
   out.write(
     left > 0
-      ? 'To move the others:   shoal swarm takeover\n'
-      : 'To end the way back:  shoal swarm takeover --confirm\n',
+      ? `To move the others:   shoal swarm takeover${sameOptions(values)}\n`
+      : `To end the way back:  shoal swarm takeover --confirm${sameSource(values)}\n`,
   );
 }
 
 async function rollBack({ context: { out }, values, options, clusters, follow }: Takeover): Promise<void> {
-  refuseFor(rollbackProblems(clusters));
+  refuseFor(rollbackProblems(clusters, sameSource(values)));
   const plan = (current: Clusters) => planTakeoverRollback(current, options);
   if (plan(clusters).length === 0) return void out.write('No takeover is under way: there is nothing to move back.\n');
   const groups = selectGroups(clusters, options).filter((group) => group.some(hasBegun));
@@ -193,7 +200,7 @@ async function rollBack({ context: { out }, values, options, clusters, follow }:
 }
 
 async function confirm({ context: { out }, values, clusters, follow }: Takeover): Promise<void> {
-  refuseFor(confirmationProblems(clusters));
+  refuseFor(confirmationProblems(clusters, sameOptions(values)));
   if (values.get(dryRunFlag)) return void out.write('All services have moved: the takeover can be confirmed.\n');
   await follow(planConfirmation);
   out.write(

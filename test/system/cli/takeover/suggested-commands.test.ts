@@ -1,0 +1,151 @@
+import assert from 'node:assert/strict';
+import type { ServiceSpec } from '../../../../src/model/api-types.js';
+import { cli } from '../../../helpers/cli.js';
+import { StackCluster } from '../../../helpers/deployments/stack-cluster.js';
+import { recordedSwarm } from '../../../helpers/docker-swarm.js';
+import { ErrorResponse, type FakeDaemon, type Recorded, startFakeDaemon } from '../../../helpers/fake-daemon.js';
+import { SimulatedTakeover } from '../../../helpers/simulated-takeover.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
+
+const specOf = (Name: string, Constraints: string[] = []): ServiceSpec => ({
+  Name,
+  Mode: { Replicated: { Replicas: 1 } },
+  TaskTemplate: { ContainerSpec: { Image: 'app:1' }, Placement: { Constraints } },
+});
+
+function serveSwarm(docker: SimulatedTakeover['docker']): Promise<FakeDaemon> {
+  const serviceOf = ({ path }: Recorded) => docker.service(path.split('/')[2]!);
+  return startFakeDaemon({
+    ...recordedSwarm(),
+    'GET /networks': [],
+    'GET /secrets': [],
+    'GET /configs': [],
+    'GET /nodes': () => docker.nodes,
+    'GET /services': () => docker.services,
+    'GET /tasks': () => docker.tasks,
+    'POST /services/*': (request: Recorded) => {
+      const service = serviceOf(request);
+      return Object.assign(service, {
+        PreviousSpec: service.Spec,
+        Spec: request.body,
+        Version: { Index: service.Version!.Index! + 1 },
+      });
+    },
+    'DELETE /services/*': (request: Recorded) => docker.services.splice(docker.services.indexOf(serviceOf(request)), 1),
+  });
+}
+
+describe('the command that a migration from Docker Swarm suggests', () => {
+  let cluster: StackCluster;
+  let docker: SimulatedTakeover['docker'];
+  let engine: FakeDaemon;
+  beforeEach(async () => {
+    cluster = await new StackCluster(1).start();
+    docker = new SimulatedTakeover([specOf('web'), specOf('api')]).docker;
+    engine = await serveSwarm(docker);
+    const Operations = [...cluster.store.list('Node')].map(({ ID, Description }, at) => ({
+      Action: 'observe',
+      Node: { ID, Description: { ...Description, Hostname: docker.nodes[at]!.ID! } },
+    }));
+    cluster.api.backend.commit({ Operations });
+  });
+  afterEach(() => Promise.all([cluster.api.stop(), engine.close()]));
+
+  function pass(): void {
+    docker.tick();
+    cluster.settle();
+  }
+  async function shoal(line: string): Promise<string> {
+    const { out, err } = await cli(cluster, line.trim().split(' '), { onSleep: pass });
+    pass();
+    return out + err;
+  }
+  const takeOver = (more = '') => shoal(`swarm takeover --from ${engine.host} --delay 0s ${more}`);
+  async function follow(message: string, start: string): Promise<string> {
+    const words = argumentsIn(message, start);
+    if (words[1] === 'takeover') assert.ok(words.includes(engine.host), "it would turn to this machine's engine");
+    const { code, out, err } = await cli(cluster, words, { onSleep: pass });
+    assert.equal(code, 0, err);
+    pass();
+    return out;
+  }
+  const inShoal = (state = 'running') =>
+    [...cluster.store.list('Task')]
+      .flatMap(({ Status, ServiceName }) => (Status?.State === state ? ServiceName : []))
+      .sort();
+  const addJob = () => docker.create({ ...specOf('job'), Mode: { ReplicatedJob: {} } });
+
+  it('moves the other services with the same precautions, and then confirms', async () => {
+    const next = /To move the others.*/.exec(await takeOver('--stop-first api web'))![0];
+    assert.match(next, /--stop-first 'api'/);
+    await follow(await follow(next, 'swarm takeover'), 'swarm takeover --confirm');
+    assert.deepEqual([inShoal(), docker.services], [['api', 'web'], []]);
+  });
+
+  for (const hasFailed of [false, true]) {
+    it(`goes back after a takeover that has ${hasFailed ? 'failed' : 'succeeded'}`, async () => {
+      const update = engine.routes['POST /services/*'];
+      if (hasFailed) engine.routes['POST /services/*'] = new ErrorResponse(400, 'refused');
+      const said = await takeOver('--timeout 3s web');
+      assert.match(said, hasFailed ? /or go back with/ : /To go back/);
+      engine.routes['POST /services/*'] = update;
+      await follow(said, 'swarm takeover --rollback');
+      assert.deepEqual([inShoal(), docker.serving('web').length], [[], 1]);
+    });
+  }
+
+  it('moves what a confirmation misses, and completes a confirmation that has failed', async () => {
+    await follow(await takeOver('--confirm'), 'swarm takeover');
+    engine.routes['DELETE /services/web'] = new ErrorResponse(400, 'refused');
+    await takeOver('--confirm --timeout 1s');
+    delete engine.routes['DELETE /services/web'];
+    await follow(await takeOver('--rollback'), 'swarm takeover --confirm');
+    assert.deepEqual([inShoal(), docker.services], [['api', 'web'], []]);
+  });
+
+  it('runs a job again', async () => {
+    addJob();
+    const said = await takeOver('job');
+    assert.deepEqual(inShoal('complete'), []);
+    await follow(said.replace('JOB', 'job'), 'service update');
+    assert.deepEqual(inShoal('complete'), ['job']);
+  });
+
+  it('removes each obstacle to a takeover', async () => {
+    addJob();
+    docker.create(specOf('admin', ['node.role==manager']));
+    docker.nodes[2]!.Spec = { Role: 'worker', Availability: 'drain' };
+    await shoal('service create -d --name web app:1');
+    await shoal('node update --label-add takeover=done a');
+    const refusal = await takeOver('--dry-run');
+    for (const start of ['service rm', 'node update --role', 'node update --availability', 'node update --label-rm'])
+      await follow(refusal, start);
+    assert.match(await takeOver('--dry-run'), /Nothing stands in the way/);
+  });
+
+  it('prints how a missing node joins in its role', async () => {
+    docker.nodes.push({ ...docker.nodes[0], ID: 'd', Description: { Hostname: 'd' } });
+    assert.match(await follow(await takeOver('--dry-run'), 'swarm join-token'), /join --token SWMTKN-1-manager/);
+  });
+
+  it('frees a service whose Docker Swarm is gone', async () => {
+    await shoal('service create -d --name web --constraint node.hostname==a -l shoal.takeover={"hosts":["a"]} app:1');
+    const update = 'service update -d --label-rm shoal.takeover --constraint-rm node.hostname==a web';
+    await follow(await shoal(update), 'service update');
+    await shoal(update);
+    assert.deepEqual(cluster.services()[0]!.Spec!.TaskTemplate!.Placement!.Constraints, []);
+  });
+
+  it('starts one imported service, or all', async () => {
+    const said = await shoal(`swarm import --from ${engine.host}`);
+    await follow(said.replace('SERVICE', 'web'), 'service update');
+    assert.deepEqual(inShoal(), ['web']);
+    await follow(said.replace('NODE', 'a'), 'node update');
+    assert.deepEqual(inShoal(), ['api', 'web']);
+  });
+
+  it('shows the takeover that keeps an import from starting', async () => {
+    await takeOver('web');
+    assert.match(await follow(await shoal(`swarm import --from ${engine.host}`), 'swarm takeover'), /web +Shoal/);
+  });
+});
