@@ -1,5 +1,5 @@
-import { wholeView } from '../../store/view.js';
 import type { FeatureStatus } from '../../manager/status/judgement.js';
+import { wholeView } from '../../store/view.js';
 import { visibleRoutes } from './api/route-rows.js';
 import { httpRoutesOf } from './routes/http-routes.js';
 import { certificateMetrics } from './status/certificate-metrics.js';

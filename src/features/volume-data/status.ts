@@ -1,6 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { shownText } from '../../manager/volumes/shown-text.js';
-import { nodeNameByID, nodeReference } from '../../model/node/node-names.js';
+import { nodeNameByID, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import { joinedNames } from '../../model/text.js';
 import type { VolumeChange, VolumeCopy } from '../../model/types.js';
@@ -56,7 +56,7 @@ function drainProblem(view: View, change: VolumeChange): Problem | undefined {
     Message: `${node} is drained, but still runs ${joinedNames(names, 'and')}`,
     Details: `The move of ${joinedNames(volumeNamesOf(change), 'and')} to ${nodeNameByID(view, change.ToNodeID)} has failed: ${shownText(view, change.Error, change)}`,
     Remedy: 'Do not switch it off yet. Mend the cause and drain it again; or add --keep-data, which stops the tasks.',
-    Command: `shoal node drain ${node}`,
+    Command: `shoal node drain ${nodeReference(view, from)}`,
     Facts: { node, nodeID: from.ID, volumes: volumeNamesOf(change).join(',') },
   });
 }
@@ -82,12 +82,13 @@ function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem 
       Facts,
     });
   }
+  const target = view.get('Node', change.ToNodeID);
   return newProblem('volume-move-failed', change.ID, {
     Severity: 'warning',
     Message: `The move of ${joinedNames(names, 'and')} to ${to} has failed`,
     Details,
     Remedy: `The data is still on ${from}. Mend the cause, and try again:`,
-    Command: `shoal volume move --from ${from} ${names[0]} ${to}`,
+    Command: `shoal volume move --from ${nodeReferenceByID(view, change.FromNodeID)} ${names[0]}${target ? ` ${nodeReference(view, target)}` : ''}`,
     ...(view.get('Node', change.FromNodeID) === undefined && {
       Remedy: 'The data is only on the node that was removed from the cluster. If you need it, keep its disk.',
       Command: '',

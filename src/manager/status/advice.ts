@@ -6,7 +6,7 @@ import type { Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
 const volumeAdvice =
-  'The task needs the volume as the service describes it. The command shoal volume ls shows what the nodes have.';
+  'The task needs the volume as the service describes it. "shoal volume ls" shows what the nodes have.';
 const versionAdvice = 'Nodes run versions that are too old for what the service uses. Upgrade them.';
 
 /** What helps a task that waits or has failed. */

@@ -1,6 +1,6 @@
 import { shoalVersionOf } from '../../model/feature-level.js';
 import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
-import { nodeDisplayName } from '../../model/node/node-names.js';
+import { nodeDisplayName, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
 import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Node } from '../../model/types.js';
@@ -39,7 +39,10 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
 
 function managerProblem(view: View, { managers }: ManagerFacts): Problem | undefined {
   const nameOf = (ID: string) => nodeDisplayName(view.get('Node', ID) ?? { ID, Description: null });
-  const lost = [...managers].flatMap(([id, { reachable }]) => (reachable ? [] : [nameOf(id)])).sort();
+  const lostIDs = [...managers]
+    .flatMap(([id, { reachable }]) => (reachable ? [] : id))
+    .sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
+  const lost = lostIDs.map(nameOf);
   const quorum = Math.floor(managers.size / 2) + 1;
   const spare = managers.size - lost.length - quorum;
   const Facts = { nodes: lost.join(','), managers: String(managers.size), quorum: String(quorum) };
@@ -63,7 +66,7 @@ function managerProblem(view: View, { managers }: ManagerFacts): Problem | undef
           ? 'If one more fails, nothing can be changed any more.'
           : `${countOf(spare, 'more manager')} may fail before nothing can be changed any more.`,
       Remedy: `Start ${lost.length === 1 ? 'it' : 'them'} again. If one is lost for good, demote it, and promote another node.`,
-      Command: `shoal node demote ${lost[0]}`,
+      Command: `shoal node demote ${nodeReferenceByID(view, lostIDs[0]!)}`,
       Facts,
     });
   }
@@ -76,7 +79,7 @@ function managerProblem(view: View, { managers }: ManagerFacts): Problem | undef
     Message: 'Two managers are no safer than one',
     Details: 'If either of them fails, nothing can be changed any more.',
     Remedy: 'Have three managers.',
-    Command: worker ? `shoal node promote ${nodeDisplayName(worker)}` : '',
+    Command: worker ? `shoal node promote ${nodeReference(view, worker)}` : '',
     Facts,
   });
 }

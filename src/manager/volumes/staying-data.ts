@@ -1,5 +1,5 @@
 import { isEnabled } from '../../model/feature-level.js';
-import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
+import { abbreviatedList, nodeDisplayName, nodeReference } from '../../model/node/node-names.js';
 import { volumePlacementLabel } from '../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node } from '../../model/types.js';
@@ -18,5 +18,7 @@ export function stayingDataOfNode(view: View, node: Node): string[] {
     .filter((name) => view.byName('Service', name)?.Spec?.Labels[volumePlacementLabel.name] !== 'keep');
   if (services.length === 0) return [];
   const [names, name] = [abbreviatedList([...new Set(services)].sort()), nodeDisplayName(node)];
-  return [`this moves no data: the volumes of ${names} stay on ${name}. To take them along: shoal node drain ${name}`];
+  return [
+    `this moves no data: the volumes of ${names} stay on ${name}. To take them along: shoal node drain ${nodeReference(view, node)}`,
+  ];
 }

@@ -21,6 +21,12 @@ export function nodeReference(view: { list(kind: 'Node'): Iterable<Node> }, node
   return named.length === 1 && named[0]!.ID === node.ID && /^\w[\w.-]*$/.test(name) ? name : node.ID;
 }
 
+/** The ID itself for a node that was removed. */
+export function nodeReferenceByID(view: { list(kind: 'Node'): Iterable<Node> }, id: string): string {
+  const node = [...view.list('Node')].find(({ ID }) => ID === id);
+  return node ? nodeReference(view, node) : id;
+}
+
 const shown_max = 3;
 
 /** The first few names, and how many more there are: `a, b, c and 2 more`. */

@@ -1,5 +1,5 @@
 import { newProblem } from '../../../manager/status/judgement.js';
-import { abbreviatedNodeList, nodeDisplayName } from '../../../model/node/node-names.js';
+import { abbreviatedNodeList, nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Node } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
@@ -12,14 +12,14 @@ const isReady = ({ Status }: Node) => Status?.State === 'ready';
 export function entranceProblems(view: View): Problem[] {
   const nodes = [...view.list('Node')];
   return [
-    ...noProxyProblem(nodes),
+    ...noProxyProblem(view, nodes),
     ...takenPortProblems(view),
-    ...nodes.flatMap(nodeProblem),
+    ...nodes.flatMap((node) => nodeProblem(view, node)),
     ...nodes.flatMap(firewallProblem),
   ];
 }
 
-function noProxyProblem(nodes: readonly Node[]): Problem[] {
+function noProxyProblem(view: View, nodes: readonly Node[]): Problem[] {
   const proxies = nodes.filter((node) => httpRoleOf(node) === 'proxy');
   if (proxies.some(isReady)) return [];
   const ready = nodes.filter(isReady);
@@ -33,7 +33,7 @@ function noProxyProblem(nodes: readonly Node[]): Problem[] {
           ? `No proxy is ready: ${abbreviatedNodeList(proxies)}.`
           : 'The label shoal.http of all managers says otherwise, and no other node has shoal.http=proxy.',
       Remedy: 'Make a node a proxy. It gets the keys of all certificates:',
-      Command: `shoal node update --label-add shoal.http=proxy ${candidate ? nodeDisplayName(candidate) : 'NODE'}`,
+      Command: `shoal node update --label-add shoal.http=proxy ${candidate ? nodeReference(view, candidate) : 'NODE'}`,
     }),
   ];
 }
@@ -65,7 +65,7 @@ function takenPortProblems(view: View): Problem[] {
   });
 }
 
-function nodeProblem(node: Node): Problem[] {
+function nodeProblem(view: View, node: Node): Problem[] {
   const Details = node.Description?.Http?.Problem;
   if (!Details || !isReady(node) || httpRoleOf(node) === 'off') return [];
   const name = nodeDisplayName(node);
@@ -75,7 +75,7 @@ function nodeProblem(node: Node): Problem[] {
       Message: `The entrance for HTTP routes on ${name} does not work`,
       Details,
       Remedy: 'Mend the cause there: it tries again by itself. If no client needs this node, switch its entrance off:',
-      Command: `shoal node update --label-add shoal.http=off ${name}`,
+      Command: `shoal node update --label-add shoal.http=off ${nodeReference(view, node)}`,
       Facts: { node: name, nodeID: node.ID },
     }),
   ];

@@ -11,7 +11,7 @@ import { anonymousDataOfNode } from '../../../manager/volumes/anonymous-data.js'
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
-import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
+import { nodeDisplayName, nodeNameByID, nodeReference } from '../../../model/node/node-names.js';
 import type { KeptVolumes, Node, OperationInit, PreviewTask, VolumeChange } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
@@ -101,7 +101,7 @@ function planMoving(api: Api, view: View, node: Node, rate: number, avoid: reado
     const lines = obstacles.map(({ volumes, reason }) => `\n  ${volumes.join(', ')}: ${reason}`);
     throw new ShoalError(
       'failed-precondition',
-      `these volumes still cannot leave ${name}, and their tasks run on:${lines.join('')}\nTo stop them, and let them wait for the node: shoal node drain --keep-data ${name}`,
+      `these volumes still cannot leave ${name}, and their tasks run on:${lines.join('')}\nTo stop them, and let them wait for the node: shoal node drain --keep-data ${nodeReference(view, node)}`,
     );
   }
   return {
