@@ -57,7 +57,8 @@ class WorkingNodes extends VolumeHarness {
       if (operation) this.commit([operation]);
     }
     for (const work of [...store.list('VolumeWork')]) {
-      if (work.Status || this.unresponsiveNodes.has(work.NodeID)) continue;
+      const isLastPass = work.Status?.State === 'settled' && work.Passes === 'last';
+      if ((work.Status && !isLastPass) || this.unresponsiveNodes.has(work.NodeID)) continue;
       this.commit([{ Action: 'update', VolumeWork: { ...work, Status: { State: 'done', ...this.#do(work) } } }]);
     }
     return store.index > before;
@@ -80,6 +81,10 @@ class WorkingNodes extends VolumeHarness {
       });
       return { Snapshots: this.#snapshots.slice(-1) };
     }
+    if (Action === 'send' && work.Passes === 'more') return { State: 'settled' };
+    if (Action === 'create')
+      for (const name of Volumes)
+        if (!isDirectoryName(name) && !this.engine(NodeID).has(name)) this.createVolume(NodeID, name);
     if (Action === 'restore') this.#copies.set(CopyID, `backup ${Restore!.SnapshotID[0]}`);
     if (Action !== 'install' && Action !== 'set-aside') return {};
     for (const name of Volumes) this.emptied.delete(name);
@@ -88,6 +93,8 @@ class WorkingNodes extends VolumeHarness {
       this.createVolume(NodeID, name);
       this.contents.set(this.engine(NodeID).get(name)!, this.#copies.get(CopyID) ?? CopyID);
     }
+    const keptID = Action === 'install' ? work.FormerCopyID : CopyID;
+    if (HadData && keptID) for (const name of Volumes) this.createVolume(NodeID, copyVolumeName(keptID, name));
     return { HadData };
   }
 }
@@ -129,7 +136,7 @@ export class RecoveringCluster extends ApiFixture {
     let output = '';
     for (const command of line.split(' && ')) {
       const { code, out, err } = await this.try(command);
-      assert.equal(code, 0, `${command}: ${err}`);
+      assert.equal(code, 0, `${command}: ${out}${err}`);
       output += out + err;
     }
     this.settle();

@@ -164,20 +164,6 @@ describe('the documentation', () => {
     );
   });
 
-  it('is matched by messages, which suggest only flags that their commands have', async () => {
-    const commands = await allCommands();
-    const paths = commands.map(({ path }) => path).join('|');
-    const suggestion = new RegExp(`\\bshoal ((?:${paths}) [^\`'"\\\\,;<\\n]*)`, 'g');
-    const lines = filesBelow('src', '.ts').flatMap((file) =>
-      Array.from(read(file).matchAll(suggestion), ([, line]) => line!.trim()),
-    );
-    assert.ok(lines.length > 50);
-    assert.deepEqual(
-      lines.flatMap((line) => problemOf(line, commands) ?? []),
-      [],
-    );
-  });
-
   it('quotes only log messages that the program writes', () => {
     const [, table = ''] = read('docs/guide/troubleshooting.md').split(/^## (?:Log messages|Recovery)$/m);
     const cells = [...table.matchAll(/^\| (`.*?`) \| /gm)].map(([, cell]) => cell!);

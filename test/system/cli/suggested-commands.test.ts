@@ -1,9 +1,16 @@
 import assert from 'node:assert/strict';
-import { splitWords } from '../../../src/model/shell-words.js';
+import { join } from 'node:path';
+import { judgeMachine } from '../../../src/features/doctor/judge-machine.js';
+import { DoctorResults } from '../../../src/features/doctor/results.js';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { levelLabel, versionLabel } from '../../../src/model/feature-level.js';
 import type { Problem } from '../../../src/model/status/report.js';
-import type { ServiceInit } from '../../../src/model/types.js';
-import { cli } from '../../helpers/cli.js';
+import type { NodeInit, ServiceInit, TaskStatusInit } from '../../../src/model/types.js';
+import { type CliEnvironment, cli } from '../../helpers/cli.js';
+import { eventually } from '../../helpers/eventually.js';
 import { app, FollowingCluster } from '../../helpers/image-updates/following-cluster.js';
+import { localNodeID } from '../../helpers/memory-backend.js';
+import { argumentsIn } from '../../helpers/suggested-commands.js';
 
 describe('the command that is suggested', () => {
   let cluster: FollowingCluster;
@@ -27,10 +34,10 @@ describe('the command that is suggested', () => {
     const all = await problems();
     return all.find(({ Code }) => Code === code)?.Command ?? assert.fail(JSON.stringify(all));
   }
-  /** Runs the command at the end of a message as it is printed. */
-  async function follow(message: string): Promise<string> {
-    const words = splitWords(/.*\bshoal (.*)$/.exec(message.trimEnd())?.[1] ?? assert.fail(message));
-    const { code, out, err } = await cli(cluster, words, { onSleep: () => cluster.live(1) });
+  /** Runs the command in a message as it is printed. */
+  async function follow(message: string, start = '', environment: CliEnvironment = {}): Promise<string> {
+    const words = argumentsIn(message, start);
+    const { code, out, err } = await cli(cluster, words, { onSleep: () => cluster.live(1), ...environment });
     assert.equal(code, 0, err);
     cluster.settle();
     return out;
@@ -42,6 +49,20 @@ describe('the command that is suggested', () => {
       [],
     );
   }
+
+  const statusText = async () => (await cluster.shoal('status')).out;
+  const lastTask = () => [...cluster.store.list('Task')].at(-1)!;
+  function reportTask(status: TaskStatusInit): void {
+    const Time = new Date(cluster.clock.now()).toISOString();
+    const Task = { ID: lastTask().ID, Status: { ...status, Timestamp: Time } };
+    cluster.api.backend.commit({ Operations: [{ Action: 'observe', Task }], Origin: 'dispatcher', Time });
+  }
+  const reportNode = (Node: NodeInit) => cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node }] });
+  const describeNode = (ID: string, fields: NodeInit['Description']) =>
+    reportNode({ ID, Description: { ...cluster.store.get('Node', ID)!.Description, ...fields } });
+  /** Creates a service whose task gets no further than to node1. */
+  const assign = (flags = '') =>
+    cluster.shoal(`service create -d --name web --constraint node.hostname==node1 ${flags} ${app}:1`);
 
   const canaries = '--canary-replicas 1 --canary-duration 5s --canary-promote manual';
   for (const [code, flags, tag, outcome] of [
@@ -62,6 +83,173 @@ describe('the command that is suggested', () => {
     cluster.isBroken = () => false;
     await solve('service-failed');
     assert.equal(running().length, 1);
+  });
+
+  it('for lease-missing replaces the task by one with a lease', async () => {
+    await create();
+    await cluster.shoal('service update -d --at-most-one web');
+    store({ UpdateStatus: { State: 'paused' } });
+    await solve('lease-missing');
+    assert.deepEqual([running(), Boolean(lastTask().Spec!.LeaseMilliseconds)], [['1'], true]);
+  });
+
+  it('for canaries-unmeasured completes the update', async () => {
+    await create('--replicas 2 --canary-replicas 1 --canary-duration 1h');
+    await cluster.shoal(`service update -d --image ${app}:2 web`);
+    cluster.pass(20);
+    store({ CanaryStatus: { ...cluster.service.CanaryStatus, Reasons: [{ Code: 'canaries-bypassed' }] } });
+    await solve('canaries-unmeasured');
+    assert.deepEqual(running(), ['2', '2']);
+  });
+
+  it('by an update whose canaries have passed completes it', async () => {
+    await create(`--replicas 2 ${canaries}`);
+    await follow(await follow(`shoal service update --image ${app}:2 web`), 'service promote');
+    assert.deepEqual(running(), ['2', '2']);
+  });
+
+  it('for update-rolled-back dismisses the warning, and replaces no task', async () => {
+    await create('--update-failure-action rollback');
+    await update('bad');
+    const before = [...cluster.started];
+    await solve('update-rolled-back');
+    assert.deepEqual(cluster.started, before);
+  });
+
+  for (const source of ['status', 'a deployment']) {
+    it(`by ${source} without a task history brings the failed task to light`, async () => {
+      await cluster.run('swarm update --task-history-limit 0');
+      const words = ['stack', 'deploy', '--detach=false', '-c', cluster.compose(`${app}:bad`, undefined), 'shop'];
+      const { err } = await cli(cluster, words, { folder: cluster.api.folder, onSleep: () => cluster.pass(1) });
+      await cli(cluster, argumentsIn(source === 'status' ? await statusText() : err, 'swarm update'));
+      cluster.pass(120);
+      assert.ok((await problems()).find(({ Code }) => Code === 'tasks-failing')!.Facts.task);
+      assert.match((await cli(cluster, argumentsIn(err, 'stack ps'))).out, /Failed/);
+    });
+  }
+
+  it('for a task that has exited at once shows its log', async () => {
+    await assign('--restart-condition none --tty');
+    reportTask({ State: 'failed', ContainerStatus: { ContainerID: 'c1', ExitCode: 1 } });
+    cluster.settle();
+    cluster.engine.handle = (_request, response) => response.end('2030-01-01T04:00:00.000000000Z no database\n');
+    assert.match(await follow(await statusText(), 'service logs'), /no database/);
+    reportNode({ ID: lastTask().NodeID, Status: { State: 'down' } });
+    assert.doesNotMatch(await statusText(), /service logs/);
+  });
+
+  for (const [State, Code] of [
+    ['rejected', 'image-unavailable'],
+    ['failed', 'start-failed'],
+    ['starting', 'lease-held'],
+  ] as const) {
+    it(`for a task that never ran (${Code}) is not one for its log`, async () => {
+      await assign('--restart-condition none --at-most-one');
+      reportTask({ State, Err: 'no start', Reasons: [{ Code }] });
+      if (State !== 'starting') cluster.settle();
+      assert.ok((await problems()).some(({ Facts }) => Facts.task === lastTask().ID));
+      assert.doesNotMatch(await statusText(), /service logs/);
+    });
+  }
+
+  it('for replicas-missing shows what the task does', async () => {
+    await assign();
+    reportTask({ State: 'preparing' });
+    cluster.clock.skip(11 * 60_000);
+    assert.match(await follow(await commandFor('replicas-missing')), /Preparing/);
+  });
+
+  it('for task-warning shows the warning', async () => {
+    await assign();
+    reportTask({ State: 'running', Warning: 'the hook has failed' });
+    assert.match(await follow(await commandFor('task-warning')), /the hook has failed/);
+  });
+
+  it('by an interrupted wait shows the tasks', async () => {
+    await create();
+    let press = () => {};
+    const said = await follow('shoal service scale web=2', '', {
+      interrupt: (given) => (press = given),
+      onSleep: () => press(),
+    });
+    assert.match(await follow(said), /web\.2/);
+  });
+
+  for (const Code of ['network-rules-failed', 'routes-outdated']) {
+    it(`for the limitation ${Code} shows what differs`, async () => {
+      await create('-p 8080:80');
+      describeNode(localNodeID, { Limitations: [{ Code, Reason: 'nft failed' }] });
+      cluster.api.backend.networkDifferences = ['a chain is missing'];
+      const { out, err } = await cli(cluster, argumentsIn(await statusText(), 'network verify'));
+      assert.match(out + err, /a chain is missing/);
+    });
+  }
+
+  it('by doctor shows all differences of the network', async () => {
+    const NetworkDifferences = ['first', 'second', 'third', 'fourth'];
+    cluster.api.backend.networkDifferences = NetworkDifferences;
+    const results = new DoctorResults();
+    judgeMachine(results, complete('MachineFacts', { NetworkDifferences }));
+    const { Command } = results.diagnosis.Findings.find(({ Code }) => Code === 'network-state-differs')!;
+    const { out, err } = await cli(cluster, argumentsIn(Command));
+    assert.match(out + err, /fourth/);
+  });
+
+  it('for a route to tasks on an old node shows its version', async () => {
+    await assign('-l shoal.http.host=shop.test -l shoal.http.port=80');
+    cluster.settle();
+    describeNode(localNodeID, {
+      Engine: { EngineVersion: '28.5.0', Labels: { [levelLabel]: '2', [versionLabel]: '0.2.0' } },
+    });
+    assert.match(await follow(await statusText(), 'node ls'), /node1.*0\.2\.0/);
+  });
+
+  it('for a route to a task without its port shows the task', async () => {
+    await assign('-l shoal.http.host=shop.test -l shoal.http.port=80');
+    reportTask({ State: 'running', Lacking: { Ports: [80] } });
+    assert.match(await follow(await statusText(), 'service ps'), /web\.1/);
+  });
+
+  it('for an unknown certificate lists the known ones', async () => {
+    await create('-l shoal.http.host=shop.test -l shoal.http.port=80');
+    assert.match(await follow((await cluster.shoal('certificate renew none.test')).err), /shop\.test/);
+  });
+
+  it('for a newer image, and for a service that follows none, shows the newer image', async () => {
+    await create();
+    const digest = cluster.push('1', 'newer').split('@')[1];
+    const askWeb = async () => ({ status: 200, headers: { 'docker-content-digest': digest }, body: '' });
+    Object.assign(cluster.api.backend.manager()!, { outside: { askWeb } });
+    const newer = new RegExp(digest!.slice(7, 15));
+    assert.match(await follow((await cluster.shoal('service outdated web')).err), newer);
+    await cluster.run(`service update -d --image-follow digest --image-action report web`);
+    cluster.check();
+    assert.match(await follow(await statusText(), 'service outdated'), newer);
+  });
+
+  it('for receiver-failing sends a test to that receiver, and says why it fails', async () => {
+    await cluster.api.stop();
+    const askWeb = async () => ({ status: 503, headers: {}, body: '' });
+    cluster = await new FollowingCluster(1, { askWeb }).start();
+    await cluster.shoal('notify add chat --format heartbeat --url https://chat.test/hook');
+    const { ID } = [...cluster.store.list('Receiver')][0]!;
+    cluster.api.backend.commit({
+      Operations: [{ Action: 'update', Delivery: { ID, FailingSince: '2020-01-01T00:00:00Z' } }],
+    });
+    let said: string | undefined;
+    void cli(cluster, argumentsIn(await statusText(), 'notify')).then(({ err }) => (said = err));
+    await eventually(async () => {
+      cluster.pass(0.1);
+      await cluster.clock.advance(100);
+      return said !== undefined;
+    }, 'the command ends');
+    assert.match(said!, /^chat: not delivered.*503/);
+  });
+
+  it('for backup-failed writes a backup', async () => {
+    Object.assign(cluster.api.backend, { lastBackup: { time: '', interval_ms: 3_600_000, failure: 'no space' } });
+    const command = (await commandFor('backup-failed')).replace('FILE', join(cluster.api.folder, 'backup'));
+    assert.match(await follow(command, '', { input: 'a long passphrase' }), /3 nodes/);
   });
 
   it('for run-failed shows the failed run', async () => {
@@ -89,7 +277,8 @@ describe('the command that is suggested', () => {
     ['two-managers', { second: true }, 'manager,manager'],
     ['managers-unreachable', { second: true, third: false }, 'manager,worker'],
   ] as const) {
-    it(`for ${code} changes the role of the right node`, async () => {
+    it(`for ${code} changes the role of the right node, although another has its name`, async () => {
+      describeNode('third', { Hostname: 'node2' });
       for (const [id, is] of Object.entries(reachable)) {
         await cluster.run(`node promote ${id}`);
         cluster.api.backend.raftMembers.set(id, { leader: false, reachable: is, address: '' });

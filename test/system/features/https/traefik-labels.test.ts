@@ -12,6 +12,7 @@ import {
   traefikLabels,
   traefikService,
 } from '../../../helpers/https/traefik/labelled-cluster.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
 
 const password = `middlewares.auth.basicauth.users=${userLine}`;
 const noPassword = 'middlewares.auth.headers.framedeny=true';
@@ -171,6 +172,8 @@ describe("Traefik's labels", () => {
     const Mounts = [{ Type: 'bind', Source: '/srv/traefik', Target: '/etc/traefik/' }];
     await serve({ ...traefikService(), container: { Mounts } }, site('shop'));
     assert.match(shown('shop@web'), /cannot read.*--http-traefik-entrypoints/);
+    await cluster.shoal(argumentsIn(shown('shop@web')).join(' '));
+    assert.equal(shown('shop@web'), 'plain: ');
   });
 
   it('know only the usual entry points without Traefik, and need traefik.enable', async () => {

@@ -8,6 +8,7 @@ import { verificationLabels } from '../../../../src/features/volume-data/backups
 import { trimCaches } from '../../../../src/features/volume-data/restic/program/cache.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
+import { commandIn } from '../../../helpers/suggested-commands.js';
 
 describe('backup runs', () => {
   let api: BackupCluster;
@@ -56,6 +57,15 @@ describe('backup runs', () => {
     });
     assert.match(accepted.out, /^Removed snapshot c3 \(2030-01-01T03:00:00Z\)\.$/m);
     assert.deepEqual([api.records[0]!.LastGood!.IsAccepted, await api.problems()], [true, []]);
+  });
+
+  it('that hang past two planned times are cancelled, and then made, by the commands in the status', async () => {
+    api.now = Date.parse('2020-01-01T12:00:00Z');
+    await begin();
+    await runCommand(commandIn((await api.shoal('status')).out, 'volume backup --cancel'));
+    assert.deepEqual([api.works, api.records[0]!.Last?.IsCancelled], [[], true]);
+    await runCommand(commandIn((await api.shoal('status')).out, 'volume backup'));
+    assert.ok(api.records[0]!.LastGood);
   });
 
   for (const [what, settings, hasGoodOne, expected] of [

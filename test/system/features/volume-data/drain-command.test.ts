@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { MovingCluster } from '../../../helpers/moving-cluster.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
 
 describe('a drain of a node with volumes', () => {
   let api: MovingCluster;
@@ -57,6 +58,12 @@ describe('a drain of a node with volumes', () => {
     const { code, err } = await api.shoal('node drain node2');
     assert.deepEqual([code, api.change.DefersDrain], [1, true]);
     assert.match(err, /still cannot leave node2.*shop_data: no other node.*shoal node drain --keep-data node2/s);
+  });
+
+  it('suggests a command that lists the old copies that stay', async () => {
+    await api.move();
+    const { err } = await api.shoal('node drain -d node2');
+    assert.match((await api.shoal(argumentsIn(err, 'volume ls').join(' '))).out, /shop_data.*node2/);
   });
 
   it('moves nothing to a node that the same command drains', async () => {
