@@ -62,7 +62,7 @@ function ProblemItem({ problem, isFirst }: { problem: Problem; isFirst: boolean 
   const { Severity, Message, Details, Alternatives = [], Facts, Excerpts } = problem;
   const tone = Severity === 'error' ? 'bad' : 'warning';
   const address = addressOf(problem);
-  const failedTask = Facts.task;
+  const failedTask = problem.HasNoLog ? undefined : Facts.task;
   const [showsLog, setShowsLog] = useState(isFirst);
   return (
     <li class={tone}>

@@ -107,5 +107,5 @@ export function excerptLines({ Title, Lines }: Excerpt): string[] {
 }
 
 /** Empty if the problem names no task with a log. A task with a terminal needs --raw. */
-export const logCommandOf = ({ Facts, HasNoLog }: Problem): string =>
-  Facts.task && !HasNoLog ? `shoal service logs --raw --tail 100 ${Facts.task}` : '';
+export const logCommandOf = ({ Facts, HasNoLog }: Problem, source = Facts.task): string =>
+  Facts.task && !HasNoLog ? `shoal service logs --raw --tail 100 ${source}` : '';
