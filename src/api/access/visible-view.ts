@@ -109,8 +109,6 @@ export class VisibleView implements View {
   }
 }
 
-export { wholeView } from '../../store/view.js';
-
 /** A caller's view for deciding where their tasks go: an admin may have given those a volume of somebody else. */
 export function withAllVolumes(view: View): View {
   return view instanceof VisibleView ? new VisibleView(view.all, view.caller, true) : view;

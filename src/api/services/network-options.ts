@@ -8,8 +8,7 @@ import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Network, NetworkAttachmentConfig, ServiceSpec } from '../../model/types.js';
 import { fail, quotedValue } from '../../model/validate/check.js';
-import type { View } from '../../store/view.js';
-import { wholeView } from '../access/visible-view.js';
+import { type View, wholeView } from '../../store/view.js';
 
 /**
  * Moves the options of networks from the service's labels to its attachments (in `spec`), whose targets are ids. Networks with a higher priority come

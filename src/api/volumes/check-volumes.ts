@@ -17,10 +17,9 @@ import {
   storageOf,
   type VolumeDriver,
 } from '../../model/volume/storage.js';
-import type { View } from '../../store/view.js';
+import { type View, wholeView } from '../../store/view.js';
 import type { Caller } from '../access/caller.js';
 import { authorizeChange } from '../access/change-rules.js';
-import { wholeView } from '../access/visible-view.js';
 import { type MountedNames, mountedNamesOf } from './mounted-names.js';
 import { companionClashes, type Finding, volumeClash } from './stack-clashes.js';
 

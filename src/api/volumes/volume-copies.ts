@@ -6,8 +6,7 @@ import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Volume, VolumeCopy, VolumeCopyDetails, VolumeDetails } from '../../model/types.js';
 import { copyLabel, copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
-import type { View } from '../../store/view.js';
-import { wholeView } from '../access/visible-view.js';
+import { type View, wholeView } from '../../store/view.js';
 
 // What copies and changes add to the list of volumes. Each `view` is the caller's.
 

@@ -1,8 +1,8 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { parseFilters } from '../../../api/http/filters.js';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { sendJSON } from '../../../api/http/response.js';
 import { ShoalError } from '../../../model/errors.js';
+import { wholeView } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import type { PrivateRootAnswer } from './answers.js';
 import { certificateRows } from './certificate-rows.js';

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import winston from 'winston';
 import { restrictBackend } from '../../../api/access/restricted-backend.js';
-import { wholeView } from '../../../api/access/visible-view.js';
 import type { Backend, ManagerBackend } from '../../../api/backend.js';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
@@ -13,7 +12,7 @@ import { ShoalError } from '../../../model/errors.js';
 import { isMovableName } from '../../../model/service/image-name.js';
 import type { DeployStep, OperationInit, StackService } from '../../../model/types.js';
 import { Store } from '../../../store/store.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 
 /** Nothing is changed yet, so the log must not say so. */
 const silentLog = winston.createLogger({ silent: true });

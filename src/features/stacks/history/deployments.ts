@@ -1,8 +1,7 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import type { Deployment, OperationInit, PreviewChange, StackHistory } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import type { Rehearsal } from '../deploy/rehearsal.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { differingServices } from './differences.js';

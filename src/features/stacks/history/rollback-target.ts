@@ -1,10 +1,9 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { rollbackTargetLabel } from '../../../model/service/rollback-target-label.js';
 import type { Deployment } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { contentsDiffer } from './differences.js';
 import { deploymentsOf } from './entries.js';
 import { describeOutcome, isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';

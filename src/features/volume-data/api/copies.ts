@@ -1,4 +1,3 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { sendJSON, sendWarnings } from '../../../api/http/response.js';
 import { propose } from '../../../api/objects/propose.js';
@@ -13,7 +12,7 @@ import { nodeNameByID } from '../../../model/node/node-names.js';
 import { joinedNames } from '../../../model/text.js';
 import type { VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume } from '../changes/group.js';
 import { mayBeTheLast } from '../changes/old-copies.js';
 import { volumeDataLabels } from '../labels.js';

@@ -1,6 +1,5 @@
 import type { Caller } from '../../../api/access/caller.js';
 import { requireRole } from '../../../api/access/permissions.js';
-import { wholeView } from '../../../api/access/visible-view.js';
 import { limitedError } from '../../../api/access/volume-rules.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { matchesStack } from '../../../model/access/roles.js';
@@ -8,7 +7,7 @@ import { ShoalError } from '../../../model/errors.js';
 import type { Volume, VolumeChange, VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume, tasksOfGroup } from '../changes/group.js';
 
 /**

@@ -1,4 +1,3 @@
-import { wholeView } from '../../../api/access/visible-view.js';
 import { JSONBody, readJSON } from '../../../api/http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { sendJSON } from '../../../api/http/response.js';
@@ -15,7 +14,7 @@ import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { VolumeChange, VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { shortTime } from '../../../model/wording.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { planPromotion } from '../changes/plan-replacement.js';
 import { creationOfChange } from '../changes/steps.js';
 import { volumeNameFor } from '../mounts/resolve-names.js';

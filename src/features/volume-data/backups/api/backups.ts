@@ -1,5 +1,4 @@
 import { requireRole } from '../../../../api/access/permissions.js';
-import { wholeView } from '../../../../api/access/visible-view.js';
 import { limitedError } from '../../../../api/access/volume-rules.js';
 import { JSONBody, readJSON } from '../../../../api/http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../../../../api/http/request-context.js';
@@ -12,7 +11,7 @@ import { ShoalError } from '../../../../model/errors.js';
 import type { VolumeBackup } from '../../../../model/types.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
-import type { View } from '../../../../store/view.js';
+import { type View, wholeView } from '../../../../store/view.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { clusterBackupSettings } from '../cluster-labels.js';
 import { authorizeRepositoryOf } from '../label-rights.js';

@@ -1,6 +1,5 @@
 import type { Caller } from '../../../../api/access/caller.js';
 import { requireRole } from '../../../../api/access/permissions.js';
-import { wholeView } from '../../../../api/access/visible-view.js';
 import { limitedError } from '../../../../api/access/volume-rules.js';
 import type { JSONBody } from '../../../../api/http/request-body.js';
 import { resolveReference } from '../../../../api/objects/resolve-reference.js';
@@ -16,7 +15,7 @@ import { abbreviatedNodeList } from '../../../../model/node/node-names.js';
 import { stackOf } from '../../../../model/service/stack-label.js';
 import type { BackupRepository, Node, Volume } from '../../../../model/types.js';
 import { volumeNamesOf } from '../../../../model/volume/copies.js';
-import type { View } from '../../../../store/view.js';
+import { type View, wholeView } from '../../../../store/view.js';
 import { resolveTarget } from '../../api/resolve-nodes.js';
 import { hasImplicitName } from '../../mounts/resolve-names.js';
 import { clusterSecretNames } from '../cluster-labels.js';

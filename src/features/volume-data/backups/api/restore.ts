@@ -1,5 +1,4 @@
 import type { Caller } from '../../../../api/access/caller.js';
-import { wholeView } from '../../../../api/access/visible-view.js';
 import { limitedError, whyNotOwnName } from '../../../../api/access/volume-rules.js';
 import { JSONBody, readJSON } from '../../../../api/http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../../../../api/http/request-context.js';
@@ -20,7 +19,7 @@ import type { BackupRepository, BackupSnapshot, Node, Volume, VolumeChange } fro
 import { quotedValue } from '../../../../model/validate/check.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
-import type { View } from '../../../../store/view.js';
+import { type View, wholeView } from '../../../../store/view.js';
 import { describeMove } from '../../api/describe-move.js';
 import { planReplacementWithinStacks } from '../../api/move-rights.js';
 import { resolveSource } from '../../api/resolve-nodes.js';
