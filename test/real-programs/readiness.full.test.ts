@@ -105,6 +105,17 @@ describe('nginx without a health check', function () {
     assert.equal(await run('service ps -q moved'), tasks);
   });
 
+  it('succeeds when its route follows a release that listens at another port', async () => {
+    await create('follows', `${routed('follows')} --listen-timeout 10s`);
+    await assert.rejects(run('service update --env-add LISTEN=3000 follows'), /listens on 0.0.0.0:3000/);
+    await run('service update --http-port 3000 --update-monitor 5s follows');
+    assert.equal(
+      await dockerOutput(manager(), ...'run --rm --network net shoal/web:1 wget -qO- follows:3000'.split(' ')),
+      'ok',
+    );
+    assert.doesNotMatch((await shoal(manager(), 'status')).stdout, /follows/);
+  });
+
   it('answers a request that comes a few seconds before its first task listens', async () => {
     await create('early', '-p 8081:80 -e START=7');
     assert.equal(

@@ -58,7 +58,8 @@ export class PortHistory {
     const timeout_ms = task.Readiness?.TimeoutMilliseconds || listenLabels.timeout.read({});
     const hasSocket = (port: number) => sockets.some((one) => one.port === port);
     const hasSettled = age_ms - (this.#firstOpen_ms ?? age_ms) >= undeclaredPort_ms;
-    const isDropped = (port: number) => hasSettled && !declared.has(port) && !hasSocket(port);
+    const wasRouted = (port: number) => task.Http?.Ports.some(({ FormerPort }) => FormerPort === port);
+    const isDropped = (port: number) => (hasSettled || wasRouted(port)) && !declared.has(port) && !hasSocket(port);
     const isGivenUp = age_ms >= timeout_ms && !task.Readiness?.IsRequired;
     const Awaited = this.#awaited.filter(
       (port) => counts(port) && !this.#open.has(port) && !isDropped(port) && !isGivenUp,

@@ -1,5 +1,5 @@
 import { type Explanation, explained } from '../../../model/reasons/reasons.js';
-import { repointedHttpPorts } from '../../../model/service/http-backends.js';
+import { httpTargetsOf, repointedHttpPorts } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import {
   awaitsPorts,
@@ -35,7 +35,10 @@ function owesPort(reconciler: ServiceReconciler, task: Task): boolean {
   const { service, specMatch } = reconciler;
   if (!task.Status?.Listening?.Closed.length || !isTaskRunning(task)) return false;
   if (listenLabels.mode.read(service.Spec?.Labels) === 'off' || !specMatch.hasPresentSpec(task)) return false;
-  return awaitsPorts(task) ? task.Readiness?.IsRequired === true : isRoutedToClosedPort(reconciler, task);
+  if (!awaitsPorts(task)) return isRoutedToClosedPort(reconciler, task);
+  // Its node may not know yet that the route was corrected.
+  const unrouted = httpTargetsOf(task).filter((port) => ![...reconciler.httpPorts.values()].includes(port));
+  return task.Readiness?.IsRequired === true && task.Status.Listening.Awaited.some((port) => !unrouted.includes(port));
 }
 
 /** Its program has started and listens elsewhere, so there is nothing to wait for. */
