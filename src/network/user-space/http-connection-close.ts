@@ -57,6 +57,8 @@ export class HttpConnectionClose {
   }
 }
 
+export const isHttpResponse = (bytes: Uint8Array): boolean => asBuffer(bytes).toString('latin1', 0, 7) === 'HTTP/1.';
+
 /** The same request with `Connection: close`; undefined if it has that already, or cannot be changed safely. */
 function withConnectionClose(line: string, headers: string, rest: Buffer): Buffer | undefined {
   if (line.startsWith('CONNECT ')) return undefined;

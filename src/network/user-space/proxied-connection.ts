@@ -4,7 +4,7 @@ import type { PortMetrics } from '../traffic/port-metrics.js';
 import type { HeldClient } from '../traffic/release-queue.js';
 import { RequestMeter } from '../traffic/request-meter.js';
 import type { BalancedEndpoint, EndpointSelector, EndpointSession } from './endpoint-selector.js';
-import { HttpConnectionClose } from './http-connection-close.js';
+import { HttpConnectionClose, isHttpResponse } from './http-connection-close.js';
 import { closedStream, TcpStream, type TcpStreamEvents } from './tcp-stream.js';
 
 /** What a connection needs from the port that accepted it. */
@@ -29,6 +29,11 @@ const attempts_max = 64;
 const connectTotal_ms = 10_000;
 /** A client that got our FIN has this long to close its side. */
 const closeTimeout_ms = 5000;
+/**
+ * An HTTP/1 connection may be idle this many times as long: its next requests end it safely, whereas one that crosses our FIN is lost. No whole number, so
+ * that the FIN does not coincide with clients that poll every few seconds.
+ */
+const httpIdleFactor = 2.5;
 
 /** Errors caused by this machine, not the endpoint. */
 const localErrors = new Set(['EMFILE', 'ENFILE', 'ENOBUFS', 'ENOMEM', 'EADDRNOTAVAIL', 'EAGAIN']);
@@ -52,6 +57,8 @@ export class ProxiedConnection implements EndpointSession, HeldClient {
   private lastActivity_ms = 0;
   /** The client sent last: it may be waiting for a response. */
   private isAwaitingResponse = false;
+  /** By the server's first bytes. */
+  private isHttp: boolean | undefined;
   /** Inspects the traffic; set once the endpoint has left rotation. */
   private httpClose: HttpConnectionClose | undefined;
 
@@ -98,7 +105,8 @@ export class ProxiedConnection implements EndpointSession, HeldClient {
    */
   closeIfIdle(now_ms: number): void {
     if (this.state !== 'open' || this.isAwaitingResponse || this.client.readEnded) return;
-    if (this.client.isBlocked || this.server.isBlocked || now_ms - this.lastActivity_ms < this.host.idle_ms) return;
+    const idle_ms = this.host.idle_ms * (this.isHttp ? httpIdleFactor : 1);
+    if (this.client.isBlocked || this.server.isBlocked || now_ms - this.lastActivity_ms < idle_ms) return;
     this.releaseEndpoint();
     if (this.client.writeFinished) {
       this.close();
@@ -196,6 +204,7 @@ export class ProxiedConnection implements EndpointSession, HeldClient {
     if (this.state !== 'open') return undefined;
     this.lastActivity_ms = this.host.clock.monotonic();
     this.isAwaitingResponse = side === this.client;
+    if (side === this.server) this.isHttp ??= isHttpResponse(bytes);
     if (side === this.server) this.requests.fromTask(bytes, this.lastActivity_ms);
     else this.requests.fromClient(bytes, this.lastActivity_ms);
     if (this.httpClose === undefined) return bytes;

@@ -91,6 +91,25 @@ describe('a connection to an endpoint that left rotation', () => {
     assert.equal(one.error, undefined);
   });
 
+  it('stays open for an HTTP client that polls every two seconds, and is closed once that is silent', async () => {
+    let now_ms = 0;
+    await plane.close();
+    plane = new UserSpaceDataPlane({
+      log: createLogger({ silent: true }),
+      clock: { ...systemClock, monotonic: () => now_ms },
+    });
+    await publish((await http()).port);
+    const [silent, polling] = [client(), client()];
+    await say(polling, request, 1);
+    await publish();
+    now_ms = 2_000;
+    await eventually(() => silent.ended);
+    await say(polling, request, polling.received.length + 1);
+    assert.equal(polling.ended, false);
+    now_ms = 5_000;
+    await eventually(() => polling.ended);
+  });
+
   it('passes requests as they are while its endpoint is in rotation', async () => {
     const server = await echo();
     await publish(server.port);
