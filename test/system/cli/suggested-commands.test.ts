@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { planUpgrade } from '../../../src/features/cluster-upgrade/run/plan.js';
+import type { KnownNode } from '../../../src/features/cluster-upgrade/run/stored-run.js';
 import { judgeMachine } from '../../../src/features/doctor/judge-machine.js';
 import { DoctorResults } from '../../../src/features/doctor/results.js';
+import { checkRemoval } from '../../../src/manager/membership/role-change-checks.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { levelLabel, versionLabel } from '../../../src/model/feature-level.js';
+import { taskPortsLabel } from '../../../src/model/network/task-ports-label.js';
 import type { Problem } from '../../../src/model/status/report.js';
 import type { NodeInit, ServiceInit, TaskStatusInit } from '../../../src/model/types.js';
 import { type CliEnvironment, cli } from '../../helpers/cli.js';
 import { eventually } from '../../helpers/eventually.js';
 import { app, FollowingCluster } from '../../helpers/image-updates/following-cluster.js';
 import { localNodeID } from '../../helpers/memory-backend.js';
-import { argumentsIn } from '../../helpers/suggested-commands.js';
+import { argumentsIn, commandIn } from '../../helpers/suggested-commands.js';
 
 describe('the command that is suggested', () => {
   let cluster: FollowingCluster;
@@ -159,6 +163,14 @@ describe('the command that is suggested', () => {
     assert.match(await follow(await commandFor('replicas-missing')), /Preparing/);
   });
 
+  it('for update-stalled shows what the new task does', async () => {
+    await create('--update-order start-first');
+    await cluster.shoal(`service update -d --image ${app}:2 web`);
+    reportTask({ State: 'preparing' });
+    cluster.clock.skip(11 * 60_000);
+    assert.match(await follow(await commandFor('update-stalled')), /:2 .*Preparing/);
+  });
+
   it('for task-warning shows the warning', async () => {
     await assign();
     reportTask({ State: 'running', Warning: 'the hook has failed' });
@@ -175,15 +187,29 @@ describe('the command that is suggested', () => {
     assert.match(await follow(said), /web\.2/);
   });
 
-  for (const Code of ['network-rules-failed', 'routes-outdated']) {
+  for (const Code of ['network-rules-failed', 'routes-outdated', 'encryption-failed']) {
     it(`for the limitation ${Code} shows what differs`, async () => {
-      await create('-p 8080:80');
-      describeNode(localNodeID, { Limitations: [{ Code, Reason: 'nft failed' }] });
+      const network = (await cluster.run('network create -d overlay net')).trim();
+      await create('-p 8080:80 --network net');
+      describeNode(localNodeID, { Limitations: [{ Code, Reason: 'nft failed', Subjects: [network] }] });
       cluster.api.backend.networkDifferences = ['a chain is missing'];
       const { out, err } = await cli(cluster, argumentsIn(await statusText(), 'network verify'));
       assert.match(out + err, /a chain is missing/);
     });
   }
+
+  it('for exposed task ports closes them in the cluster, and then replaces the task', async () => {
+    await cluster.run('swarm update --task-ports open');
+    await assign('-p 8080:80');
+    cluster.settle();
+    describeNode(localNodeID, {
+      Limitations: [{ Code: 'task-ports-exposed', Reason: 'open', Subjects: [cluster.service.ID] }],
+    });
+    await follow(await statusText(), 'swarm update');
+    assert.equal(taskPortsLabel.read(cluster.store.cluster()!.Spec!.Labels), 'closed');
+    await follow(await statusText(), 'service update');
+    assert.deepEqual([cluster.started, running()], [['1', '1'], ['1']]);
+  });
 
   it('by doctor shows all differences of the network', async () => {
     const NetworkDifferences = ['first', 'second', 'third', 'fourth'];
@@ -246,11 +272,16 @@ describe('the command that is suggested', () => {
     assert.match(said!, /^chat: not delivered.*503/);
   });
 
-  it('for backup-failed writes a backup', async () => {
-    Object.assign(cluster.api.backend, { lastBackup: { time: '', interval_ms: 3_600_000, failure: 'no space' } });
-    const command = (await commandFor('backup-failed')).replace('FILE', join(cluster.api.folder, 'backup'));
-    assert.match(await follow(command, '', { input: 'a long passphrase' }), /3 nodes/);
-  });
+  for (const [code, time, failure] of [
+    ['backup-failed', '', 'no space'],
+    ['backup-old', '2020-01-01T00:00:00Z', ''],
+  ] as const) {
+    it(`for ${code} writes a backup`, async () => {
+      Object.assign(cluster.api.backend, { lastBackup: { time, interval_ms: 3_600_000, failure } });
+      const command = (await commandFor(code)).replace('FILE', join(cluster.api.folder, 'backup'));
+      assert.match(await follow(command, '', { input: 'a long passphrase' }), /3 nodes/);
+    });
+  }
 
   it('for run-failed shows the failed run', async () => {
     await create('--schedule @daily --restart-condition none', 'bad');
@@ -285,6 +316,38 @@ describe('the command that is suggested', () => {
       }
       await follow(await commandFor(code));
       assert.equal(['second', 'third'].map((id) => cluster.store.get('Node', id)!.Spec!.Role).join(), roles);
+    });
+  }
+
+  for (const role of ['worker', 'manager']) {
+    it(`by the plan of an upgrade removes a ${role} that is down`, async () => {
+      const IsManager = role === 'manager';
+      for (const id of IsManager ? ['second', 'third'] : []) {
+        await cluster.run(`node promote ${id}`);
+        cluster.api.backend.raftMembers.set(id, { leader: false, reachable: id === 'second', address: '' });
+      }
+      const manager = cluster.api.backend.manager()!;
+      const { removeNode } = manager;
+      manager.removeNode = (node, force) => {
+        checkRemoval(node, force); // as a real manager does
+        return removeNode(node, force);
+      };
+      reportNode({ ID: 'third', Status: { State: 'down' } });
+      const node: KnownNode = {
+        ID: 'third',
+        Name: 'node3',
+        Version: '0.3.0',
+        FeatureLevel: 4,
+        IsManager,
+        IsLeader: false,
+        Vote: 'none',
+        IsDown: true,
+      };
+      const overview = { NodeID: localNodeID, FeatureLevel: 4, Nodes: [node], Busy: '' };
+      const target = { Version: '0.4.0', Build: '', Kind: 'deb', Architecture: 'amd64', FeatureLevel: 5 };
+      const { Nodes } = planUpgrade(overview, new Map([['third', { is: 'silent', cause: 'it is down' }]]), target);
+      for (const command of commandIn(Nodes[0]!.Reason, 'node').split(' && ')) await follow(command);
+      assert.equal(cluster.store.get('Node', 'third'), undefined);
     });
   }
 

@@ -109,7 +109,7 @@ function planNode(node: KnownNode, finding: NodeFinding, target: UpgradeTarget, 
       return planned('leave-out', node.Version, `it is too old to take a package: install ${target.Version} there`);
     case 'silent':
       if (node.Version === target.Version && !hasStoppedHere) return planned('none', node.Version);
-      return planned('leave-out', node.Version, `${finding.cause}: bring it back, or remove it with \`shoal node rm\``);
+      return planned('leave-out', node.Version, `${finding.cause}: bring it back, or ${removalAdvice(node)}`);
     case 'described': {
       const { Running } = finding.installation;
       const version = Running?.Version ?? node.Version;
@@ -119,6 +119,12 @@ function planNode(node: KnownNode, finding: NodeFinding, target: UpgradeTarget, 
       return refusal === undefined ? planned('upgrade', version) : planned('leave-out', version, refusal);
     }
   }
+}
+
+/** By its ID: a reinstalled machine has the name of the node that it left behind. */
+function removalAdvice({ ID, IsManager, IsDown }: KnownNode): string {
+  const demotion = IsManager ? `shoal node demote ${ID} && ` : '';
+  return `remove it${IsDown ? '' : ', once it is down,'} with \`${demotion}shoal node rm ${ID}\``;
 }
 
 /** Otherwise each repetition would lose one more node to a package whose daemon does not start. */

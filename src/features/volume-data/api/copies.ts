@@ -18,6 +18,7 @@ import { mayBeTheLast } from '../changes/old-copies.js';
 import { volumeDataLabels } from '../labels.js';
 import { wordsOf } from '../move-words.js';
 import { standbySettings } from '../standby/settings.js';
+import { cancelCommand } from './cancel-command.js';
 
 export async function listCopies(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
@@ -47,9 +48,9 @@ export async function discardCopy(api: Api, context: RequestContext): Promise<vo
 function useOf(view: View, copy: VolumeCopy): string | undefined {
   const change = [...view.list('VolumeChange')].find((one) => isUnderWay(one) && one.CopyID === copy.ID);
   if (change !== undefined) {
-    const { noun, command } = wordsOf(change);
+    const { noun } = wordsOf(change);
     if (change.Phase === 'installing') return `a ${noun} is putting this copy in place`;
-    return `a ${noun} uses this copy: end it by "shoal volume ${command} --cancel ${copy.Volumes[0]?.Name}"`;
+    return `a ${noun} uses this copy: end it by "${cancelCommand(view, change, volumeNamesOf(change)[0]!)}"`;
   }
   return copy.Purpose === 'staged' ? 'a backup reads this copy, and removes it when it ends' : undefined;
 }

@@ -17,6 +17,7 @@ import { planMove } from '../changes/plan-move.js';
 import { creationOfChange } from '../changes/steps.js';
 import { volumeNameFor } from '../mounts/resolve-names.js';
 import { isBeyondCancelling, wordsOf } from '../move-words.js';
+import { cancelCommand } from './cancel-command.js';
 import { describeMove } from './describe-move.js';
 import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
 import { authorizeCancellation, planWithinStacks } from './move-rights.js';
@@ -69,7 +70,7 @@ function moveUnderWay(view: View, volume: Volume, to: Node | undefined): VolumeC
     (one) => isUnderWay(one) && one.FromNodeID === volume.NodeID && volumeNamesOf(one).includes(reference),
   );
   if (change === undefined) return undefined;
-  const { noun, command } = wordsOf(change);
+  const { noun } = wordsOf(change);
   if (change.IsCancelled) throw new ShoalError('conflict', `the last ${noun} of ${reference} is still being cancelled`);
   if (change.Kind === 'move' && (to === undefined || to.ID === change.ToNodeID)) return change;
   const target = nodeNameByID(view, change.ToNodeID);
@@ -77,10 +78,7 @@ function moveUnderWay(view: View, volume: Volume, to: Node | undefined): VolumeC
     change.Kind === 'move'
       ? `${reference} is on its way to ${target}`
       : `a ${noun} of ${reference} on ${target} is under way`;
-  throw new ShoalError(
-    'conflict',
-    `${state}: wait for that, or end it by "shoal volume ${command} --cancel ${reference}"`,
-  );
+  throw new ShoalError('conflict', `${state}: wait for that, or end it by "${cancelCommand(view, change, reference)}"`);
 }
 
 export async function listMoves(api: Api, context: RequestContext): Promise<void> {

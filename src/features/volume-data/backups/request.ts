@@ -4,6 +4,7 @@ import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
+import { nodeReferenceByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import type { BackupRepository, BackupRun, OperationInit, Volume, VolumeBackup } from '../../../model/types.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
@@ -56,7 +57,7 @@ export function requestBackup(
   const IsAccepted = request.isAccepted ?? false;
   if (known.Run?.IsAccepted === IsAccepted && isSame(known.Run, settings)) return { record: known, operations: [] };
   if (known.Run) {
-    const cancel = `shoal volume backup --cancel ${name}`;
+    const cancel = `shoal volume backup --cancel --node ${nodeReferenceByID(view, known.NodeID)} ${name}`;
     throw new ShoalError('conflict', `another backup of ${name} is under way: wait for that, or end it by "${cancel}"`);
   }
   const obstacle = obstacleTo(view, known);

@@ -8,6 +8,7 @@ import type { OperationInit, TransactionInit } from '../../../../src/model/types
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
 
 const ofStack = (name = 'shop') => ({ Labels: { 'com.docker.stack.namespace': name } });
 const service = (name: string, Image = 'web:1', more: object = {}) => ({
@@ -206,6 +207,20 @@ describe('the deployment of a stack', () => {
       assert.deepEqual([code, out], [1, '']);
       assert.match(err, /Either all of the deployment is applied, or nothing: "shoal stack history shop" will tell/);
     });
+
+    for (const [outcome, history] of [
+      ['applied', /^1 .*web/m],
+      ['lost', /no deployment of a stack shop is recorded/],
+    ] as const) {
+      it(`is found to be ${outcome} by the command that is suggested without a leader`, async () => {
+        let proposed: TransactionInit | undefined;
+        loseLeader((transaction) => (proposed ??= transaction));
+        const words = argumentsIn((await run()).err, 'stack history');
+        if (outcome === 'applied') api.backend.commit(proposed!);
+        const { out, err } = await cli({ host: `unix://${api.socket}` }, words);
+        assert.match(out + err, history);
+      });
+    }
   });
 
   it('is refused above its size, before it is read, and in the dry run if only the entry would be too large', async () => {

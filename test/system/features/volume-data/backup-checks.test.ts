@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { backupCheckController } from '../../../../src/features/volume-data/backups/verification/controller.js';
+import { damagedRepositoryText } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
 import type { Problem } from '../../../../src/model/status/report.js';
 import type { VolumeWorkStatusInit } from '../../../../src/model/types.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
 
 describe('verification of backups', () => {
   let api: BackupCluster;
@@ -162,6 +164,25 @@ describe('verification of backups', () => {
     assert.deepEqual(await codes(), ['error backup-repository-damaged']);
     await api.shoalWithSteps('volume check', [() => report()]);
     assert.deepEqual(await codes(), []);
+  });
+
+  it('repairs the repository by the command that a failed backup suggests', async () => {
+    await backUp('shop_data', { State: 'failed', Err: damagedRepositoryText, Damage: 'pack 12: does not exist' });
+    const repair = () => {
+      assert.equal(report().Check?.Repair, 'repair');
+      api.reportBackup();
+      report();
+    };
+    const { code, err } = await api.shoalWithSteps(argumentsIn(api.records[0]!.Last!.Error).join(' '), [repair]);
+    assert.deepEqual([code, await codes()], [0, []], err);
+  });
+
+  it('reads the whole repository by the command that a failed test restore suggests', async () => {
+    await api.shoalWithSteps('volume verify shop_data', [() => report({ ...restored, State: 'failed', Err: 'bad' })]);
+    const command = argumentsIn((await problems())[0]!.Remedy).join(' ');
+    let subset: string | undefined;
+    const { code } = await api.shoalWithSteps(command, [() => (subset = report().Check?.Subset)]);
+    assert.deepEqual([code, subset], [0, '1/1']);
   });
 
   it("test-restores by the cluster's schedule, and only the service's own command ends a failure", async () => {

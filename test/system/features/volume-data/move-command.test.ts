@@ -93,7 +93,10 @@ describe('shoal volume move', () => {
     assert.deepEqual([out, api.change.Rate], [`${api.change.ID}\n`, 20 * 2 ** 20]);
     api.fill();
     assert.equal((await api.shoal(`${move} -d`)).out, out);
-    assert.match((await api.shoal('volume move shop_data node1')).err, /on its way to node3.*--cancel shop_data/);
+    assert.match(
+      (await api.shoal('volume move shop_data node1')).err,
+      /on its way to node3.*--cancel --from node2 shop_data/,
+    );
     const cancelled = await api.shoalWithSteps('volume move --cancel shop_data', [() => api.advance()]);
     assert.deepEqual([cancelled.code, api.changes.length, api.change.Phase], [0, 1, 'failed']);
     assert.equal((await api.shoal('volume move --cancel shop_data')).err, 'no move of shop_data is under way\n');

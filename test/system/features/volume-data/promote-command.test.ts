@@ -124,7 +124,7 @@ describe('shoal volume promote', () => {
     api.setState('node2', 'down');
     const { out } = await api.shoal(`${promote} -d`);
     assert.equal((await api.shoal(`${promote} -d`)).out, out);
-    assert.match((await api.shoal('volume discard -f standby3')).err, /promote --cancel shop_data/);
+    assert.match((await api.shoal('volume discard -f standby3')).err, /promote --cancel --from node2 shop_data/);
     assert.match((await api.shoal('volume move shop_data')).err, /a promotion of shop_data on node3 is under way/);
     assert.match((await api.shoal('node drain node3')).err, /a promotion of shop_data on node3 is under way/);
     const cancelled = await api.shoalWithSteps(`${promote} --cancel`, [() => api.advance()]);

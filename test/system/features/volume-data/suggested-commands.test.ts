@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
+import { accessFor } from '../../../../src/features/volume-data/backups/access.js';
+import { prepareRecovery } from '../../../../src/features/volume-data/recovery/prepare-recovery.js';
+import { RepositoryReader } from '../../../../src/features/volume-data/recovery/repository-reader.js';
+import { chmodAdvice } from '../../../../src/features/volume-data/restic/program/restic.js';
 import { adviceByCode } from '../../../../src/manager/status/advice.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
+import { Store } from '../../../../src/store/store.js';
 import { bucket } from '../../../helpers/backup-cluster.js';
 import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
@@ -39,6 +45,20 @@ describe('the command that a message about volumes suggests', () => {
     await cluster.try(line);
     cluster.crash('node2');
     assert.equal(change().Phase, 'failed');
+  }
+  /** Two replicas, on node1 and node2, whose work on volumes never ends. */
+  async function deployOnSlowNodes(flags = ''): Promise<void> {
+    cluster.nodes.addNode('node2');
+    await cluster.deploy(`--replicas 2 ${flags}`, ['node3', 'node4']);
+    for (const id of places()) cluster.nodes.unresponsiveNodes.add(id);
+  }
+  /** With a root CA, without which the cluster's settings cannot change. */
+  async function addManager(): Promise<void> {
+    const { certificatePEM, keyPEM } = await createAuthority(Date.now());
+    const RootCA = { CertificatePEM: certificatePEM, KeyPEM: keyPEM };
+    const Node = { ...cluster.nodes.node('node2'), ID: 'manager', RaftID: 1 };
+    cluster.nodes.commit([{ Action: 'create', Node }]);
+    cluster.nodes.commit([{ Action: 'update', Cluster: { ...cluster.nodes.store.cluster(), RootCA } }]);
   }
   const addNamesake = (Hostname: string) => cluster.nodes.addNode('namesake', { Description: { Hostname } });
 
@@ -117,15 +137,30 @@ describe('the command that a message about volumes suggests', () => {
     assert.deepEqual(places(), ['node3']);
   });
 
-  for (const refused of ['volume move data node3', 'volume discard COPY']) {
-    it(`cancels the move that is in the way of ${refused}`, async () => {
-      await cluster.deploy('');
-      cluster.nodes.unresponsiveNodes.add('node1');
-      await cluster.run('shoal volume move -d data node2');
+  for (const refused of ['volume move --from node2 data node3', 'volume discard COPY']) {
+    it(`cancels the move that is in the way of ${refused}, and not another replica's`, async () => {
+      await deployOnSlowNodes();
+      await cluster.run('shoal volume move -d --from node1 data node3 && shoal volume move -d --from node2 data node4');
       await follow(refused.replace('COPY', change().CopyID), 'volume move --cancel');
-      assert.deepEqual([change().IsCancelled, cluster.served()], [true, ['current']]);
+      const cancelled = [...cluster.nodes.store.list('VolumeChange')].filter(({ IsCancelled }) => IsCancelled);
+      assert.deepEqual(
+        cancelled.map(({ FromNodeID }) => FromNodeID),
+        ['node2'],
+      );
+      assert.deepEqual(cluster.served(), ['current', 'current']);
     });
   }
+
+  it('cancels the restore of a volume whose node was removed', async () => {
+    await deployWithBackup();
+    cluster.crash();
+    await cluster.run('shoal node rm --force node1');
+    await cluster.try('shoal volume restore -d --force --node node2 data');
+    cluster.nodes.unresponsiveNodes.add('node2');
+    cluster.settle();
+    await follow(`volume discard ${change().CopyID}`, 'volume restore --cancel');
+    assert.equal(change().IsCancelled, true);
+  });
 
   it('repeats a promotion that has failed', async () => {
     await deployWithStandby();
@@ -137,12 +172,15 @@ describe('the command that a message about volumes suggests', () => {
     assert.deepEqual(cluster.served(), ['standby']);
   });
 
-  it('cancels the backup that is in the way of another', async () => {
-    await cluster.deploy(backups);
-    cluster.nodes.unresponsiveNodes.add('node1');
-    await cluster.run('shoal volume backup -d data');
-    await follow('volume backup -d --keep daily=1 data', 'volume backup --cancel');
-    assert.equal([...cluster.nodes.store.list('VolumeBackup')][0]!.Last?.IsCancelled, true);
+  it("cancels the backup that is in the way of another, and not another replica's", async () => {
+    await deployOnSlowNodes(backups);
+    for (const id of places()) await cluster.run(`shoal volume backup -d --node ${id} data`);
+    await follow('volume backup -d --node node2 --keep daily=1 data', 'volume backup --cancel');
+    const cancelled = [...cluster.nodes.store.list('VolumeBackup')].filter(({ Last }) => Last?.IsCancelled);
+    assert.deepEqual(
+      cancelled.map(({ NodeID }) => NodeID),
+      ['node2'],
+    );
   });
 
   it('lists the volumes of the nodes for a task that lacks an external one', async () => {
@@ -153,11 +191,7 @@ describe('the command that a message about volumes suggests', () => {
 
   it('fills a new repository of the cluster', async () => {
     await cluster.deploy('');
-    const { certificatePEM, keyPEM } = await createAuthority(Date.now());
-    const RootCA = { CertificatePEM: certificatePEM, KeyPEM: keyPEM };
-    const Node = { ...cluster.nodes.node('node2'), ID: 'manager', RaftID: 1 };
-    cluster.nodes.commit([{ Action: 'create', Node }]);
-    cluster.nodes.commit([{ Action: 'update', Cluster: { ...cluster.nodes.store.cluster(), RootCA } }]);
+    await addManager();
     await cluster.run(
       `shoal swarm update --backup manual --backup-repository ${bucket}/old --backup-password key --backup-credentials key`,
     );
@@ -200,5 +234,46 @@ describe('the command that a message about volumes suggests', () => {
     cluster.reinstall();
     await follow('status', 'service update --constraint-add');
     assert.deepEqual(places(), ['new']);
+  });
+
+  it('gives backups a newer restic where the file system has no chmod', async () => {
+    await cluster.deploy(backups);
+    await addManager();
+    await cluster.run(commandIn(chmodAdvice));
+    cluster.nodes.unresponsiveNodes.add('node1');
+    await cluster.run('shoal volume backup -d data');
+    const work = [...cluster.nodes.store.list('VolumeWork')].find(({ Backup }) => Backup)!;
+    assert.equal(accessFor(cluster.nodes.store, work)?.Image, 'restic/restic:0.19.0');
+  });
+
+  it('lists the replicas to which a found copy may belong', async () => {
+    await deployOnSlowNodes();
+    const VolumeCopy = {
+      ID: 'found',
+      Purpose: 'outdated',
+      NodeID: 'node3',
+      MayBeNewer: true,
+      Volumes: [{ Name: 'data' }],
+    };
+    cluster.nodes.commit([{ Action: 'create', VolumeCopy }]);
+    const listed = await follow('status', 'volume ls');
+    for (const replica of [/data.*node1.*db/, /data.*node2.*db/]) assert.match(listed, replica);
+  });
+
+  it('shows the unlock key of a cluster that is restored with autolock', async () => {
+    const { store, now, random } = cluster.nodes;
+    cluster.nodes.commit([{ Action: 'update', Cluster: { ...store.cluster(), UnlockKey: 'SWMKEY-1-saved' } }]);
+    const reader = new RepositoryReader(
+      { list: () => assert.fail(), readDump: () => assert.fail() },
+      { workID: '', signal: new AbortController().signal },
+    );
+    reader.openState = async () => ({ snapshot: complete('BackupSnapshot', {}), store: Store.copyOf(store) });
+    const source = { location: bucket, access: complete('BackupAccess', {}), isRehearsal: false, snapshotID: '' };
+    const request = { ...source, isStateOnly: true, hostname: 'new', replacements: [] };
+    const restored = await prepareRecovery(reader, request, now, random);
+    while (store.index < restored.index) cluster.nodes.commit([]);
+    await store.restore(restored.index, restored.snapshot());
+    const { Warnings } = [...store.list('Recovery')][0]!;
+    assert.match(await cluster.run(commandIn(Warnings[0]!)), /SWMKEY-1-saved/);
   });
 });

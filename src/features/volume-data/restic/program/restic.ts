@@ -14,7 +14,7 @@ const complaint_max = 600;
 const readingCommands = ['version', 'cat', 'list', 'snapshots', 'dump', 'restore', 'check'];
 /** restic 0.18 calls chmod before it deletes a file, even its own lock. Some mounts of SMB and WebDAV lack that. */
 const chmodFailure = /^Remove\(.*chmod .*not (?:supported|implemented)$/;
-const chmodAdvice =
+export const chmodAdvice =
   'its file system has no chmod, which restic 0.18 needs to delete files; run "shoal swarm update --volume-backup-image restic/restic:0.19.0"';
 
 export interface ResticRunOptions {
