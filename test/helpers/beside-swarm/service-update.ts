@@ -24,7 +24,7 @@ export const serviceUpdate: readonly Scenario[] = [
        --restart-max-attempts 3 --restart-window 1m --rollback-delay 1s --rollback-failure-action continue
        --rollback-max-failure-ratio 0.5 --rollback-monitor 1s --rollback-order start-first --rollback-parallelism 2 --secret-add key
        --stop-grace-period 5s --stop-signal SIGINT --sysctl-add net.core.somaxconn=1024 --tty --ulimit-add nofile=10:20 --update-delay 1s
-       --update-failure-action continue --update-max-failure-ratio 0.2 --update-monitor 1s --update-order start-first
+       --update-failure-action continue --update-max-failure-ratio 0.2 --update-monitor 1h --update-order start-first
        --update-parallelism 2 --user 1:1 --with-registry-auth --workdir /w s`,
       endpointShows('s', 'VirtualIPs'),
       isUpdating,

@@ -126,7 +126,14 @@ describe('the protection from docker system prune', function () {
   it('starts no container on the target while a move has stopped the task', async () => {
     const eventsOn = async (host: Host, action: string, name: string) => {
       const format = '--format={{.TimeNano}} {{.Actor.Attributes.name}}';
-      const lines = await onEngine(host, 'events', '--since=1h', `--until=${(Date.now() / 1000).toFixed(3)}`, `--filter=event=${action}`, format);
+      const lines = await onEngine(
+        host,
+        'events',
+        '--since=1h',
+        `--until=${(Date.now() / 1000).toFixed(3)}`,
+        `--filter=event=${action}`,
+        format,
+      );
       return lines.filter((line) => line.includes(` ${name}`)).map(Number.parseFloat);
     };
     const stopped = (await eventsOn(manager(), 'die', 'db.1')).at(-1)!;
