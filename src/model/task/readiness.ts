@@ -1,6 +1,6 @@
 import { type Explanation, explained, reason } from '../reasons/reasons.js';
-import { httpTargetsOf } from '../service/http-backends.js';
-import type { Service, Task } from '../types.js';
+import { httpTargetsOf, repointedHttpPorts } from '../service/http-backends.js';
+import type { Service, Task, TaskHttpPort } from '../types.js';
 
 // What follows from TaskStatus.Listening. A task without it was not observed, and counts as ready once it runs.
 
@@ -57,10 +57,22 @@ export function explainNotListening(task: Task): Explanation | undefined {
   );
 }
 
+/** On any address. Nodes list sockets only while a port is closed. */
+export const hasSocketAt = ({ Status }: Task, port: number): boolean =>
+  Status?.Listening?.Sockets.some((socket) => socket.endsWith(`:${port}`)) ?? false;
+
+/** The routes that the service's last update has moved, while the task ran, away from a port where it listens. */
+export function routesMovedFromOpenPort(service: Service, task: Task): TaskHttpPort[] {
+  return repointedHttpPorts(service, task).filter(({ Label, FormerPort }) => {
+    const from = Number(service.PreviousSpec?.Labels[Label] ?? FormerPort);
+    return FormerPort !== 0 && (task.Status?.Listening?.Ports.includes(from) || hasSocketAt(task, from));
+  });
+}
+
 function describeNeed(task: Task, port: number): string {
-  const isOnOtherAddress = task.Status?.Listening?.Sockets.some((socket) => socket.endsWith(`:${port}`));
+  const isOnOtherAddress = hasSocketAt(task, port);
   const target = `port ${port}${isOnOtherAddress ? " of the container's own address" : ''}`;
-  if (httpTargetsOf(task).includes(port)) return `the route leads to ${target}`;
+  if (task.Http?.Ports.some(({ Port }) => Port === port)) return `the route leads to ${target}`;
   const published = task.Spec?.EndpointPorts.find(({ TargetPort }) => TargetPort === port)?.PublishedPort;
   if (published === undefined) return `earlier tasks listened on ${target}`;
   return `${published ? `published port ${published}` : 'a published port'} leads to ${target}`;

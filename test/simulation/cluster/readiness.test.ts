@@ -226,6 +226,7 @@ describe('a service without a health check', function () {
     ['never listens', '-e START=9999', '--force'],
     ['has an optional port and a UDP port', '-p 9229:9229 -p 9053:53/udp', '--force'],
     ['moves its port along with the published one', '', '--env-add PORT=3000 --publish-rm 80 --publish-add 8080:3000'],
+    ['gets a route to a port that never listened', '', '--label-add shoal.http.host=web.test --http-port 3000'],
     ['redirects its port by NAT', '', '--env-add PORT=3000 --env-add NAT=1'],
     ['listens only once the old task has released a lock', '-e LOCK=1', '--force'],
     ['listens on one replica at a time', '--replicas 3 -e LOCK=1', '--force'],

@@ -3,7 +3,13 @@ import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
-import { declaredPorts, hasWaited, lacksNeededPort, usualStart_ms } from '../../../model/task/readiness.js';
+import {
+  declaredPorts,
+  hasWaited,
+  lacksNeededPort,
+  routesMovedFromOpenPort,
+  usualStart_ms,
+} from '../../../model/task/readiness.js';
 import type { Cluster, Service, Task, TaskReadiness } from '../../../model/types.js';
 import type { ReconcileContext } from '../context.js';
 import type { UpdatePolicy } from '../policy.js';
@@ -68,7 +74,7 @@ export class ExpectedPorts {
     let common: number[] | undefined;
     for (const slot of this.reconciler.slots.values()) {
       const witness = slot.runningTask ?? this.#newestStored(slot);
-      const known = witness && knownPorts(witness);
+      const known = witness && knownPorts(this.reconciler.service, witness);
       if (known === undefined) continue;
       const ports = movedPorts(known, witness!, successor);
       common = (common ?? ports).filter((port) => ports.includes(port));
@@ -109,7 +115,7 @@ export const mustListen = ({ Spec }: Service, cluster: Cluster | undefined): boo
   listenLabels.mode.read(Spec?.Labels) === 'required' || clusterSetting(listenLabels.onTimeout, cluster) === 'fail';
 
 /** A broken release passes on what was expected of it, but not what it listens on instead. Undefined: unknown. */
-function knownPorts(task: Task): readonly number[] | undefined {
+function knownPorts(service: Service, task: Task): readonly number[] | undefined {
   const { Status, Readiness } = task;
   if (!Status?.Listening)
     return Readiness?.ExpectedPorts.length && !Status?.RunningAt ? Readiness.ExpectedPorts : undefined;
@@ -117,8 +123,7 @@ function knownPorts(task: Task): readonly number[] | undefined {
   const wanted = [...declaredPorts(task).values(), ...(Readiness?.ExpectedPorts ?? [])];
   const open = Status.Listening.Ports.filter((port) => wanted.includes(port) || !lacksNeededPort(task));
   // Its route has another port now, which only its successor can be given.
-  const listens = Status.Listening.Ports.length + Status.Listening.Sockets.length > 0;
-  if (listens && lacksHttpPort(task)) open.push(...Status.Lacking!.Ports);
+  if (lacksHttpPort(task)) open.push(...routesMovedFromOpenPort(service, task).map(({ Port }) => Port));
   return [...open, ...(mayBeStandby ? [] : Status.Listening.Awaited)];
 }
 

@@ -1,11 +1,13 @@
 import { type Explanation, explained } from '../../../model/reasons/reasons.js';
-import { httpTargetsOf, repointedHttpPorts } from '../../../model/service/http-backends.js';
+import { httpTargetsOf } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import {
   awaitsPorts,
   explainNotListening,
+  hasSocketAt,
   hasWaited,
   quickStart_ms,
+  routesMovedFromOpenPort,
   usualStart_ms,
 } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
@@ -37,17 +39,17 @@ function owesPort(reconciler: ServiceReconciler, task: Task): boolean {
   if (listenLabels.mode.read(service.Spec?.Labels) === 'off' || !specMatch.hasPresentSpec(task)) return false;
   if (!awaitsPorts(task)) return isRoutedToClosedPort(reconciler, task);
   // Its node may not know yet that the route was corrected.
-  const unrouted = httpTargetsOf(task).filter((port) => ![...reconciler.httpPorts.values()].includes(port));
+  const needed = [...reconciler.httpPorts.values(), ...task.Spec!.EndpointPorts.map(({ TargetPort }) => TargetPort)];
+  const unrouted = httpTargetsOf(task).filter((port) => !needed.includes(port) && !hasSocketAt(task, port));
   return task.Readiness?.IsRequired === true && task.Status.Listening.Awaited.some((port) => !unrouted.includes(port));
 }
 
 /** Its program has started and listens elsewhere, so there is nothing to wait for. */
 function isRoutedToClosedPort({ service, httpPorts, context }: ServiceReconciler, task: Task): boolean {
-  const { Closed, Sockets } = task.Status!.Listening!;
-  if (Sockets.length === 0 || !hasWaited(task, quickStart_ms) || !mustListen(service, context.view.cluster()))
-    return false;
-  return repointedHttpPorts(service, task).some(
-    ({ Label, Port, FormerPort }) => FormerPort !== 0 && httpPorts.get(Label) === Port && Closed.includes(Port),
+  const { Closed } = task.Status!.Listening!;
+  if (!hasWaited(task, quickStart_ms) || !mustListen(service, context.view.cluster())) return false;
+  return routesMovedFromOpenPort(service, task).some(
+    ({ Label, Port }) => httpPorts.get(Label) === Port && Closed.includes(Port),
   );
 }
 

@@ -71,6 +71,27 @@ describe('the outcome of a deployment', () => {
     assert.equal(cluster.store.byName('Service', 'shop_web')?.Spec?.Labels['shoal.http.port'], '80');
   });
 
+  for (const [what, ports, Listening, state] of [
+    ['a task that is still starting', '[]', { Closed: [3000], Sockets: ['127.0.0.1:9010'] }, undefined],
+    [
+      'a release whose published port stays closed',
+      '["8080:80"]',
+      { Ports: [3000], Awaited: [80], Closed: [80] },
+      'paused',
+    ],
+  ] as const) {
+    it(`${state ? 'pauses' : 'does not pause'} when the route is corrected for ${what}`, async () => {
+      const settings = `ports: ${ports}, deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}`;
+      await cluster.deploy('1', settings);
+      cluster.report({ State: 'running', Listening: { Ports: [80] } });
+      await cluster.deploy('2', settings);
+      await cluster.change('service update -d --http-port 3000 shop_web', 2);
+      cluster.report({ State: 'running', Listening: { ...Listening, WaitedMilliseconds: 300_000 } });
+      cluster.pass(5);
+      assert.equal(cluster.store.byName('Service', 'shop_web')?.UpdateStatus?.State, state);
+    });
+  }
+
   it('agrees with the list of routes while no task runs', async () => {
     await cluster.deploy(
       'bad',
