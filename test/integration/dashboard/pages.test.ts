@@ -27,10 +27,12 @@ describe('the dashboard in a browser', () => {
     const row = page.getByRole('row', { name: /node-2/ });
     await row.getByText('ready').waitFor();
     const node = fixture.backend.view.get('Node', 'node200000000000000000000')!;
-    fixture.backend.commit({
-      Operations: [{ Action: 'observe', Node: { ID: node.ID, Status: { ...node.Status, State: 'down' } } }],
-    });
-    await row.getByText('down').waitFor();
+    for (const State of ['down', 'ready']) {
+      fixture.backend.commit({
+        Operations: [{ Action: 'observe', Node: { ID: node.ID, Status: { ...node.Status, State } } }],
+      });
+      await row.getByText(State).waitFor();
+    }
   });
 
   it('says what is wrong, what the failed task wrote, and what to do', async () => {
