@@ -55,10 +55,12 @@ export function generateProject(seed: number): GeneratedProject {
     if (dice.chance(50)) files[`${folder}.env`] = envFile(dice);
   }
   const parents = ['web', '{service: web}', '{file: other/base.yml, service: top}'];
-  write(
-    'other/base.yml',
-    block('services', [...whole('bottom'), ...block('top', ['extends: bottom', ...lines(true)])]),
-  );
+  const [bottom, top] = [whole('bottom'), block('top', ['extends: bottom', ...lines(true)])];
+  write('other/base.yml', block('services', [...bottom, ...top]));
+  // Compose has a bug here: a service that extends `top` cannot set a label or variable back to the value of `bottom`.
+  const setTwice = keys.filter((key) => [bottom, top].every((one) => one.some((line) => line.startsWith(`  ${key}:`))));
+  const child = (parent: string) =>
+    block('child', [`extends: ${parent}`, ...lines(true, ...(parent.includes('top') ? setTwice : []))]);
   const include = dice.chance(30);
   if (include) {
     parents.push('part');
@@ -79,7 +81,7 @@ export function generateProject(seed: number): GeneratedProject {
     ...block('services', [
       ...whole('web', ...(dice.chance(30) ? ['<<: *common'] : [])),
       'db: {image: i}',
-      ...(dice.chance(40) ? block('child', [`extends: ${dice.one(...parents)}`, ...lines(true)]) : []),
+      ...(dice.chance(40) ? child(dice.one(...parents)) : []),
       ...(dice.chance(20) ? whole('tool', `profiles: ${dice.one('[tools]', '[a, ""]')}`) : []),
       ...(include && dice.chance(50) ? block('part', lines(true)) : []),
     ]),
