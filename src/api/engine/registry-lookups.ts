@@ -1,8 +1,9 @@
-import type { RegistryFailure, RegistryResult } from '../../manager/images/choose-image.js';
+import type { RegistryResult } from '../../manager/images/choose-image.js';
 import type { Clock } from '../../model/async/clock.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { messageOf } from '../../model/errors.js';
 import { registryOf, repositoryOf } from '../../model/service/image-name.js';
+import { classifyFailure } from '../../model/service/registry-failure.js';
 import { tryParseJSON } from '../../model/text.js';
 import { type Connect, failureMessage, readResponse, sendSafeRequest } from './engine-request.js';
 
@@ -101,13 +102,4 @@ function remember<T>(map: Map<string, T>, key: string, value: T): void {
 function digestIn(body: string): string | undefined {
   const digest = (tryParseJSON(body) as { Descriptor?: { digest?: unknown } } | null | undefined)?.Descriptor?.digest;
   return typeof digest === 'string' && /^sha256:[0-9a-f]{64}$/.test(digest) ? digest : undefined;
-}
-
-/** Engines pass on a registry's status only if they can parse its error. */
-function classifyFailure(status: number, text: string): RegistryFailure {
-  const message = text.replace(/[\s\p{Cc}]+/gu, ' ').trim();
-  if (status === 404 || /manifest unknown|HTTP 404|not found$/.test(message)) return { kind: 'missing', message };
-  if (status === 401 || status === 403 || /denied|unauthorized|no basic auth/.test(message))
-    return { kind: 'denied', message };
-  return { kind: /dial tcp|Get "?\S+\/v2\/"?:/.test(message) ? 'unreachable' : 'failed', message };
 }

@@ -1,10 +1,11 @@
-import { findLocalImages, type ImageQuestion, type RegistryFailure } from '../../manager/images/choose-image.js';
+import { findLocalImages, type ImageQuestion } from '../../manager/images/choose-image.js';
 import type { NodeImageNames } from '../../manager/images/image-offers.js';
 import { getOrAdd } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { isMovableName, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
+import type { RegistryFailure } from '../../model/service/registry-failure.js';
 import type { ImagePin, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { type RegistryLookup, registryWait_ms } from '../engine/registry-lookups.js';

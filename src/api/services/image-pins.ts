@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ImageQuestion, RegistryFailure } from '../../manager/images/choose-image.js';
+import type { ImageQuestion } from '../../manager/images/choose-image.js';
 import { decidePin, nextImageFallback, type PinDecision } from '../../manager/images/decide-pin.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
@@ -7,6 +7,7 @@ import { hasReason } from '../../model/reasons/reasons.js';
 import { isRolledBackDigest } from '../../model/service/image-following.js';
 import { isMovableName } from '../../model/service/image-name.js';
 import { describePin, imageNameOf, keyReference } from '../../model/service/image-pin.js';
+import type { RegistryFailure } from '../../model/service/registry-failure.js';
 import { runsCurrentImage } from '../../model/service/schedule-labels.js';
 import type { PreviewChange, Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';

@@ -2,6 +2,7 @@ import { messageOf } from '../../model/errors.js';
 import { requiredPlatform } from '../../model/node/platforms.js';
 import { buildLabel } from '../../model/service/image-name.js';
 import { type OriginFields, originOf } from '../../model/service/image-origin.js';
+import { classifyFailure, type RegistryFailure } from '../../model/service/registry-failure.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../base/errors.js';
 
@@ -16,7 +17,7 @@ export function isImageName(image: string): boolean {
 
 export interface RegistryImage {
   /** Why there is no image. */
-  failure?: string;
+  failure?: RegistryFailure;
   Descriptor?: { digest?: string };
   Platforms?: { architecture?: string; os?: string }[] | null;
 }
@@ -36,8 +37,9 @@ export async function findInRegistry(
   return context.client
     .get<RegistryImage>(`/distribution/${image}/json`, { headers, query, timeout_ms: registryTimeout_ms })
     .catch((thrown) => {
-      if (thrown instanceof DaemonError) return thrown.status === 409 ? 'local' : { failure: thrown.answer };
-      return ignoreFailure(thrown) ?? { failure: messageOf(thrown) };
+      if (!(thrown instanceof DaemonError))
+        return ignoreFailure(thrown) ?? { failure: classifyFailure(500, messageOf(thrown)) };
+      return thrown.status === 409 ? 'local' : { failure: classifyFailure(thrown.status, thrown.answer) };
     });
 }
 

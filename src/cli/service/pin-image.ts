@@ -38,7 +38,7 @@ export async function pinImage(
   if (found === undefined || found.failure !== undefined) {
     const kept = image.includes('@') ? undefined : await shared?.keptDigest();
     if (kept) {
-      const cause = oneLine(found?.failure ?? 'empty response');
+      const cause = oneLine(found?.failure?.message ?? 'empty response');
       context.err.write(
         `image ${image} could not be accessed on a registry (${cause}): ${spec.Name} keeps ${kept.slice(0, 19)}, which may be outdated\n`,
       );

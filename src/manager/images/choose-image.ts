@@ -1,4 +1,5 @@
 import type { ImageOrigin } from '../../model/service/image-origin.js';
+import type { RegistryFailure } from '../../model/service/registry-failure.js';
 import type { ImagePin, PinnedImage } from '../../model/types.js';
 
 /** What a node has under a name. */
@@ -15,12 +16,6 @@ export interface NamedImage {
   namedAt_ms: number;
   /** The cluster brought it under this name, and no user. */
   isCopy: boolean;
-}
-
-/** Only `missing` says that the registry lacks an image. Docker Hub responds `denied` for unknown and private repositories alike. */
-export interface RegistryFailure {
-  kind: 'missing' | 'denied' | 'unreachable' | 'failed';
-  message: string;
 }
 
 /** A digest, or why there is none. */

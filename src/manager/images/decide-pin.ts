@@ -1,10 +1,10 @@
 import { isEnabled } from '../../model/feature-level.js';
 import { followsImage } from '../../model/service/image-following.js';
-import { registryOf } from '../../model/service/image-name.js';
 import { describePin, imageNameOf, pullPolicyOf } from '../../model/service/image-pin.js';
+import { isUsualForLocalImage, type RegistryFailure } from '../../model/service/registry-failure.js';
 import type { ImageFallback, ImagePin, Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { chooseAmongNodes, chooseImage, type ImageQuestion, type RegistryFailure } from './choose-image.js';
+import { chooseAmongNodes, chooseImage, type ImageQuestion } from './choose-image.js';
 
 export interface PinDecision {
   pin: ImagePin | null;
@@ -31,7 +31,9 @@ export async function decidePin(view: View, spec: ServiceSpec, question: ImageQu
   if (first && first.Origin === undefined) return { pin };
   const failure = failures.get(undefined) ?? failures.get(first?.Digest);
   const mayBeLocal = first?.Origin === 'unknown';
-  if (failure === undefined || (mayBeLocal && isUsualForLocalImage(failure, spec))) return { pin };
+  if (failure === undefined) return { pin };
+  const needsRegistry = failure.kind !== 'missing' && followsImage(spec.Labels);
+  if (mayBeLocal && !needsRegistry && isUsualForLocalImage(failure, imageNameOf(spec))) return { pin };
   const fallback = {
     Image: nameAndPin(spec, pin),
     Cause: failure.message.slice(0, causeLength_max),
@@ -40,12 +42,6 @@ export async function decidePin(view: View, spec: ServiceSpec, question: ImageQu
     IsOutdated: false,
   };
   return { pin, fallback };
-}
-
-/** The names of local builds, such as `app`, lead to Docker Hub, which denies them or is out of reach. */
-function isUsualForLocalImage({ kind }: RegistryFailure, spec: ServiceSpec): boolean {
-  if (kind === 'missing') return true;
-  return kind !== 'failed' && registryOf(imageNameOf(spec)) === 'docker.io' && !followsImage(spec.Labels);
 }
 
 function withoutOrigins(pin: ImagePin): ImagePin {

@@ -118,6 +118,18 @@ describe('the image of a service with `build`', () => {
     });
   }
 
+  for (const [what, service, answers, expected] of [
+    ['built', both, {}, `app:1@${builtID}`],
+    ['not taken back to an old build', `${both}, pull_policy: always`, { ...builtBefore, ...runsElsewhere }, 'app:1'],
+  ] as const) {
+    it(`is ${what}, with a warning, if its registry refuses the lookup`, async () => {
+      const refusal = { 'GET /distribution/app:1/json': new ErrorResponse(429, 'toomanyrequests') };
+      const { code, err, image } = await deploy(service, { ...answers, ...refusal });
+      assert.deepEqual([code, image], [0, expected]);
+      assert.match(err, /^image app:1 could not be checked in its registry \(toomanyrequests\)/);
+    });
+  }
+
   it('is pulled by the nodes as `pull_policy` says, unless it is a build', async () => {
     const labelOf = async (answers: Record<string, Answer>) =>
       (await deploy(`${both}, pull_policy: always`, answers)).spec.Labels['shoal.pull-policy'];

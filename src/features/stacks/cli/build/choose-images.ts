@@ -11,6 +11,7 @@ import type { ComposeService } from '../../../../compose/schema-service.js';
 import type { Node, Task } from '../../../../model/api-types.js';
 import { isPlatform } from '../../../../model/node/platforms.js';
 import { normaliseImageName } from '../../../../model/service/image-name.js';
+import { isUsualForLocalImage } from '../../../../model/service/registry-failure.js';
 import { stackServiceName } from '../../../../model/service/stack-service-name.js';
 import { type BuiltImage, defaultDockerfile } from './build-images.js';
 
@@ -54,22 +55,39 @@ async function findImage(
   context: CommandContext,
   stack: string,
   image: string,
-  { pull_policy: policy, platform }: ComposeService,
+  service: ComposeService,
 ): Promise<BuiltImage | 'elsewhere' | undefined> {
   if (!isImageName(image)) return 'elsewhere'; // the daemon says what is wrong with it
-  const isInRegistry = async () => {
-    const found = await findInRegistry(context, image, await registryAuthFor(context, image), policy === 'always');
-    return (
-      found === 'local' ||
-      (found !== undefined && found.failure === undefined && (await canRun(context, found, platform)))
-    );
-  };
-  if (policy === 'always' && (await isInRegistry())) return 'elsewhere';
+  const policy = service.pull_policy;
+  const lookUp = () => findAvailability(context, image, service);
+  const first = policy === 'always' ? await lookUp() : undefined;
+  if (first === 'available') return 'elsewhere';
   const { id, origin, isStackBuild, platform: built } = (await findOnEngine(context, image)) ?? {};
-  if (id && (origin === 'built' || (origin === 'unknown' && isStackBuild)))
-    return { reference: image.includes('@') ? image : `${image}@${id}`, platform: built };
+  if (id && (origin === 'built' || (origin === 'unknown' && isStackBuild))) {
+    const reference = image.includes('@') ? image : `${image}@${id}`;
+    // A registry that fails must not take the service from its image to an old build.
+    const keepsImage = first === 'unknown' && (await runsInStack(context, stack, image, reference));
+    return keepsImage ? 'elsewhere' : { reference, platform: built };
+  }
   if (id || (await runsInStack(context, stack, image))) return 'elsewhere';
-  return !['always', 'never'].includes(policy ?? '') && (await isInRegistry()) ? 'elsewhere' : undefined;
+  return !['always', 'never'].includes(policy ?? '') && (await lookUp()) === 'available' ? 'elsewhere' : undefined;
+}
+
+/** Whether the registry has the image for the service. Warns if it does not say. */
+async function findAvailability(
+  context: CommandContext,
+  image: string,
+  { pull_policy: policy, platform }: ComposeService,
+): Promise<'available' | 'missing' | 'unknown'> {
+  const found = await findInRegistry(context, image, await registryAuthFor(context, image), policy === 'always');
+  if (found === 'local') return 'available';
+  if (found?.failure && !isUsualForLocalImage(found.failure, image)) {
+    context.err.write(
+      `image ${image} could not be checked in its registry (${found.failure.message}): using what the cluster has, or a build\n`,
+    );
+    return 'unknown';
+  }
+  return found && !found.failure && (await canRun(context, found, platform)) ? 'available' : 'missing';
 }
 
 /** Whether an image of a registry is for the platform of its service; without one, for that of any node. */
@@ -89,13 +107,13 @@ async function canRun(
   return needed.length === 0 || needed.some((one) => offered.some((other) => isPlatform(other, one)));
 }
 
-/** Then a node has the image, and others get it from there. */
-async function runsInStack(context: CommandContext, stack: string, image: string): Promise<boolean> {
+/** Then a node has the image, and others get it from there. `except`: a reference that does not count. */
+async function runsInStack(context: CommandContext, stack: string, image: string, except = ''): Promise<boolean> {
   const filters = encodeFilters([stackFilter(stack), ['desired-state', 'running']]);
   const tasks = await context.client.get<Task[]>('/tasks', { query: { filters } });
   return tasks.some(({ Spec, Status }) => {
     const used = Spec?.ContainerSpec?.Image ?? '';
-    return Status?.State === 'running' && (used === image || used.startsWith(`${image}@`));
+    return Status?.State === 'running' && used !== except && (used === image || used.startsWith(`${image}@`));
   });
 }
 
