@@ -65,9 +65,10 @@ function rankOf(tag: string): bigint[] {
 }
 
 /** For tags of one family: negative if `a` is the earlier version. */
-export function compareVersionTags(a: string, b: string): number {
-  const others = rankOf(b);
-  const differences = rankOf(a).map((number, at) => number - (others[at] ?? 0n));
+export const compareVersionTags = (a: string, b: string): number => compareRanks(rankOf(a), rankOf(b));
+
+function compareRanks(rank: readonly bigint[], others: readonly bigint[]): number {
+  const differences = rank.map((number, at) => number - (others[at] ?? 0n));
   return Math.sign(Number(differences.find((difference) => difference !== 0n) ?? 0));
 }
 
@@ -80,13 +81,18 @@ export function newerVersions(present: string, step: VersionStep, tags: Iterable
     .sort((a, b) => compareVersionTags(b, a));
 }
 
-/** The latest version after `present` that has other numbers in its suffix. Only its user can tell whether those name a build or another variant. */
+/** The latest tag after `present` that has other numbers in its suffix. Only its user can tell whether those name a build or another variant. */
 export function newerWithOtherSuffix(present: string, step: VersionStep, tags: Iterable<string>): string | undefined {
   const [family, series] = [versionFamilyOf(present, step), versionSeriesOf(present, step)];
-  const release = (tag: string) => parseVersion(tag)!.numbers.join('.');
+  const compare = (a: string, b: string) => compareRanks(numbersWithSuffixOf(a), numbersWithSuffixOf(b));
   return [...tags]
     .filter((tag) => versionFamilyOf(tag, step) === family && versionSeriesOf(tag, step) !== series)
-    .filter((tag) => compareVersionTags(release(tag), release(present)) > 0)
-    .sort(compareVersionTags)
+    .filter((tag) => compare(tag, present) > 0)
+    .sort(compare)
     .at(-1);
+}
+
+function numbersWithSuffixOf(tag: string): bigint[] {
+  const { numbers, suffix } = parseVersion(tag)!;
+  return [...numbers, ...(suffix.match(/\d+/g) ?? []).map(BigInt), ...rankOf(tag)];
 }

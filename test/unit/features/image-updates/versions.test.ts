@@ -56,11 +56,13 @@ describe('newer versions of a tag', () => {
       ['-1', '-2'],
       ['-k3s1', '-k3s2'],
     ]) {
-      const [present, unrelated] = [`1.2.3${own}`, [`1.2.3${other}`, `1.3.0${other}`, '1.2.9-slim', 'latest']];
+      const [present, unrelated] = [`1.2.3${own}`, [`1.2.2${other}`, `1.3.0${other}`, '1.2.9-slim', 'latest']];
       const all = [`1.2.5${other}`, `1.2.4${other}`, ...unrelated];
       assert.deepEqual(newerVersions(present, 'patch', all), []);
       assert.equal(newerWithOtherSuffix(present, 'patch', all), `1.2.5${other}`);
       assert.equal(newerWithOtherSuffix(present, 'patch', unrelated), undefined);
+      assert.equal(newerWithOtherSuffix(present, 'patch', [`1.2.3${other}`]), `1.2.3${other}`);
+      assert.equal(newerWithOtherSuffix(`1.2.3${other}`, 'patch', [present]), undefined);
     }
   });
 
