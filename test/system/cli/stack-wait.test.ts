@@ -9,6 +9,7 @@ interface FakeTask {
   State: string;
   Err?: string;
   DesiredState?: string;
+  Slot?: number;
 }
 
 /** The daemon is one of 0.2.0. What only a present one can tell is in test/system/api/system/status.test.ts. */
@@ -29,11 +30,11 @@ describe('stack deploy waits', () => {
       'GET /services': () => (isCreated() ? [service()] : []),
       'GET /nodes': [{ ID: 'node', Status: { State: 'ready' } }],
       'GET /tasks': () =>
-        tasksAt(looks++).map(({ ID, State, Err, DesiredState = 'running' }, at) => ({
+        tasksAt(looks++).map(({ ID, State, Err, DesiredState = 'running', Slot = 1 }, at) => ({
           ID,
           ServiceID: 'web',
           NodeID: State === 'pending' ? '' : 'node',
-          Slot: 1,
+          Slot,
           CreatedAt: `2026-05-04T12:00:0${at}Z`,
           DesiredState,
           Status: { State, Err, Timestamp: ID },
@@ -124,6 +125,18 @@ describe('stack deploy waits', () => {
     assert.match(err, /^not running after 20 seconds: s_web\n/);
     assert.ok(waited_ms < 21_000);
     assert.match((await deploy()).err, /^not running after 600 seconds/);
+  });
+
+  it('beyond ten minutes while replicas become ready one after another, unless a time is given', async () => {
+    spec = { Mode: { Replicated: { Replicas: 3 } } };
+    const startEach = (looks: number) => (look: number) =>
+      [1, 2, 3].map((Slot) => ({ ID: `t${Slot}`, Slot, State: look > Slot * looks ? 'running' : 'starting' }));
+    tasksAt = startEach(150);
+    const { code, waited_ms } = await deploy();
+    assert.deepEqual([code, waited_ms > 600_000], [0, true]);
+    const first = daemon.requests.filter(({ path }) => path === '/tasks').length;
+    tasksAt = (look) => startEach(150)(look - first);
+    assert.match((await deploy('--wait-timeout', '10m')).err, /^not running after 60\d seconds/);
   });
 
   it('for the end of a service that runs once', async () => {

@@ -19,7 +19,7 @@ export const timeoutFlag = {
     'duration',
     'Fail when the services do not run after this time',
     (text) => parseDuration(text) / 1e6,
-    { defaultText: '10m' },
+    { defaultText: '10m without progress' },
   ),
   isShoalOnly: true,
 };
@@ -48,6 +48,7 @@ export async function followDeployment(
     quiet: values.get(noProgressFlag) ?? false,
     // With `--detach=false` there is no limit unless one is set.
     timeout_ms: values.get(timeoutFlag) ?? (values.has(detachFlag) ? undefined : timeout_ms_default),
+    timesOutWithProgress: values.has(timeoutFlag),
     unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),
   });
 }

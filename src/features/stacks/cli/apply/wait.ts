@@ -23,6 +23,8 @@ export interface WaitOptions {
   quiet: boolean;
   /** Undefined: until everything runs, or fails. */
   timeout_ms: number | undefined;
+  /** Otherwise the time counts anew whenever more tasks are ready than before: slow starters are updated one after another. */
+  timesOutWithProgress?: boolean;
   /** IDs of the services that the deployment left as they were. A rollback of one has led to what the file says, and is no failure. */
   unchanged?: ReadonlySet<string>;
 }
@@ -88,6 +90,7 @@ class StackWatcher {
     const { context, options } = this;
     const lines = options.quiet ? silentLines : createProgressLines(context.out);
     let looks = 0;
+    let progress = { ready: 0, at: this.#startedAt };
     for (;;) {
       const all = await getRollouts(context.client, { stack: this.stack });
       const services = all.filter(({ ID }) => this.#services.has(ID));
@@ -111,7 +114,9 @@ class StackWatcher {
       if (waiting.length > 0 && verdicts.every(([, { state }]) => state === 'done' || state === 'unplaced')) {
         return this.#leave(`No node can run ${waiting.join(', ')} now.`);
       }
-      if (options.timeout_ms !== undefined && elapsed_ms >= options.timeout_ms) {
+      const ready = services.reduce((sum, { Ready }) => sum + Ready, 0);
+      if (ready > progress.ready && !options.timesOutWithProgress) progress = { ready, at: now };
+      if (options.timeout_ms !== undefined && now - progress.at >= options.timeout_ms) {
         const late = verdicts.filter(([, { state }]) => state !== 'done').map(([name]) => name);
         throw new CliError(
           `not running after ${Math.round(elapsed_ms / 1000)} seconds: ${late.join(', ')}\n${this.#hint()}`,
