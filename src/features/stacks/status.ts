@@ -4,6 +4,7 @@ import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import type { Task } from '../../model/types.js';
 import { constraintMatcher } from '../../scheduler/filters.js';
+import { wholeView } from '../../store/view.js';
 import { deploymentLabels } from './labels.js';
 
 /** Time for a node to report a volume that was created just before the deployment. */
@@ -13,7 +14,7 @@ export const stacksStatus: FeatureStatus = {
   rollout(found, of) {
     const { view, service } = of;
     if (found.Waiting === undefined || found.FinalFailure !== undefined) return found;
-    if (clusterSetting(deploymentLabels.missingExternal, (view.all ?? view).cluster()) !== 'fail') return found;
+    if (clusterSetting(deploymentLabels.missingExternal, wholeView(view).cluster()) !== 'fail') return found;
     const task = [...view.tasksOfService(service.ID)].find((one) => lacksExternalVolume(of, one));
     return task ? { ...found, FinalFailure: { Message: task.Status!.Err } } : found;
   },
@@ -24,7 +25,7 @@ function lacksExternalVolume({ view: visible, service, now_ms }: JudgedService, 
   const name = factsOf(task.Status, 'volume-external')?.volume;
   if (name === undefined || !isTaskWanted(task) || task.Status?.State !== 'pending') return false;
   if (now_ms - Date.parse(task.CreatedAt) < volumeReport_ms) return false;
-  const view = visible.all ?? visible;
+  const view = wholeView(visible);
   const isAllowed = constraintMatcher(service.Spec?.TaskTemplate?.Placement?.Constraints ?? []);
   return ![...view.volumesNamed(name)].flatMap(({ NodeID }) => view.get('Node', NodeID) ?? []).some(isAllowed);
 }

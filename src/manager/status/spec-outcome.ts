@@ -6,6 +6,7 @@ import { explainNotListening, hasWaited, lacksNeededPort, lateListening_ms } fro
 import type { Task } from '../../model/types.js';
 import { isPaused, isUpdating } from '../reconcile/policy.js';
 import { hasExited } from '../reconcile/restarts/restart-attempts.js';
+import { failingHostsIn } from './failing-hosts.js';
 import { judgeProgress } from './judge-service.js';
 import type { JudgedService } from './judgement.js';
 import { ServiceSlots, type SlotHistory, stateTimeOf } from './service-slots.js';
@@ -23,6 +24,8 @@ export interface SpecOutcome {
   state: 'pending' | 'succeeded' | 'failed';
   /** Why it has failed, with the name of the service or its task. */
   message?: string;
+  /** It is pending only because no node can take some of its tasks, and no update waits for them. */
+  isUnplaced?: boolean;
   /** When it may change by time alone, in milliseconds since 1970. */
   changesAt_ms?: number | undefined;
 }
@@ -49,13 +52,16 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
       message: `${slots.nameOf(deaf)} ${explainNotListening(deaf)?.text ?? 'does not listen'}`,
     };
   if (IsReached && !deaf && unproven.length === 0 && !isUpdating(update)) {
+    if (hasFailingRoute(slots)) return { state: 'failed', message: `most requests to ${service.Spec?.Name} fail` };
     if (!isPaused(update) || hasReason(update, 'task-failed', 'not-listening', 'by-user'))
       return { state: 'succeeded' };
   }
   if (isPaused(update) && !hasReason(update, 'by-user'))
     return { state: 'failed', message: culpritOf(of) ?? `${service.Spec?.Name}: ${update?.Message}`, changesAt_ms };
   const looping = unproven.find((slot) => isLooping(slots, slot));
-  if (looping === undefined) return { state: 'pending', changesAt_ms };
+  const waitsInVain = Waiting?.For === 'node' && changesAt_ms === undefined && !isUpdating(update);
+  const isUnplaced = waitsInVain && unproven.every(([task]) => task.NodeID === '');
+  if (looping === undefined) return { state: 'pending', changesAt_ms, isUnplaced };
   const [crashed] = crashesOf(slots, looping);
   const message = `${slots.nameOf(looping[0])} ${crashed ? explainFailure(crashed).Message : 'keeps failing'}`;
   return { state: 'failed', message, changesAt_ms };
@@ -64,6 +70,12 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
 /** The failure of the task for which the service's update was paused or rolled back. */
 export function culpritOf(of: JudgedService): string | undefined {
   return reportUpdate(new ServiceSlots(of))?.Culprit?.Message;
+}
+
+/** Whether a proxy reports that the requests to one of its hosts mostly get a 5xx response. */
+function hasFailingRoute({ view, service, tasks }: ServiceSlots): boolean {
+  if (!tasks.some(({ Http }) => Http?.Ports.length)) return false;
+  return failingHostsIn(view).some(({ ServiceID }) => ServiceID === service.ID);
 }
 
 /** Only if no task of the present spec listens where it must: beside one that does, the others may be standbys. */

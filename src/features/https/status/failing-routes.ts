@@ -1,3 +1,4 @@
+import { failingHostsIn } from '../../../manager/status/failing-hosts.js';
 import { newProblem } from '../../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode } from '../../../manager/status/service-slots.js';
 import { groupBy } from '../../../model/collections.js';
@@ -14,9 +15,7 @@ export class RouteFailures {
   readonly #reported: ReadonlySet<string>;
 
   constructor(private readonly view: View) {
-    const nodes = [...wholeView(view).list('Node')].filter(({ Status }) => Status?.State === 'ready');
-    const reported = nodes.flatMap(({ Description }) => Description?.Http?.Failing?.Hosts ?? []);
-    this.#reported = new Set(reported.map(({ ServiceID, Host }) => `${ServiceID} ${Host}`));
+    this.#reported = new Set(failingHostsIn(view).map(({ ServiceID, Host }) => `${ServiceID} ${Host}`));
   }
 
   /** '' if nothing is known against the route. */
@@ -42,7 +41,8 @@ export class RouteFailures {
           Message: `Most requests to ${service} fail${hosts.length > 0 ? `: ${abbreviatedList(hosts)}` : ''}`,
           Details:
             'They get a 5xx response from the program, or from the proxy if the program sends no valid response.',
-          Remedy: "Check that the route's port and protocol are the program's, and read its log:",
+          Remedy:
+            "If this began with an update, roll that back; --health-http stops such updates. Otherwise check that the route's port and protocol are the program's, and read its log:",
           Command: `shoal service logs --tail 20 ${service}`,
           Facts: { service, serviceID, hosts: hosts.join(',') },
         });

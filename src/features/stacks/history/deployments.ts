@@ -1,10 +1,10 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isEnabled } from '../../../model/feature-level.js';
-import type { Deployment, OperationInit, PreviewChange, StackHistory } from '../../../model/types.js';
+import type { Deployment, OperationInit, StackHistory } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
 import type { Rehearsal } from '../deploy/rehearsal.js';
 import { objectsOfStack } from '../stack-objects.js';
-import { differingServices } from './differences.js';
+import { servicesChangedSince } from './differences.js';
 import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry } from './entries.js';
 import { finalOutcome, findAlreadyBroken } from './outcomes.js';
 import { lastWorking, rollbackCandidates, userDeploymentsOf } from './rollback-target.js';
@@ -63,11 +63,7 @@ export function shownHistory(view: View, stack: string): StackHistory {
     Steps: deployment.Steps.filter(({ Action }) => Action !== 'none').map((step) => ({ ...step, Warnings: [] })),
   }));
   const whole = wholeView(view); // what is covered for the caller would differ
-  const last = whole.get('Deployment', Deployments.findLast((one) => !isImageUpdate(one))?.ID ?? '')?.Content;
-  const isUnrecorded = ({ Field }: PreviewChange, name: string) =>
-    Field === 'TaskTemplate.ContainerSpec.Image'
-      ? !whole.byName('Service', name)?.FollowedImage?.TakenAt
-      : Field !== 'Mode.Replicated.Replicas';
-  const ChangedServices = last ? differingServices(whole, [last, contentOf(whole, stack)], isUnrecorded) : [];
+  const last = whole.get('Deployment', Deployments.findLast((one) => !isImageUpdate(one))?.ID ?? '');
+  const ChangedServices = last ? servicesChangedSince(whole, last) : [];
   return { Deployments, ChangedServices, CanRunJobs: true };
 }

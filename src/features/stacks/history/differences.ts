@@ -1,8 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { complete } from '../../../model/encoding/codec.js';
-import type { PreviewChange, StackContent } from '../../../model/types.js';
+import { runsCurrentImage } from '../../../model/service/schedule-labels.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import type { Deployment, PreviewChange, StackContent } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { serviceChanges } from '../deploy/object-changes.js';
+import { contentOf } from './entries.js';
 
 /** The names of the services that only one of the two has, or that have a change which `counts`. Forced updates and logins never do. */
 export function differingServices(
@@ -17,6 +20,16 @@ export function differingServices(
     const changes = serviceChanges(view, complete('Service', { Spec: was }), complete('Service', { Spec: is }));
     return changes.some((change) => change.Field !== 'TaskTemplate.ForceUpdate' && counts(change, name));
   });
+}
+
+/** The services that have been changed since a deployment, other than by scaling and by what the leader does. */
+export function servicesChangedSince(view: View, entry: Deployment): string[] {
+  const isUnrecorded = ({ Field }: PreviewChange, name: string) => {
+    if (Field !== 'TaskTemplate.ContainerSpec.Image') return Field !== 'Mode.Replicated.Replicas';
+    const service = view.byName('Service', name);
+    return !service?.FollowedImage?.TakenAt && !runsCurrentImage(service?.Spec?.Labels ?? {});
+  };
+  return differingServices(view, [entry.Content!, contentOf(view, stackOf(entry))], isUnrecorded);
 }
 
 /** One that only ran a job again, or tried a failed update once more, is nothing to go back to. */

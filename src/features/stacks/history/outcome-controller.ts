@@ -1,8 +1,10 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { earliestOf } from '../../../manager/reconcile/plan/plan.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { failingHostsOf } from '../../../manager/status/failing-hosts.js';
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { Deployment, Service, Task, TransactionInit } from '../../../model/types.js';
+import type { Deployment, Node, Service, Task, TransactionInit } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
 import { isOutcomeOpen, judgeDeployment } from './outcomes.js';
 import { isImageUpdate } from './summary.js';
@@ -30,6 +32,10 @@ class OutcomeController implements Controller {
     const object = before ?? after;
     if (kind === 'Deployment') {
       this.#watched.delete(stackOf(object as Deployment));
+      return true;
+    }
+    if (kind === 'Node' && !isDeepStrictEqual(failingHostsOf(before as Node), failingHostsOf(after as Node))) {
+      this.#watched.clear();
       return true;
     }
     if (this.#watched.size === 0 || (kind !== 'Task' && kind !== 'Service')) return false;

@@ -98,11 +98,13 @@ function judgeRecordedSpec(view: View, entry: Deployment, spec: ServiceSpec, now
       };
     return { state: 'superseded', message: `${spec.Name} was changed in another way` };
   }
-  const finding = scheduleOf(service)
+  const finding: Finding = scheduleOf(service)
     ? judgeRuns(of, entry)
     : isIdleAndUntried(service)
       ? untried(service)
       : judgeSpec(of);
+  // It may wait for months, while the releases of the stack's other services work.
+  if (finding.isUnplaced) return { state: 'unknown', message: `${spec.Name} waits for a node` };
   // Image updates and deployments are not blamed for each other.
   const isOthersFault = isImageUpdate(entry) ? !isOwnImageUpdate(service) : !hasImage;
   return finding.state === 'failed' && isOthersFault ? { ...finding, state: 'pending', message: '' } : finding;

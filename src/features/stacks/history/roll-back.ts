@@ -4,7 +4,8 @@ import type { DeployResult, RollbackRequest, ServiceSpec, StackContent, StackSer
 import type { View } from '../../../store/view.js';
 import type { WantedFile } from '../deploy/file-steps.js';
 import { transact } from '../deploy/transaction.js';
-import { chooseRollbackTarget } from './rollback-target.js';
+import { deploymentsOf } from './entries.js';
+import { chooseRollbackTarget, servicesWithFailedImage } from './rollback-target.js';
 import { isImageUpdate } from './summary.js';
 
 /** Deploys what the stack had after an earlier deployment, and removes the services that it did not have. Otherwise as `deployStack`. */
@@ -15,9 +16,11 @@ export function rollBackStack(
   request: RollbackRequest,
 ): Promise<DeployResult> {
   return transact(api, context, stack, request, (view) => {
-    const { target, warnings } = chooseRollbackTarget(view, stack, request.To);
+    const { target, warnings } = chooseRollbackTarget(view, stack, request.To, api.clock.now());
     const { Number: rollsBackTo, Content, Steps } = target;
-    const restoredImages = isImageUpdate(target) ? Steps.map(({ Name }) => Name) : [];
+    const later = deploymentsOf(view, stack).filter((one) => one.Number > rollsBackTo);
+    const ofTarget = isImageUpdate(target) ? Steps.map(({ Name }) => Name) : [];
+    const restoredImages = [...ofTarget, ...servicesWithFailedImage(view, later)];
     const { Networks: networks, Services } = Content!;
     const files = [...filesOf(view, 'Secret', Content!), ...filesOf(view, 'Config', Content!)];
     const services = Services.map((service) => withNewestLogin(view, service));

@@ -1,10 +1,12 @@
+import { judgeSpec } from '../../../manager/status/spec-outcome.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { rollbackTargetLabel } from '../../../model/service/rollback-target-label.js';
+import { scheduleOf } from '../../../model/service/schedule.js';
 import type { Deployment } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { contentsDiffer } from './differences.js';
+import { contentsDiffer, servicesChangedSince } from './differences.js';
 import { deploymentsOf } from './entries.js';
 import { describeOutcome, isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';
 
@@ -30,11 +32,34 @@ const hasFailed = (entry: Deployment) => outcomeStateOf(entry) === 'failed';
 export const lastWorking = (candidates: readonly Deployment[]): Deployment | undefined =>
   candidates.find(mayHaveWorked) ?? candidates.find((one) => !hasFailed(one));
 
+/** The services that still have the image of an automatic update that has failed. `entries`: of one stack. */
+export function servicesWithFailedImage(view: View, entries: readonly Deployment[]): string[] {
+  return entries
+    .filter((one) => isImageUpdate(one) && hasFailed(one))
+    .flatMap(({ Steps }) => Steps)
+    .filter(({ Name, Image }) => view.byName('Service', Name)?.Spec?.TaskTemplate?.ContainerSpec?.Image === Image)
+    .map(({ Name }) => Name);
+}
+
+/** If the latest deployment worked, and an update since does not: the entry before that update, and the services that it has broken. */
+function findLaterFailure(view: View, entries: readonly Deployment[], now_ms: number) {
+  const since = entries.slice(entries.findLastIndex((one) => !isImageUpdate(one)));
+  if (!mayHaveWorked(since[0]!)) return undefined;
+  const target = since.findLast(mayHaveWorked)!;
+  const isBroken = (name: string) => {
+    const service = view.byName('Service', name);
+    return service !== undefined && !scheduleOf(service) && judgeSpec({ view, service, now_ms }).state !== 'succeeded';
+  };
+  const names = [...servicesWithFailedImage(view, since), ...servicesChangedSince(view, target).filter(isBroken)];
+  return names.length > 0 ? { target, names: [...new Set(names)] } : undefined;
+}
+
 /** The deployment with this number, or for 0 the default one. Throws `ShoalError` if there is none. */
 export function chooseRollbackTarget(
   view: View,
   stack: string,
   number: number,
+  now_ms: number,
 ): { target: Deployment; warnings: string[] } {
   if (!isEnabled('stack-history', view.cluster())) {
     const version = versionOfLevel(levelOf('stack-history'));
@@ -45,6 +70,15 @@ export function chooseRollbackTarget(
   }
   const all = deploymentsOf(view, stack);
   if (all.length === 0) throw new ShoalError('not-found', `no deployment of a stack ${stack} is recorded`);
+  const skipsFailed = number === 0 && clusterSetting(rollbackTargetLabel, wholeView(view).cluster()) === 'working';
+  const later = skipsFailed
+    ? findLaterFailure(wholeView(view), deploymentsOf(wholeView(view), stack), now_ms)
+    : undefined;
+  if (later !== undefined) {
+    const { Number: last } = later.target;
+    const warning = `Undoing the update of ${later.names.join(', ')} that came after deployment ${last} and does not work`;
+    return { target: all.find((one) => one.Number === last)!, warnings: [warning] };
+  }
   const candidates =
     number === 0
       ? rollbackCandidates(view, userDeploymentsOf(view, stack))
@@ -56,7 +90,6 @@ export function chooseRollbackTarget(
   }
   const command = (to: Deployment) => `shoal stack rollback --to ${to.Number} ${stack}`;
   const working = lastWorking(candidates);
-  const skipsFailed = number === 0 && clusterSetting(rollbackTargetLabel, wholeView(view).cluster()) === 'working';
   const target = skipsFailed ? working : previous;
   if (target === undefined) {
     const last = userDeploymentsOf(view, stack).at(-1)!;

@@ -200,6 +200,16 @@ describe('lookups of an image’s tag', () => {
       });
     }
 
+    it('are no change by hand in the history of a stack', async () => {
+      const file = `${cluster.api.folder}/compose.yml`;
+      const labels = '{shoal.schedule: "@hourly", shoal.schedule.image: current}';
+      writeFileSync(file, `services: {web: {image: "${image}", deploy: {labels: ${labels}}}}`);
+      await cluster.run(`stack deploy -d -c ${file} shop`);
+      push('two');
+      await passHours(1);
+      assert.deepEqual([cluster.started, (await cluster.shoal('stack history shop')).err], [['two'], '']);
+    });
+
     it('find a push for a run by hand, and a new build on a node', async () => {
       await create(current);
       push('two');

@@ -62,10 +62,53 @@ describe('a rollback', () => {
         await breakWorker();
         for (const tag of ['2', 'bad1', '3', 'bad2']) await release(tag);
         assert.deepEqual(await cluster.history(), ['succeeded', 'unknown', 'failed', 'unknown', 'failed']);
-        assert.match(await rollBack(), /unknown \(shop_worker had already stopped working\)/);
+        assert.match(await rollBack(), /unknown \(shop_worker (had already stopped working|waits for a node)\)/);
         assert.equal(cluster.buildOf(cluster.store.byName('Service', 'shop_web')!.Spec), '3');
       });
     }
+
+    it('skips no good release because an added service has never had a node', async () => {
+      await cluster.deploy('1');
+      const worker = 'worker: {image: worker, deploy: {placement: {constraints: [node.labels.gpu==yes]}}}';
+      for (const tag of ['2', '3', 'bad'])
+        await cluster.change(
+          `${cluster.deployment(`services: {web: {image: "${cluster.push(tag)}"}, ${worker}}`)} -d`,
+          60,
+        );
+      assert.match(await rollBack(), /Deployment 3 was not seen to work.*shop_worker waits for a node/);
+      assert.equal(cluster.buildOf(cluster.store.byName('Service', 'shop_web')!.Spec), '3');
+    });
+
+    for (const [tag, expected] of [
+      ['bad', '2'],
+      ['fine', '1'],
+    ] as const) {
+      it(`goes to deployment ${expected} of 2 after a ${tag} update that the history does not record`, async () => {
+        await deployAll('1', '2');
+        await cluster.change(`service update -d --image ${cluster.push(tag)} shop_web`);
+        await rollBack();
+        assert.equal(cluster.build, expected);
+      });
+    }
+
+    it('skips releases whose requests mostly fail', async () => {
+      const routed = 'deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}';
+      const reportFailing = (Hosts: object[]) => {
+        const { ID, Status, Description } = [...cluster.store.list('Node')][0]!;
+        const Node = { ID, Status, Description: { ...Description, Http: { Failing: { Hosts } } } };
+        cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node }] });
+        cluster.pass(5);
+      };
+      for (const tag of ['good', 'first']) await cluster.deploy(tag, routed);
+      reportFailing([{ ServiceID: cluster.service.ID, Host: 'shop.test' }]);
+      await cluster.deploy('second', routed);
+      assert.match(await rollBack(), /^Skipping deployment 2: failed \(most requests to shop_web fail\)/);
+      reportFailing([]);
+      assert.deepEqual(
+        [cluster.build, await cluster.history()],
+        ['good', ['succeeded', 'failed', 'failed', 'succeeded']],
+      );
+    });
 
     it('takes a superseded deployment only if none has worked', async () => {
       await cluster.deploy('hasty1', '', 0);
@@ -94,7 +137,7 @@ describe('a rollback', () => {
 
     it('names the last deployment if only that one worked', async () => {
       await deployAll('bad1', 'good');
-      await cluster.change(`service update -d --image ${cluster.push('bad2')} shop_web`);
+      await cluster.change(`service update -d --image ${cluster.push('other')} shop_web`);
       await cluster.followAdvice((await cluster.shoal('stack rollback shop')).err);
       assert.equal(cluster.build, 'good');
     });
@@ -129,6 +172,20 @@ describe('a rollback', () => {
       cluster.check();
       assert.equal(cluster.build, '1.0.0');
     });
+
+    for (const [flags, expected] of [
+      ['', '1.1.0'],
+      ['--to 2', '1.0.0'],
+    ]) {
+      it(`undoes one that began to crash after its monitoring period, ${flags || 'and only that one'}`, async () => {
+        cluster.isBroken = (image) => image.includes(':1.2.0');
+        cluster.report({ State: 'failed' });
+        cluster.pass(90);
+        await rollBack(flags);
+        cluster.check();
+        assert.equal(cluster.build, expected);
+      });
+    }
 
     it('restores the image of the update that --to names', async () => {
       assert.match(await rollBack('--to 3'), /Image of shop_web: \S+:1.2.0 -> \S+:1.1.0\n/);
@@ -185,6 +242,16 @@ describe('a rollback', () => {
       await update('quick', '', 2);
       await update('bad');
       assert.equal(await afterRollback(), 'quick');
+    });
+
+    it('skips a version that began to crash soon after its update, however late the next one comes', async () => {
+      await update('leaky', '', 20);
+      const { isBroken } = cluster;
+      cluster.isBroken = (image) => image.includes(':leaky') || isBroken(image);
+      cluster.report({ State: 'failed' });
+      cluster.pass(1_000);
+      await update('bad', '--update-failure-action rollback');
+      assert.equal(cluster.build, 'good');
     });
 
     it('skips no version that worked for long before it began to crash', async () => {
