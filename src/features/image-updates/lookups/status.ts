@@ -18,7 +18,7 @@ export const imageFallbackStatus: FeatureStatus = {
       Details: `The lookup in the registry failed: ${fallback.Cause}`,
       Remedy: fallback.IsOutdated
         ? 'The registry responds again. To deploy its image:'
-        : 'This is over when the registry confirms the image. To try again now:',
+        : 'You can wait: the leader repeats the lookup for a day, until the registry confirms the image. If the credentials have expired, log in again and add --with-registry-auth to the command below. To try now, which replaces running tasks:',
       Command: `shoal service update ${forceStartsRun ? `--image ${image}` : '--force'} ${Name}`,
       Facts: { image },
     });

@@ -4,6 +4,8 @@ import { app, FollowingCluster } from '../../../helpers/image-updates/following-
 
 const hour_ms = 3_600_000;
 
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
+
 describe('the trial of a newer image', () => {
   let cluster: FollowingCluster;
   beforeEach(async () => {
@@ -61,6 +63,15 @@ describe('the trial of a newer image', () => {
         [['1.0.0', 'rolled-back'], 2],
       );
     });
+  });
+
+  it('is tried again after its rollback by the command that status suggests', async () => {
+    await create('');
+    cluster.release('1.0.1', 'bad');
+    pass(1);
+    cluster.isBroken = () => false;
+    await cluster.run(`${argumentsIn((await cluster.shoal('status')).out, 'service update').join(' ')} -d`);
+    assert.deepEqual([cluster.started.at(-1), problems()], ['bad', []]);
   });
 
   describe('by a scheduled job', () => {

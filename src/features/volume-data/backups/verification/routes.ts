@@ -121,7 +121,7 @@ function testRestores(view: View, { caller, params }: RequestContext, body: JSON
   if (reference === stateName)
     throw new ShoalError(
       'invalid-argument',
-      'each backup of the cluster state is read back; to test more, use shoal swarm restore --rehearse',
+      'each backup of the cluster state is read back; to test more, rehearse a restore: see --rehearse in "shoal swarm restore --help"',
     );
   if (requests.length === 0) throw new ShoalError('not-found', `no volume or service ${reference} has backups`);
   return requests;
