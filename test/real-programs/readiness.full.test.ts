@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import type { Problem } from '../../src/model/status/report.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, dockerOutput, formCluster, shoal, shoalOutput } from '../helpers/lab.js';
@@ -91,6 +92,19 @@ describe('nginx without a health check', function () {
       /listens on no TCP port, but earlier tasks listened on port 80/,
     );
     await run('service rm alone');
+  });
+
+  it("tells Docker's client why its tasks keep failing", async () => {
+    const create = 'service create --name typo --no-resolve-image --entrypoint ngnix nginx:1'.split(' ');
+    const client = spawn('docker', ['-H', `unix://${manager().apiSocket}`, ...create], { timeout: 60_000 });
+    const cause = /1\/1: failed: exec: "ngnix": executable file not found/;
+    let output = '';
+    for await (const chunk of client.stdout) {
+      output += chunk;
+      if (cause.test(output)) client.kill();
+    }
+    assert.match(output, cause);
+    await run('service rm typo');
   });
 
   it('fails a change of its route to a closed port with both clients, and is rolled back without a restart', async () => {

@@ -1,14 +1,16 @@
 import { serviceRules } from '../../features/service-writes.js';
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
+import { explainFailure } from '../../manager/status/task-failures.js';
 import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isGlobal } from '../../model/service/service-mode.js';
+import { hasTaskFailed } from '../../model/status/rollout.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
-import { taskStates } from '../../model/task/task-states.js';
+import { stateOrder, taskStates } from '../../model/task/task-states.js';
 import type { Task, TaskSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { type Filters, parseFilters } from '../http/filters.js';
@@ -50,9 +52,19 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     if (!filters.matches('desired-state', task.DesiredState)) continue;
     if (!filters.matches('runtime', task.Spec?.Runtime || 'container')) continue;
     if (upToDate !== undefined && isUpToDate(view, current, task) !== upToDate) continue;
-    found.push(upToDate ? asShownInProgress(task, view.get('Service', task.ServiceID)) : task); // the filter of Docker's progress display
+    found.push(
+      upToDate ? withCauseOfRestart(view, asShownInProgress(task, view.get('Service', task.ServiceID))) : task,
+    ); // the filter of Docker's progress display
   }
   await sendJSONList(context, found, (task) => taskToJSON(view, task));
+}
+
+/** Docker's progress display shows only a slot's present task, and would say nothing of a crash loop. */
+function withCauseOfRestart(view: View, task: Task): Task {
+  if (task.Status?.Err !== '' || stateOrder(task.Status.State) >= stateOrder('running')) return task;
+  const failed = view.get('Task', task.ReplacesTaskID);
+  if (failed?.SpecVersion !== task.SpecVersion || !hasTaskFailed(failed)) return task;
+  return { ...task, Status: { ...task.Status, Err: explainFailure(failed).Message } };
 }
 
 /** Specs as they are shown: tasks of one service share theirs, which is most of what is to be written of each. */
