@@ -1,6 +1,7 @@
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
+import { lacksNeededPort } from '../../model/task/readiness.js';
 import { isSpared, nodeReturn_ms } from '../../model/task/spared-tasks.js';
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
@@ -114,9 +115,10 @@ export class ServiceSlots implements JudgedService {
     );
   }
 
-  /** Whether the task has failed, or is one of several that have exited with 0 right after their start. A longer restart delay says that this is intended. */
+  /** Whether the task has failed, or is one of several that have exited with 0 right after their start, or without listening. A longer restart delay says that this is intended. */
   hasFailed(task: Task, slot: SlotHistory): boolean {
-    const hasQuit = (one: Task) => one.Status?.State === 'complete' && runTime_ms(one) < startup_ms;
+    const hasQuit = (one: Task) =>
+      one.Status?.State === 'complete' && (runTime_ms(one) < startup_ms || lacksNeededPort(one));
     if (!hasQuit(task) || mayComplete(this.service)) return hasTaskFailed(task);
     return (
       (task.Spec?.RestartPolicy?.Delay ?? 0) / 1e6 < startup_ms && slot.some((one) => one !== task && hasQuit(one))

@@ -15,6 +15,7 @@ import type { ReconcileContext } from '../context.js';
 import type { UpdatePolicy } from '../policy.js';
 import type { Slot } from '../slots/slot.js';
 import { isOlder } from '../slots/task-state.js';
+import type { SpecMatch } from './spec-match.js';
 
 // A new task is expected to listen where the tasks before it did.
 
@@ -23,6 +24,7 @@ interface PlannedService {
   service: Service;
   slots: ReadonlyMap<string, Slot>;
   updatePolicy: UpdatePolicy;
+  specMatch: SpecMatch;
   isNew(task: Task): boolean;
 }
 
@@ -37,6 +39,7 @@ const nothingExpected: TaskReadiness = {
 /** Decides on Task.Readiness for one service in one plan. */
 export class ExpectedPorts {
   readonly #bySpecVersion = new Map<number, number[]>();
+  #hasOutdatedTask: boolean | undefined;
 
   constructor(private readonly reconciler: PlannedService) {}
 
@@ -50,11 +53,10 @@ export class ExpectedPorts {
     this.#bySpecVersion.set(task.SpecVersion, ports);
     if (ports.length === 0) return hasSettings(task, settings) ? undefined : { ...nothingExpected, ...settings };
     const mayFail = updatePolicy.failureAction !== 'continue' || openCanariesOf(service) !== undefined;
-    const isOnTrial = mayFail && ['updating', 'paused'].includes(service.UpdateStatus?.State ?? '');
     return {
       ...settings,
       ExpectedPorts: ports,
-      IsRequired: isOnTrial && mustListen(service, cluster),
+      IsRequired: mayFail && mustListen(service, cluster) && this.#isInUpdate(),
       IsAlone: slots.size === 1 && !(updatePolicy.startFirst && slot.runningTask),
     };
   }
@@ -67,6 +69,16 @@ export class ExpectedPorts {
       if (hasSettings(task, settings) || !isEnabled('readiness', context.view.cluster())) continue;
       context.plan.changeTask(task, { Readiness: { ...(task.Readiness ?? nothingExpected), ...settings } });
     }
+  }
+
+  /** A change that also adds replicas gets those before its update has a status. */
+  #isInUpdate(): boolean {
+    const { service, slots, specMatch } = this.reconciler;
+    if (service.UpdateStatus !== null) return ['updating', 'paused'].includes(service.UpdateStatus.State);
+    this.#hasOutdatedTask ??= [...slots.values()].some(
+      ({ runningTask }) => runningTask && !specMatch.hasPresentSpec(runningTask),
+    );
+    return this.#hasOutdatedTask;
   }
 
   /** Only what all replicas have: others are random, or belong to a role such as the leader's. */

@@ -114,12 +114,29 @@ function countFailures(reconciler: ServiceReconciler, policy: UpdatePolicy): { f
   return { failed, attempted };
 }
 
-/** A new task that neither works nor is replaced. It also counts after the update is resumed. */
+/** The failure of a slot that has no working task of the present spec. It also counts after the update is resumed. */
 function lastingFailureOf(reconciler: ServiceReconciler, slot: Slot): Task | undefined {
   const lost = lostSuccessorOf(reconciler, slot);
-  if (lost === undefined) return slot.live.find((task) => hasListenTimedOut(reconciler, task));
+  if (lost === undefined)
+    return slot.live.find((task) => hasListenTimedOut(reconciler, task)) ?? crashOnTrialOf(reconciler, slot);
   // One that this plan stops is judged by the next plan.
   return isDesiredUp(lost) || mayReturn(reconciler, lost) ? undefined : lost;
+}
+
+/** Whether the task has the present spec and must listen. Restarts have to, so that a repeated update does not pass over a crash loop. */
+const isOnTrial = ({ specMatch }: ServiceReconciler, task: Task): boolean =>
+  task.Readiness?.IsRequired === true && specMatch.hasPresentSpec(task);
+
+/** Such a task that has failed early during this update, unless a later one is ready. */
+function crashOnTrialOf(reconciler: ServiceReconciler, slot: Slot): Task | undefined {
+  if (slot.live.some((task) => isTaskReady(task) && reconciler.specMatch.hasPresentSpec(task))) return undefined;
+  const since = parseTime(reconciler.service.UpdateStatus?.StartedAt) ?? Number.POSITIVE_INFINITY;
+  return [...slot.tasks()].find(
+    (task) =>
+      isOnTrial(reconciler, task) &&
+      failedEarly(task, reconciler.updatePolicy) &&
+      (parseTime(task.Status?.AppliedAt) ?? 0) >= since,
+  );
 }
 
 /** Whether the task ended by itself before it listened, or within the monitoring period after that. */
@@ -127,7 +144,7 @@ function failedEarly(task: Task, policy: UpdatePolicy): boolean {
   const status = task.Status;
   if (status === null || !hasExited(task)) return false;
   const mustListen = task.Readiness?.IsRequired;
-  if (mustListen && awaitsPorts(task) && status.State !== 'complete') return true;
+  if (mustListen && awaitsPorts(task)) return true;
   const runningAt = parseTime((mustListen && status.ReadyAt) || status.RunningAt);
   const endedAt = parseTime(status.AppliedAt);
   return runningAt === undefined || endedAt === undefined || endedAt - runningAt <= policy.monitor_ms;
@@ -228,11 +245,12 @@ function measureProgress(
 }
 
 /**
- * Whether the task belongs to an earlier update and still has to start. This update does not replace it, because its spec is the present
- * one again, or because its node takes no new tasks; until it runs the slot is without a running task all the same.
+ * Whether the task belongs to an earlier update, or restarts a task on trial, and still has to start. This update does not replace it, because its spec
+ * is the present one again, or because its node takes no new tasks; until it runs the slot is without a running task all the same.
  */
 function isStillStarting(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  return isSuccessor(task) && !isTaskReady(task) && !isSlotOutdated(reconciler, slot);
+  const isAwaited = isSuccessor(task) || (task.NodeID !== '' && isOnTrial(reconciler, task));
+  return isAwaited && !isTaskReady(task) && !isSlotOutdated(reconciler, slot);
 }
 
 /** The running task goes on until its successor is prepared, or with start-first until that runs: see releaseReadyTasks. */
