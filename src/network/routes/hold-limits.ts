@@ -1,5 +1,5 @@
 import { hasReason } from '../../model/reasons/reasons.js';
-import { holdTime_ms } from '../../model/service/connection-hold.js';
+import { holdLabels, holdTime_ms } from '../../model/service/connection-hold.js';
 import { isAboutToListen } from '../../model/task/readiness.js';
 import type { Cluster, Route, Task } from '../../model/types.js';
 import type { Commit, View } from '../../store/view.js';
@@ -14,7 +14,7 @@ const crashLoop = { restarts: 3, window_ms: 5 * 60_000 };
 export class HoldLimits {
   /** By service, with one such task: the others are searched only when that one no longer counts. */
   private readonly limits = new Map<string, { limit_ms: number; taskID: string }>();
-  /** Services whose running tasks are all about to listen. Their clients wait even without a limit, or an earlier endpoint. */
+  /** Services whose running tasks are all about to listen. Their clients wait even without a limit or an earlier endpoint, unless the service asks for a hold of 0s. */
   private readonly starting = new Set<string>();
 
   constructor(private readonly view: View) {
@@ -53,7 +53,8 @@ export class HoldLimits {
   /** Returns whether `starting` has changed. */
   private reviewStart(serviceID: string): boolean {
     let isStarting = false;
-    for (const task of this.view.tasksOfService(serviceID)) {
+    const mayHold = holdLabels.service.read(this.view.get('Service', serviceID)?.Spec?.Labels) !== 0;
+    for (const task of mayHold ? this.view.tasksOfService(serviceID) : []) {
       if (task.DesiredState !== 'running' || task.Status?.State !== 'running') continue;
       isStarting = isAboutToListen(task);
       if (!isStarting) break;

@@ -25,13 +25,18 @@ export class HttpCheck {
   readonly #ended = new AbortController();
 
   constructor(
-    private readonly task: Task,
+    private task: Task,
     private readonly context: Pick<TaskContext, 'clock' | 'observation'>,
     private readonly onChange: () => void,
   ) {
     this.#label = task.Spec?.ContainerSpec?.OptionLabels[optionLabel(httpCheckKey)];
     if (this.#label && context.observation.probe)
       this.health = task.Status?.State === 'running' ? 'healthy' : 'starting';
+  }
+
+  /** A route's port can change while the task runs. */
+  update(task: Task): void {
+    this.task = task;
   }
 
   /** The container runs. May be called again. */

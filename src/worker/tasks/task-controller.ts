@@ -111,6 +111,7 @@ export class TaskController {
     }
     if (this.taskContainer.setHttpPorts(task)) this.mustReviewPorts = true;
     if (this.portWatch.update(task)) this.mustReviewPorts = true;
+    this.httpCheck.update(task);
     if (this.task.VolumesWithData && !task.VolumesWithData) this.task = task; // it may start empty
     this.setGoal(goalOf(task));
   }
