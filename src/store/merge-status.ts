@@ -13,8 +13,7 @@ export function mergeTaskStatus(task: Task, reported: TaskStatus, time: string):
   const forward = isLaterState(reported.State, state);
   if (!forward && (reported.State !== state || isOlder(reported, current) || !addsDetail(current, reported)))
     return undefined;
-  const isNowReady = awaitsPorts(task) && reported.State === 'running' && !awaitsPorts({ Status: reported });
-  const ReadyAt = isNowReady ? time : current?.ReadyAt;
+  const ReadyAt = reported.State === 'running' && hasBegunToListen(task, reported) ? time : current?.ReadyAt;
   const Status: TaskStatus = {
     ...reported,
     ContainerStatus: reported.ContainerStatus ?? current?.ContainerStatus ?? null,
@@ -24,6 +23,13 @@ export function mergeTaskStatus(task: Task, reported: TaskStatus, time: string):
     ...(ReadyAt && { ReadyAt }),
   };
   return { ...task, Status };
+}
+
+/** A task that nothing was expected of counts too: its start tells how long its successors may take. */
+function hasBegunToListen(task: Task, reported: TaskStatus): boolean {
+  if (awaitsPorts(task)) return !awaitsPorts({ Status: reported });
+  const { ReadyAt, Listening } = task.Status ?? {};
+  return !ReadyAt && Boolean(Listening?.Closed.length) && reported.Listening?.Closed.length === 0;
 }
 
 /** A late report of the same worker, by that worker's clock; texts that are not UTC times of the same length are not compared. */

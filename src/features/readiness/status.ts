@@ -1,42 +1,93 @@
+import { mustListen } from '../../manager/reconcile/updates/expected-ports.js';
 import { type FeatureStatus, type JudgedService, serviceProblem } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
+import { listenLabels } from '../../model/service/listen-labels.js';
 import type { Problem } from '../../model/status/report.js';
 import {
   awaitsPorts,
+  declaredPorts,
   explainNotListening,
+  hasSocketAt,
   hasWaited,
   lacksNeededPort,
   lateListening_ms,
+  usualStart_ms,
 } from '../../model/task/readiness.js';
+import type { Task } from '../../model/types.js';
+
+/** A start may take this much longer than the slowest one before it. */
+const startTolerance = 1.25;
 
 export const readinessStatus: FeatureStatus = {
   judge(found, of) {
-    const problem = notListeningProblem(of);
-    if (problem === undefined) return found;
-    const down = problem.Severity === 'error' && { State: 'failing', IsUp: false, Message: problem.Message };
-    return { ...found, health: { ...found.health, ...down }, problems: [...found.problems, problem] };
+    const { view, service, now_ms } = of;
+    const tasks = [...view.tasksOfService(service.ID)];
+    const running = tasks.filter((task) => isTaskWanted(task) && runsOnLiveNode(view, task));
+    const closed = running.filter((task) => explainNotListening(task)).sort((a, b) => a.Slot - b.Slot);
+    const labels = service.Spec?.Labels;
+    if (closed.length === 0 || listenLabels.mode.read(labels) === 'off') return found;
+
+    const starts_ms = tasks.map(timeToListen_ms).filter((time_ms) => time_ms < listenLabels.timeout.read(labels));
+    const start_ms = startTolerance * starts_ms.reduce((longest, time_ms) => Math.max(longest, time_ms), 0);
+    const dueAt_ms = ({ Status }: Task) => Date.parse(Status!.RunningAt) + start_ms;
+    const late = closed.filter((task) => hasWaited(task, lateListening_ms));
+    const faulty = late.filter((task) => isOnWrongAddress(task) || !(dueAt_ms(task) > now_ms || mayBeUnused(of, task)));
+    const isDown = running.every((task) => lacksNeededPort(task) || listensOnlyElsewhere(task));
+    const isFailing = isDown && faulty.length === running.length;
+    const shown = faulty.length > 0 ? faulty : late;
+    const problems = shown.length > 0 ? [notListeningProblem(of, shown, running.length, isFailing)] : [];
+    const state = isFailing
+      ? { State: 'failing', IsUp: false, Message: problems[0]!.Message }
+      : isDown && found.health.IsUp && { State: 'starting', IsUp: false };
+    return {
+      ...found,
+      health: { ...found.health, ...state },
+      ...(faulty.length > 0
+        ? { problems: [...found.problems, ...problems] }
+        : { notices: [...found.notices, ...problems] }),
+      validUntil_ms: late
+        .map(dueAt_ms)
+        .reduce((first, at) => (at > now_ms && at < first ? at : first), found.validUntil_ms),
+    };
   },
 };
 
-function notListeningProblem(of: JudgedService): Problem | undefined {
-  const { view, service } = of;
-  const running = [...view.tasksOfService(service.ID)].filter(
-    (task) => isTaskWanted(task) && runsOnLiveNode(view, task),
-  );
-  const late = running.filter((task) => hasWaited(task, lateListening_ms)).sort((a, b) => a.Slot - b.Slot);
-  const why = late[0] && explainNotListening(late[0]);
-  if (why === undefined) return undefined;
+/** How long the task took to open its ports; 0 if that is unknown. */
+function timeToListen_ms({ Status, Readiness }: Task): number {
+  const hasListened = (Readiness?.ExpectedPorts ?? []).every((port) => Status?.Listening?.Ports.includes(port));
+  return hasListened && Status?.ReadyAt ? Date.parse(Status.ReadyAt) - Date.parse(Status.RunningAt) : 0;
+}
+
+const isOnWrongAddress = (task: Task) => task.Status?.Listening?.Closed.some((port) => hasSocketAt(task, port));
+const listensOnlyElsewhere = (task: Task) => isOnWrongAddress(task) && task.Status!.Listening!.Ports.length === 0;
+
+/** Whether the service may work without the closed ports. */
+function mayBeUnused({ view, service }: JudgedService, task: Task): boolean {
+  const { Closed, Ports, Sockets } = task.Status!.Listening!;
+  // Clusters from before this check keep a clean status for a service that only publishes a port.
+  if (!lacksNeededPort(task)) return Sockets.length === 0 && !mustListen(service, view.cluster());
+  // The release may have dropped an internal port, for which its node is about to stop waiting.
+  const isInternal = ![...declaredPorts(task).values()].some((port) => Closed.includes(port));
+  return isInternal && Ports.length > 0 && !hasWaited(task, usualStart_ms);
+}
+
+function notListeningProblem(of: JudgedService, affected: Task[], running: number, isFailing: boolean): Problem {
+  const [{ service }, task] = [of, affected[0]!];
+  const why = explainNotListening(task)!;
   const canUndo =
     service.UpdateStatus?.State === 'updating' &&
     !service.UpdateStatus.Restart &&
     service.PreviousSpec &&
-    awaitsPorts(late[0]!);
+    awaitsPorts(task);
+  const advice = listensOnlyElsewhere(task)
+    ? 'Make the program listen on 0.0.0.0: at its present address, clients outside its container cannot reach it.'
+    : "Unless it is still starting, make the program listen on 0.0.0.0 at that port, or correct the service's port. If the port is meant to be closed, or opens only once the old task has stopped, give the service the label shoal.listen=off.";
   return serviceProblem('not-listening', service, {
-    Severity: late.length === running.length && late.every(lacksNeededPort) ? 'error' : 'warning',
-    Message: `${new ServiceSlots(of).nameOf(late[0]!)} ${why.text}`,
-    Details: running.length > 1 ? `Affects ${late.length} of ${running.length} running tasks.` : '',
-    Remedy: `Unless it is still starting, make the program listen on 0.0.0.0 at that port, or correct the service's port. If the port is meant to be closed, or opens only once the old task has stopped, give the service the label shoal.listen=off.${canUndo ? ' To end the wait and roll back:' : ''}`,
+    Severity: isFailing ? 'error' : 'warning',
+    Message: `${new ServiceSlots(of).nameOf(task)} ${why.text}`,
+    Details: running > 1 ? `Affects ${affected.length} of ${running} running tasks.` : '',
+    Remedy: `${advice}${canUndo ? ' To end the wait and roll back:' : ''}`,
     Command: canUndo ? `shoal service rollback ${service.Spec?.Name}` : '',
-    Facts: { task: late[0]!.ID, ...why.reasons[0]!.Facts },
+    Facts: { task: task.ID, ...why.reasons[0]!.Facts },
   });
 }

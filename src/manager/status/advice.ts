@@ -45,7 +45,8 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'address-in-use': 'Another task has the address that it asks for.',
   'addresses-exhausted': 'The network has no address left.',
   'image-unavailable': 'Check the name of the image, and that the nodes may pull it.',
-  unhealthy: 'Fix the program or its health check. If it needs more time to start, raise --health-start-period.',
+  unhealthy:
+    'Fix the program or its health check. If it needs more time to start, raise --health-start-period. For an image without curl or wget, --no-healthcheck with --health-http lets the node make the request.',
   'hook-failed': 'Fix the post-start hook, or remove it.',
   'outside-change': 'Another program or a user on its node has stopped, killed or changed its container.',
   'out-of-memory': 'The kernel killed one of its processes for lack of memory.',

@@ -5,7 +5,6 @@ import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import { measureRollout, type Rollout } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Task } from '../../model/types.js';
 import { isUpdating } from '../reconcile/policy.js';
 import { adviceByReason } from './advice.js';
 import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
@@ -20,7 +19,7 @@ import {
   stateTimeOf,
 } from './service-slots.js';
 import { findShortages } from './shortages.js';
-import { healthCheckNotices, overdueProblem, stalledUpdateProblem } from './slow-starts.js';
+import { healthCheckNotices, lacksNode, overdueProblem, stalledUpdateProblem } from './slow-starts.js';
 import { explainFailure, failureRemedy, withTaskEvidence } from './task-failures.js';
 import { taskWarningProblem } from './task-warnings.js';
 import { pausedUpdateProblem, reportUpdate, rolledBackProblem } from './update-report.js';
@@ -95,10 +94,9 @@ function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgeme
     Shortages,
     Update: reportUpdate(slots),
   };
-  const isWaiting = (task: Task) => isTaskWanted(task) && task.Status?.State === 'pending' && task.Status.Err !== '';
-  const waiting = finalFailure ? [] : slots.all.map(([task]) => task).filter(isWaiting);
+  const waiting = finalFailure ? [] : slots.all.map(([task]) => task).filter((task) => lacksNode(slots, task));
   const problems = [
-    pausedUpdateProblem(service, health.Update),
+    pausedUpdateProblem(slots, health.Update),
     finalFailure ? finalProblem(slots, finalFailure) : failureProblem(slots, health),
     retriedStepProblem(slots, health.IsUp),
   ].filter((problem) => problem !== undefined);

@@ -1,3 +1,4 @@
+import { listenLabels } from '../../model/service/listen-labels.js';
 import type { Problem } from '../../model/status/report.js';
 import { explainNotListening } from '../../model/task/readiness.js';
 import { adviceByReason } from './advice.js';
@@ -26,7 +27,7 @@ export function rolloutProblems(slots: ServiceSlots, judgement: Judgement, lacks
     return rolloutCodes.includes(Code) || (task !== undefined && slots.hasPresentSpec(task));
   };
   const isOfPort = (code: string | undefined) => code === 'published-port-unavailable';
-  const blocked = [...view.list('Node')].filter(({ Description }) =>
+  const blocked = [...(service.Endpoint?.Ports.length ? view.list('Node') : [])].filter(({ Description }) =>
     Description?.Limitations.some(({ Code }) => isOfPort(Code)),
   );
   return [
@@ -37,8 +38,9 @@ export function rolloutProblems(slots: ServiceSlots, judgement: Judgement, lacks
 }
 
 /** A command may end before a closed port has become a problem. */
-export function closedPortWarning(slots: ServiceSlots, { problems }: Judgement): string | undefined {
-  if (problems.some(({ Code }) => Code === 'not-listening')) return undefined;
+export function closedPortWarning(slots: ServiceSlots, { problems, notices }: Judgement): string | undefined {
+  if ([...problems, ...notices].some(({ Code }) => Code === 'not-listening')) return undefined;
+  if (listenLabels.mode.read(slots.service.Spec?.Labels) === 'off') return undefined; // its nodes may not know yet
   for (const [task] of slots.all) {
     const why = explainNotListening(task);
     if (why && slots.hasPresentSpec(task)) return `${slots.nameOf(task)} ${why.text}. It may still be starting.`;

@@ -1,4 +1,5 @@
 import { abbreviatedList } from '../../model/node/node-names.js';
+import { hasReason } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Shortage } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
@@ -64,7 +65,7 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
   }
   if (State === 'pending' && Err !== '')
     return { State: 'waiting', Message: `waiting for a node: ${Err}`, Remedy: adviceFor(slots.view, present) };
-  if (State === 'starting' && Err !== '')
+  if (State === 'starting' && Err !== '' && !(failure && hasReason(present.Status, 'http-check-failed')))
     return { State: 'waiting', Message: `not started: it ${Err}`, Remedy: adviceFor(slots.view, present) };
   if (failure !== undefined) return failure;
   if (State === 'running')

@@ -1,3 +1,4 @@
+import { hasReason } from '../../model/reasons/reasons.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import type { Task } from '../../model/types.js';
 import { isUpdating } from '../reconcile/policy.js';
@@ -7,6 +8,12 @@ import { isTaskWanted, type ServiceSlots, type SlotHistory, stateTimeOf } from '
 
 /** Time enough to get an image, and to become healthy. */
 const start_ms_max = 10 * 60_000;
+
+/** Whether the task has no node, and says why. Waiting for another service is part of a start, unless it lasts. */
+export function lacksNode(slots: ServiceSlots, task: Task): boolean {
+  if (!isTaskWanted(task) || task.Status?.State !== 'pending' || task.Status.Err === '') return false;
+  return !(hasReason(task.Status, 'dependency') && slots.isWithin(task.CreatedAt, start_ms_max));
+}
 
 /** Whether the task is starting, and its last health check has failed. */
 export const failsHealthCheck = (task: Task): boolean =>

@@ -1,8 +1,9 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isSchedulable } from '../../model/node/availability.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { type ClusterSummary, type Problem, type StatusReport, worstFirst } from '../../model/status/report.js';
-import type { Node, Service, Task } from '../../model/types.js';
+import type { Cluster, Node, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
 import { flappingProblems } from './flapping-nodes.js';
@@ -26,6 +27,8 @@ export class StatusBoard {
     for (const { kind, id, before, after } of changes) {
       if (kind === 'Service') ids.add(id);
       else if (kind === 'Task') ids.add(((after ?? before) as Task).ServiceID);
+      else if (kind === 'Cluster' && !isDeepStrictEqual(labelsOf(before), labelsOf(after)))
+        for (const { ID } of this.#view.list('Service')) ids.add(ID);
       else if (kind === 'Node' && (before as Node)?.Status?.State !== (after as Node)?.Status?.State)
         for (const { ServiceID } of this.#view.tasksOfNode(id)) ids.add(ServiceID);
     }
@@ -89,6 +92,8 @@ export class StatusBoard {
     };
   }
 }
+
+const labelsOf = (cluster: Change['after']) => (cluster as Cluster | undefined)?.Spec?.Labels;
 
 /** See `FeatureStatus.refines`. */
 function withRefinements(problems: readonly Problem[]): Problem[] {

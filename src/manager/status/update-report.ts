@@ -66,17 +66,25 @@ function measureUpdate(slots: ServiceSlots): UpdateReport['Progress'] {
   return { Ready, Desired, Message: `${slots.nameOf(next)}: ${stepWords[State] ?? State}${place}${Err && `: ${Err}`}` };
 }
 
-export function pausedUpdateProblem(service: Service, update: UpdateReport | undefined): Problem | undefined {
+/** Whether the remembered tasks of the previous spec have all failed, or never ran. */
+function hasPreviousSpecFailed({ service, tasks }: ServiceSlots): boolean {
+  const previous = tasks.filter(({ SpecVersion }) => SpecVersion === service.PreviousSpecVersion);
+  return previous.some(hasTaskFailed) && previous.every((task) => hasTaskFailed(task) || !task.Status?.RunningAt);
+}
+
+export function pausedUpdateProblem(slots: ServiceSlots, update: UpdateReport | undefined): Problem | undefined {
+  const { service } = slots;
   if (update?.State !== 'paused' && update?.State !== 'rollback_paused') return undefined;
   const name = service.Spec?.Name;
   const isRollback = update.State === 'rollback_paused';
+  const canUndo = !isRollback && !hasPreviousSpecFailed(slots);
   const { Details, advice, Facts } = explainStop(service, update);
   return serviceProblem('update-paused', service, {
     Severity: update.IsByUser ? 'warning' : 'error',
     Message: `The ${isRollback ? 'rollback' : 'update'} of ${name} stopped half-way`,
     Details,
-    Remedy: `${advice}${update.IsByUser ? 'Continue it in the dashboard' : 'Update it to a version that works'}${isRollback ? '.' : ', or roll it back:'}`,
-    Command: isRollback ? '' : `shoal service rollback ${name}`,
+    Remedy: `${advice}${update.IsByUser ? 'Continue it in the dashboard' : 'Update it to a version that works'}${canUndo ? ', or roll it back:' : '.'}`,
+    Command: canUndo ? `shoal service rollback ${name}` : '',
     Facts: { state: update.State, ...Facts },
   });
 }

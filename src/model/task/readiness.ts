@@ -72,8 +72,9 @@ export function routesMovedFromOpenPort(service: Service, task: Task): TaskHttpP
 function describeNeed(task: Task, port: number): string {
   const isOnOtherAddress = hasSocketAt(task, port);
   const target = `port ${port}${isOnOtherAddress ? " of the container's own address" : ''}`;
-  if (task.Http?.Ports.some(({ Port }) => Port === port)) return `the route leads to ${target}`;
   const published = task.Spec?.EndpointPorts.find(({ TargetPort }) => TargetPort === port)?.PublishedPort;
+  if (task.Http?.Ports.some(({ Port }) => Port === port))
+    return `the route leads to ${target}${published && !isOnOtherAddress ? `, as does published port ${published}` : ''}`;
   if (published === undefined) return `earlier tasks listened on ${target}`;
   return `${published ? `published port ${published}` : 'a published port'} leads to ${target}`;
 }

@@ -13,7 +13,7 @@ import { runSeed } from './turns.js';
 const variablesOf = ({ config }: SimulatedContainer): Record<string, string | undefined> =>
   Object.fromEntries((config.Env ?? []).map((text) => text.split('=')));
 
-/** One service, `web`, whose environment says how it listens. */
+/** One service, `web`, whose environment says how it listens. With `EXIT` it ends with that code after 12 s. */
 class Owner extends ScriptedScenario {
   status = 200;
   /** The fewest tasks that were in rotation since the service was created. */
@@ -65,6 +65,10 @@ class Owner extends ScriptedScenario {
   async create(flags = ''): Promise<void> {
     await this.shoal(`service create --name web --no-resolve-image --stop-grace-period 1s -p 8080:80 ${flags} web:1`);
     const watch = () => {
+      for (const { engine } of this.hosts)
+        for (const one of engine.running())
+          if (variablesOf(one).EXIT && engine.age_ms(one.id) > 12_000)
+            engine.exit(one.id, Number(variablesOf(one).EXIT));
       this.check();
       this.world.after(100, watch);
     };
@@ -162,6 +166,99 @@ describe('a service without a health check', function () {
     assert.deepEqual([owner.service.UpdateStatus?.State, owner.fewestEndpoints], ['paused', 2]);
   });
 
+  for (const [flags, code, fewest] of [
+    ['--replicas 3', 0, 2],
+    ['--replicas 3', 1, 2],
+    ['--replicas 3 --update-order start-first', 1, 3],
+  ] as const) {
+    story(`fails a release that exits with ${code} before it listens, however often (${flags})`, async (owner) => {
+      await owner.create(flags);
+      for (const pause_s of [2, 8, 30]) {
+        await owner.update(`--env-add START=999 --env-add EXIT=${code}`, 1);
+        await owner.wait(pause_s);
+      }
+      assert.equal(owner.fewestEndpoints, fewest);
+      await owner.shoal('service rollback web');
+      assert.deepEqual([owner.endpoints.length, owner.problems], [3, '']);
+    });
+  }
+
+  story('is reported if it keeps exiting with 0 before it listens where its route leads', async (owner) => {
+    await owner.create('-e START=999 -e EXIT=0 -l shoal.http.host=web.test -l shoal.http.plain=serve --http-port 80');
+    await owner.wait(60);
+    assert.match(owner.problems, /ended with exit code 0/);
+  });
+
+  story('continues a repeated update once the crashing task listens', async (owner) => {
+    await owner.create('--replicas 3');
+    await owner.update('-d --env-add START=10');
+    await owner.wait(5);
+    for (const { engine } of owner.hosts)
+      for (const one of engine.running()) if (variablesOf(one).START) engine.exit(one.id, 1);
+    await owner.wait(2);
+    await owner.update('--env-add START=10');
+    assert.deepEqual([owner.fewestEndpoints, owner.endpoints.length], [2, 3]);
+  });
+
+  story('sends nothing to the replicas that a broken release adds', async (owner) => {
+    await owner.create('--update-order start-first --listen-timeout 70s');
+    await owner.update(`--replicas 3 ${loopback}`, 1);
+    await owner.wait(60);
+    assert.deepEqual([owner.endpoints.length, owner.hasRoutedToClosedPort], [1, false]);
+  });
+
+  story('is starting, and has no problem, while it takes as long to listen as the time before', async (owner) => {
+    await owner.create('-e START=40');
+    await owner.wait(45);
+    await owner.update('-d --env-add START=999');
+    await owner.wait(10);
+    assert.match(await owner.shoal('status'), /not web \(starting\)/);
+    await owner.wait(30);
+    assert.match(await owner.shoal('status'), /not web \(starting\).*note: web.1 listens on no TCP port/s);
+    await owner.wait(20);
+    assert.match(await owner.shoal('status', 1), /error: web.1 listens on no TCP port/);
+  });
+
+  story('is not told to roll back to a version that has never worked', async (owner) => {
+    await owner.create('-d -e START=999 -e EXIT=1 --update-monitor 20s');
+    await owner.wait(48);
+    await owner.update('--env-add EXIT=2', 1);
+    assert.match(await owner.shoal('status', 1), /stopped half-way.*Update it to a version that works\.\n/s);
+  });
+
+  story('is down, and not told to switch the check off, if it listens only on loopback', async (owner) => {
+    await owner.create('-e ADDRESS=127.0.0.1');
+    await owner.wait(30);
+    const status = await owner.shoal('status', 1);
+    assert.match(status, /not web \(failing\).*Make the program listen on 0.0.0.0:/s);
+    assert.doesNotMatch(status, /listen=off/);
+  });
+
+  story('with an HTTP check that never passes stays failing between its restarts', async (owner) => {
+    owner.status = 500;
+    await owner.create('-d --health-http /up --health-interval 3s');
+    await owner.wait(15);
+    for (let count = 0; count < 10; count++) {
+      await owner.wait(2);
+      assert.match(owner.problems, /^error: web.1 failed/);
+    }
+  });
+
+  story('lets no client wait for a start with a hold of 0s', async (owner) => {
+    await owner.create('-e START=20 --connection-hold 0s');
+    assert.ok(!owner.hosts[1]!.kernelRoutes[0]!.HoldsClients);
+  });
+
+  story('with an HTTP check passes it once the port of its route is corrected', async (owner) => {
+    await owner.create(
+      '-d --no-healthcheck --health-http /up -l shoal.http.host=web.test --http-plain serve --http-port 81',
+    );
+    await owner.wait(5);
+    const [{ ID } = { ID: '' }] = owner.tasks;
+    await owner.update('--http-port 80');
+    assert.ok(owner.view.get('Task', ID)?.Status?.RunningAt);
+  });
+
   story('lets clients wait for the first 10 s of a start, as for a task that refuses them', async (owner) => {
     await owner.create('-e START=20');
     const isHeld = () => Boolean(owner.hosts[1]!.kernelRoutes[0]!.HoldsClients);
@@ -256,7 +353,7 @@ describe('a service without a health check', function () {
     const [{ ID } = { ID: '' }] = owner.tasks;
     await owner.wait(25);
     assert.match(owner.problems, /^warning: web.1 listens on no TCP port/);
-    await owner.update('--label-add shoal.listen=off');
+    assert.doesNotMatch(await owner.update('--label-add shoal.listen=off'), /warning/);
     assert.deepEqual([owner.problems, owner.endpoints], ['', [ID]]);
   });
 
