@@ -32,7 +32,9 @@ export const readinessStatus: FeatureStatus = {
     const dueAt_ms = ({ Status }: Task) => Date.parse(Status!.RunningAt) + start_ms;
     const late = closed.filter((task) => hasWaited(task, lateListening_ms));
     const faulty = late.filter((task) => isOnWrongAddress(task) || !(dueAt_ms(task) > now_ms || mayBeUnused(of, task)));
-    const isDown = running.every((task) => lacksNeededPort(task) || listensOnlyElsewhere(task));
+    const isDown = running.every(
+      (task) => listensOnlyElsewhere(task) || (lacksNeededPort(task) && !servesDeclaredPorts(task)),
+    );
     const isFailing = isDown && faulty.length === running.length;
     const shown = faulty.length > 0 ? faulty : late;
     const problems = shown.length > 0 ? [notListeningProblem(of, shown, running.length, isFailing)] : [];
@@ -61,14 +63,17 @@ function timeToListen_ms({ Status, Readiness }: Task): number {
 const isOnWrongAddress = (task: Task) => task.Status?.Listening?.Closed.some((port) => hasSocketAt(task, port));
 const listensOnlyElsewhere = (task: Task) => isOnWrongAddress(task) && task.Status!.Listening!.Ports.length === 0;
 
+const isDeclaredPortClosed = (task: Task) =>
+  [...declaredPorts(task).values()].some((port) => task.Status?.Listening?.Closed.includes(port));
+const servesDeclaredPorts = (task: Task) => declaredPorts(task).size > 0 && !isDeclaredPortClosed(task);
+
 /** Whether the service may work without the closed ports. */
 function mayBeUnused({ view, service }: JudgedService, task: Task): boolean {
-  const { Closed, Ports, Sockets } = task.Status!.Listening!;
+  const { Ports, Sockets } = task.Status!.Listening!;
   // Clusters from before this check keep a clean status for a service that only publishes a port.
   if (!lacksNeededPort(task)) return Sockets.length === 0 && !mustListen(service, view.cluster());
   // The release may have dropped an internal port, for which its node is about to stop waiting.
-  const isInternal = ![...declaredPorts(task).values()].some((port) => Closed.includes(port));
-  return isInternal && Ports.length > 0 && !hasWaited(task, usualStart_ms);
+  return !isDeclaredPortClosed(task) && Ports.length > 0 && !hasWaited(task, usualStart_ms);
 }
 
 function notListeningProblem(of: JudgedService, affected: Task[], running: number, isFailing: boolean): Problem {

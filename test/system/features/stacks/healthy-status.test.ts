@@ -26,12 +26,13 @@ describe('the status of a stack that may be healthy', () => {
   });
 
   it('has no problem while a node still waits for an internal port that a release has dropped', async () => {
-    await cluster.deploy('1');
+    await cluster.deploy('1', 'ports: ["8080:80"]');
     cluster.report({ State: 'running', Listening: { Ports: [80, 9229] } });
-    await cluster.deploy('2', '', 2);
+    await cluster.deploy('2', 'ports: ["8080:80"]', 2);
     const Listening = { Ports: [80], Awaited: [9229], Closed: [9229], Sockets: ['0.0.0.0:80'] };
     cluster.report({ State: 'running', Listening: { ...Listening, WaitedMilliseconds: 25_000 } });
     assert.deepEqual(await problems(), []);
+    assert.match((await cluster.shoal('status')).out, /1 of 1 are up/);
     cluster.report({ State: 'running', Listening: { ...Listening, WaitedMilliseconds: 60_000 } });
     assert.deepEqual(await problems(), ['not-listening']);
   });
