@@ -84,5 +84,8 @@ class OutcomeController implements Controller {
 function openEntries(view: View, now_ms: number): Deployment[] {
   const all = [...view.list('Deployment')].sort((a, b) => a.Number - b.Number);
   const latest = new Map(all.filter((one) => !isImageUpdate(one)).map((one) => [stackOf(one), one]));
-  return [...latest.values(), ...all.filter(isImageUpdate)].filter((one) => isOutcomeOpen(one, now_ms));
+  // An image that is tried again gets an entry of its own.
+  const imagesOf = (one: Deployment) => one.Steps.map(({ Name, Image }) => `${Name} ${Image}`).join();
+  const imageUpdates = new Map(all.filter(isImageUpdate).map((one) => [imagesOf(one), one]));
+  return [...latest.values(), ...imageUpdates.values()].filter((one) => isOutcomeOpen(one, now_ms));
 }

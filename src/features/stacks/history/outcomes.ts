@@ -25,7 +25,7 @@ const isUndecided = (entry: Deployment) => ['pending', 'unknown'].includes(outco
 export function isOutcomeOpen(entry: Deployment, now_ms: number): boolean {
   if (entry.Outcome === null) return false;
   if (entry.Outcome.State === 'succeeded') return now_ms - Date.parse(entry.CreatedAt) < probation_ms;
-  return isUndecided(entry) || !isImageUpdate(entry);
+  return entry.Outcome.State !== 'superseded' || !isImageUpdate(entry);
 }
 
 /** The specs that decide an outcome: as for the waiting command, also those that a deployment left unchanged. */
@@ -40,14 +40,20 @@ export function judgeDeployment(
   entry: Deployment,
   now_ms: number,
 ): { outcome: DeploymentOutcome; changesAt_ms: number | undefined } {
-  const findings = judgedSpecsOf(entry).map((spec): Finding => {
-    const finding = judgeRecordedSpec(view, entry, spec, now_ms);
-    if (!isNotWorking(finding) || !entry.AlreadyBroken.includes(spec.Name)) return finding;
-    return { ...finding, state: 'unknown', message: `${spec.Name} had already stopped working` };
+  const judged = judgedSpecsOf(entry).map((spec) => [spec.Name, judgeRecordedSpec(view, entry, spec, now_ms)] as const);
+  const anyWorks = judged.some(([, { state }]) => state === 'succeeded');
+  const findings = judged.map(([name, finding]): Finding => {
+    // It may wait for months, while the releases of the other services work.
+    if (finding.isUnplaced && anyWorks) return { ...finding, state: 'unknown', message: `${name} waits for a node` };
+    if (!isNotWorking(finding) || !entry.AlreadyBroken.includes(name)) return finding;
+    return { ...finding, state: 'unknown', message: `${name} had already stopped working` };
   });
   const [worst] = findings.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
   const { state: State = 'succeeded', message: Message = '' } = worst ?? {};
-  const isNews = State !== outcomeStateOf(entry) && (isUndecided(entry) || State === 'failed' || State === 'succeeded');
+  const hasRecovered = outcomeStateOf(entry) === 'failed' && State === 'unknown' && worst?.isUnplaced;
+  const isNews =
+    State !== outcomeStateOf(entry) &&
+    (isUndecided(entry) || hasRecovered || State === 'failed' || State === 'succeeded');
   return {
     outcome: isNews ? { State, Message } : entry.Outcome!,
     changesAt_ms: earliestOf(findings.flatMap(({ changesAt_ms }) => changesAt_ms ?? [])),
@@ -98,13 +104,11 @@ function judgeRecordedSpec(view: View, entry: Deployment, spec: ServiceSpec, now
       };
     return { state: 'superseded', message: `${spec.Name} was changed in another way` };
   }
-  const finding: Finding = scheduleOf(service)
+  const finding = scheduleOf(service)
     ? judgeRuns(of, entry)
     : isIdleAndUntried(service)
       ? untried(service)
       : judgeSpec(of);
-  // It may wait for months, while the releases of the stack's other services work.
-  if (finding.isUnplaced) return { state: 'unknown', message: `${spec.Name} waits for a node` };
   // Image updates and deployments are not blamed for each other.
   const isOthersFault = isImageUpdate(entry) ? !isOwnImageUpdate(service) : !hasImage;
   return finding.state === 'failed' && isOthersFault ? { ...finding, state: 'pending', message: '' } : finding;

@@ -1,10 +1,11 @@
+import { judgeService } from '../../../manager/status/judge-service.js';
 import { judgeSpec } from '../../../manager/status/spec-outcome.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { rollbackTargetLabel } from '../../../model/service/rollback-target-label.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
-import type { Deployment } from '../../../model/types.js';
+import type { Deployment, DeployStep } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { contentsDiffer, servicesChangedSince } from './differences.js';
 import { deploymentsOf } from './entries.js';
@@ -32,12 +33,15 @@ const hasFailed = (entry: Deployment) => outcomeStateOf(entry) === 'failed';
 export const lastWorking = (candidates: readonly Deployment[]): Deployment | undefined =>
   candidates.find(mayHaveWorked) ?? candidates.find((one) => !hasFailed(one));
 
+const isImageInUse = (view: View, { Name, Image }: DeployStep) =>
+  view.byName('Service', Name)?.Spec?.TaskTemplate?.ContainerSpec?.Image === Image;
+
 /** The services that still have the image of an automatic update that has failed. `entries`: of one stack. */
 export function servicesWithFailedImage(view: View, entries: readonly Deployment[]): string[] {
   return entries
     .filter((one) => isImageUpdate(one) && hasFailed(one))
     .flatMap(({ Steps }) => Steps)
-    .filter(({ Name, Image }) => view.byName('Service', Name)?.Spec?.TaskTemplate?.ContainerSpec?.Image === Image)
+    .filter((step) => isImageInUse(view, step))
     .map(({ Name }) => Name);
 }
 
@@ -45,13 +49,25 @@ export function servicesWithFailedImage(view: View, entries: readonly Deployment
 function findLaterFailure(view: View, entries: readonly Deployment[], now_ms: number) {
   const since = entries.slice(entries.findLastIndex((one) => !isImageUpdate(one)));
   if (!mayHaveWorked(since[0]!)) return undefined;
-  const target = since.findLast(mayHaveWorked)!;
-  const isBroken = (name: string) => {
-    const service = view.byName('Service', name);
-    return service !== undefined && !scheduleOf(service) && judgeSpec({ view, service, now_ms }).state !== 'succeeded';
-  };
-  const names = [...servicesWithFailedImage(view, since), ...servicesChangedSince(view, target).filter(isBroken)];
-  return names.length > 0 ? { target, names: [...new Set(names)] } : undefined;
+  const withFailedImage = servicesWithFailedImage(view, since);
+  const failedAt = since.findIndex((one) => servicesWithFailedImage(view, [one]).length > 0);
+  // A rollback to an image update restores its images, which must downgrade no service that works.
+  const downgradesNoOther = (one: Deployment) =>
+    !isImageUpdate(one) || one.Steps.every((step) => withFailedImage.includes(step.Name) || isImageInUse(view, step));
+  const target = since
+    .slice(0, failedAt < 0 ? undefined : failedAt)
+    .filter(mayHaveWorked)
+    .findLast(downgradesNoOther)!;
+  const changed = servicesChangedSince(view, target).filter((name) => isBroken(view, name, now_ms));
+  const names = [...new Set([...withFailedImage, ...changed])];
+  return names.length > 0 ? { target, names } : undefined;
+}
+
+function isBroken(view: View, name: string, now_ms: number): boolean {
+  const service = view.byName('Service', name);
+  if (service === undefined || scheduleOf(service)) return false;
+  const { state } = judgeSpec({ view, service, now_ms });
+  return state === 'failed' || (state === 'pending' && judgeService({ view, service, now_ms }).problems.length > 0);
 }
 
 /** The deployment with this number, or for 0 the default one. Throws `ShoalError` if there is none. */

@@ -77,15 +77,52 @@ describe('a rollback', () => {
         );
       assert.match(await rollBack(), /Deployment 3 was not seen to work.*shop_worker waits for a node/);
       assert.equal(cluster.buildOf(cluster.store.byName('Service', 'shop_web')!.Spec), '3');
+      const outcomes = [];
+      for (const isBroken of [true, false]) {
+        cluster.isBroken = () => isBroken;
+        if (isBroken) cluster.report({ State: 'failed' });
+        cluster.pass(90);
+        outcomes.push((await cluster.history()).at(-1));
+      }
+      assert.deepEqual(outcomes, ['failed', 'unknown']);
     });
 
-    for (const [tag, expected] of [
-      ['bad', '2'],
-      ['fine', '1'],
+    it('undoes the failed image update of one service, and keeps the later ones of another', async () => {
+      const following = (tag: string) =>
+        `{image: "${cluster.push(tag)}", deploy: {labels: {shoal.image.follow: patch}}}`;
+      await cluster.change(
+        `${cluster.deployment(`services: {web: ${following('1.0.0')}, db: ${following('2.0.0')}}`)} -d`,
+      );
+      for (const tag of ['2.0.1', '1.0.1']) cluster.release(tag);
+      cluster.isBroken = (image) => image.includes(':1.0.1');
+      cluster.report({ State: 'failed' });
+      cluster.pass(90);
+      cluster.push('2.0.2');
+      cluster.ask();
+      cluster.pass(60);
+      await rollBack();
+      const builds = ['shop_web', 'shop_db'].map((name) =>
+        cluster.buildOf(cluster.store.byName('Service', name)!.Spec),
+      );
+      assert.deepEqual(builds, ['1.0.0', '2.0.2']);
+    });
+
+    it('skips a deployment whose only service has never had a node', async () => {
+      await cluster.deploy('good');
+      const typo = 'services: {site: {image: site, deploy: {placement: {constraints: [node.labels.zone==typo]}}}}';
+      await cluster.change(`${cluster.deployment(typo)} -d --prune`, 60);
+      await cluster.deploy('bad');
+      assert.match(await rollBack('--dry-run'), /to deployment 1\n/);
+    });
+
+    for (const [tag, seconds, expected] of [
+      ['bad', 30, '2'],
+      ['fine', 30, '1'],
+      ['fresh', 2, '1'],
     ] as const) {
       it(`goes to deployment ${expected} of 2 after a ${tag} update that the history does not record`, async () => {
         await deployAll('1', '2');
-        await cluster.change(`service update -d --image ${cluster.push(tag)} shop_web`);
+        await cluster.change(`service update -d --image ${cluster.push(tag)} shop_web`, seconds);
         await rollBack();
         assert.equal(cluster.build, expected);
       });
@@ -186,6 +223,17 @@ describe('a rollback', () => {
         assert.equal(cluster.build, expected);
       });
     }
+
+    it('keeps one that has recovered', async () => {
+      cluster.isBroken = () => true;
+      cluster.report({ State: 'failed' });
+      cluster.pass(90);
+      assert.equal((await cluster.history()).at(-1), 'failed');
+      cluster.isBroken = () => false;
+      cluster.pass(90);
+      await rollBack();
+      assert.deepEqual([(await cluster.history())[3], cluster.build], ['succeeded', '1.2.0']);
+    });
 
     it('restores the image of the update that --to names', async () => {
       assert.match(await rollBack('--to 3'), /Image of shop_web: \S+:1.2.0 -> \S+:1.1.0\n/);
