@@ -8,11 +8,13 @@ import { isTaskWanted, type ServiceSlots, type SlotHistory, stateTimeOf } from '
 
 /** Time enough to get an image, and to become healthy. */
 const start_ms_max = 10 * 60_000;
+/** Time enough for a usual migration, or for a database to start. */
+const dependency_ms_max = 2 * 60_000;
 
 /** Whether the task has no node, and says why. Waiting for another service is part of a start, unless it lasts. */
 export function lacksNode(slots: ServiceSlots, task: Task): boolean {
   if (!isTaskWanted(task) || task.Status?.State !== 'pending' || task.Status.Err === '') return false;
-  return !(hasReason(task.Status, 'dependency') && slots.isWithin(task.CreatedAt, start_ms_max));
+  return !(hasReason(task.Status, 'dependency') && slots.isWithin(task.CreatedAt, dependency_ms_max));
 }
 
 /** Whether the task is starting, and its last health check has failed. */

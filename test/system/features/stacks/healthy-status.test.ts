@@ -15,13 +15,13 @@ describe('the status of a stack that may be healthy', () => {
     return Problems.filter(({ Facts }) => (Facts.service ?? Facts.services) === 'shop_web').map(({ Code }) => Code);
   }
 
-  it('has no problem while a service waits for a job, unless that lasts ten minutes', async () => {
+  it('has no problem while a service waits for a job, unless that lasts two minutes', async () => {
     const web = 'web: {image: web, depends_on: {migrate: {condition: service_completed_successfully}}}';
     const migrate = 'migrate: {image: migrate, deploy: {placement: {constraints: [node.hostname==later]}}}';
     const file = `services: {${migrate}, ${web}}`;
     await cluster.change(`${cluster.deployment(file)} -d`, 60);
     assert.deepEqual(await problems(), []);
-    cluster.pass(600);
+    cluster.pass(70);
     assert.deepEqual(await problems(), ['tasks-waiting']);
   });
 
