@@ -15,7 +15,6 @@ const matching = new RegExp(
 
 /** Whose texts they read, which have no codes. */
 const readersOfOthers: Readonly<Record<string, string>> = {
-  'api/engine/registry-lookups.ts': 'the engine',
   'api/volumes/engine-usage.ts': 'the engine',
   'cli/swarm/init.ts': "Docker's Swarm mode",
   'compose/document.ts': 'the parser of YAML',
@@ -27,6 +26,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'features/volume-data/restic/program/check-job.ts': 'restic',
   'features/volume-data/restic/restic-machine.ts': 'the engine',
   'manager/event-store/redis-event-store.ts': 'Redis',
+  'model/service/registry-failure.ts': 'the engine',
   'network/tools/iptables.ts': 'iptables',
   'worker/disk-watch.ts': 'the engine',
   'worker/engine/docker-engine.ts': 'the engine',
