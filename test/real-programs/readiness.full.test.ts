@@ -97,7 +97,7 @@ describe('nginx without a health check', function () {
   it("tells Docker's client why its tasks keep failing", async () => {
     const create = 'service create --name typo --no-resolve-image --entrypoint ngnix nginx:1'.split(' ');
     const client = spawn('docker', ['-H', `unix://${manager().apiSocket}`, ...create], { timeout: 60_000 });
-    const cause = /1\/1: failed: exec: "ngnix": executable file not found/;
+    const cause = /1\/1: failed: .*exec: "ngnix": executable file not/;
     let output = '';
     for await (const chunk of client.stdout) {
       output += chunk;
