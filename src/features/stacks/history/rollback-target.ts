@@ -57,7 +57,8 @@ function findLaterFailure(view: View, entries: readonly Deployment[], now_ms: nu
   const target = since
     .slice(0, failedAt < 0 ? undefined : failedAt)
     .filter(mayHaveWorked)
-    .findLast(downgradesNoOther)!;
+    .findLast(downgradesNoOther);
+  if (target === undefined) return undefined; // a stack of Docker's client has only image updates
   const changed = servicesChangedSince(view, target).filter((name) => isBroken(view, name, now_ms));
   const names = [...new Set([...withFailedImage, ...changed])];
   return names.length > 0 ? { target, names } : undefined;

@@ -62,7 +62,8 @@ describe('a rollback', () => {
         await breakWorker();
         for (const tag of ['2', 'bad1', '3', 'bad2']) await release(tag);
         assert.deepEqual(await cluster.history(), ['succeeded', 'unknown', 'failed', 'unknown', 'failed']);
-        assert.match(await rollBack(), /unknown \(shop_worker (had already stopped working|waits for a node)\)/);
+        const why = cause === 'crashes' ? 'had already stopped working' : 'waits for a node';
+        assert.match(await rollBack(), new RegExp(`unknown \\(shop_worker ${why}\\)`));
         assert.equal(cluster.buildOf(cluster.store.byName('Service', 'shop_web')!.Spec), '3');
       });
     }
@@ -223,6 +224,14 @@ describe('a rollback', () => {
         assert.equal(cluster.build, expected);
       });
     }
+
+    it('is refused if the history has nothing else, and the service has another image by now', async () => {
+      const ofUsers = [...cluster.store.list('Deployment')].filter(({ Author }) => Author?.Kind !== 'automatic');
+      const Operations = ofUsers.map(({ ID }) => ({ Action: 'remove', Kind: 'Deployment', ID }));
+      cluster.api.backend.commit({ Operations });
+      await cluster.change(`service update -d --image ${cluster.push('2.0.0')} shop_web`);
+      assert.match((await cluster.shoal('stack rollback shop')).err, /has no earlier deployment/);
+    });
 
     it('keeps one that has recovered', async () => {
       cluster.isBroken = () => true;
