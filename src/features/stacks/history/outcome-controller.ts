@@ -34,8 +34,11 @@ class OutcomeController implements Controller {
       this.#watched.delete(stackOf(object as Deployment));
       return true;
     }
-    if (kind === 'Node' && !isDeepStrictEqual(failingHostsOf(before as Node), failingHostsOf(after as Node))) {
-      this.#watched.clear();
+    if (kind === 'Node') {
+      const hosts = [failingHostsOf(before as Node), failingHostsOf(after as Node)];
+      if (isDeepStrictEqual(hosts[0], hosts[1])) return false;
+      const services = hosts.flat().flatMap(({ ServiceID }) => view.get('Service', ServiceID) ?? []);
+      for (const service of services) this.#watched.delete(stackOf(service));
       return true;
     }
     if (this.#watched.size === 0 || (kind !== 'Task' && kind !== 'Service')) return false;
