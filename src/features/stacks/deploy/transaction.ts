@@ -10,7 +10,7 @@ import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../
 import { fail } from '../../../model/validate/check.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import type { View } from '../../../store/view.js';
-import { recordDeployment } from '../history/deployments.js';
+import { recordAsFound, recordDeployment } from '../history/deployments.js';
 import { deploymentsOf } from '../history/entries.js';
 import { sizeRefusal } from '../limits.js';
 import { decideSteps, type WantedStack } from './decide.js';
@@ -49,6 +49,7 @@ export async function transact(
     if (applied !== undefined && !isDryRun(context)) return complete('DeployResult', applied);
     const wanted = wantedIn(view);
     rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted.restoredImages);
+    const asFound = recordAsFound(rehearsal, stack);
     const decided = await decideSteps(rehearsal, stack, wanted);
     const Fingerprint = fingerprintOf(decided.steps);
     if (agreed !== '' && agreed !== Fingerprint)
@@ -62,7 +63,7 @@ export async function transact(
     let operations: OperationInit[] = [];
     if (decided.steps.some(({ Action }) => Action !== 'none')) {
       const entry = recordDeployment(rehearsal, stack, { ...result, RequestID, Author });
-      operations = asOneTransaction([...decided.operations, ...entry.operations]);
+      operations = asOneTransaction([...asFound, ...decided.operations, ...entry.operations]);
       checkDeploymentSize(stack, encodeTransaction({ Operations: operations }).length + envelope_bytes);
       result.Number = entry.number;
     }

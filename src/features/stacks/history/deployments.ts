@@ -10,6 +10,21 @@ import { finalOutcome, findAlreadyBroken } from './outcomes.js';
 import { lastWorking, rollbackCandidates, userDeploymentsOf } from './rollback-target.js';
 import { isImageUpdate } from './summary.js';
 
+/**
+ * Records a stack that has no history as it was found, so that its first deployment can be rolled back too.
+ * Call it before the steps: they remove the versions of secrets and configs that no entry names.
+ */
+export function recordAsFound(rehearsal: Rehearsal, stack: string): OperationInit[] {
+  const { before, api } = rehearsal;
+  if (!isEnabled('stack-history', before.cluster()) || userDeploymentsOf(before, stack).length > 0) return [];
+  if (objectsOfStack(before, 'Service', stack).length === 0) return [];
+  const entry = newEntry(before, stack, api.random, { Content: contentOf(before, stack) });
+  const Deployment = { ...entry, Outcome: finalOutcome(before, entry, api.clock.now()) };
+  const operations: OperationInit[] = [{ Action: 'create', ID: entry.ID, Deployment }];
+  rehearsal.apply(operations);
+  return operations;
+}
+
 /** Records the stack as the rehearsal has left it. The number is 0 where the cluster keeps no history yet. */
 export function recordDeployment(
   rehearsal: Rehearsal,
@@ -23,14 +38,10 @@ export function recordDeployment(
     rehearsal.apply([operation]);
     operations.push(operation);
   };
-  const create = (Deployment: Deployment) => write({ Action: 'create', ID: Deployment.ID, Deployment });
-  const closed = (entry: Deployment) => ({ ...entry, Outcome: finalOutcome(before, entry, api.clock.now()) });
-  const last = userDeploymentsOf(store, stack).at(-1);
+  const last = userDeploymentsOf(before, stack).at(-1);
   // In this transaction, since the services that tell the outcome change with it.
-  if (last?.Outcome) write(updateIfUnchanged('Deployment', closed(last)));
-  // So that the first deployment of a stack that is there already can be rolled back too.
-  if (last === undefined && objectsOfStack(before, 'Service', stack).length > 0)
-    create(closed(newEntry(store, stack, api.random, { Content: contentOf(before, stack) })));
+  if (last?.Outcome)
+    write(updateIfUnchanged('Deployment', { ...last, Outcome: finalOutcome(before, last, api.clock.now()) }));
   const steps = Steps.map((step) => ({ ...step, Changes: [] }));
   const previous = userDeploymentsOf(store, stack).at(-1); // with the outcome just written
   const AlreadyBroken = previous?.Author ? findAlreadyBroken(before, previous, Steps, api.clock.now()) : [];
@@ -40,7 +51,7 @@ export function recordDeployment(
     Steps: steps,
     Content: contentOf(store, stack),
   });
-  create(entry);
+  write({ Action: 'create', ID: entry.ID, Deployment: entry });
   return { number: entry.Number, operations: [...operations, ...expiredDeployments(store, stack).map(removeEntry)] };
 }
 

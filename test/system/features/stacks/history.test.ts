@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { VisibleView } from '../../../../src/api/access/visible-view.js';
 import { createStackHistoryController } from '../../../../src/features/stacks/controller.js';
 import { shownHistory } from '../../../../src/features/stacks/history/deployments.js';
@@ -256,6 +257,16 @@ describe('the history of a stack', () => {
     assert.deepEqual([tag(), (await history()).err], ['web:2', '']);
     await deployer.rollBack();
     assert.equal(tag(), 'web:1');
+  });
+
+  it('keeps a secret of the stack that another client left, also if no service uses it', async () => {
+    const label = '--label=com.docker.stack.namespace=shop';
+    deployer.write({ key: 'old' });
+    await shoal('service', 'create', '-d', '--name=shop_web', label, 'web:1');
+    assert.equal((await shoal('secret', 'create', label, 'shop_key', join(cluster.api.folder, 'key'))).code, 0);
+    await deployKey('new');
+    await deployer.rollBack();
+    assert.equal(String(cluster.store.byName('Secret', 'shop_key')?.Spec?.Data), 'old');
   });
 
   it('has nothing to go back to after one deployment, and goes with the last object of the stack', async () => {
