@@ -1,10 +1,34 @@
 import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import type { StatusReport } from '../../src/model/status/report.js';
+import type { Problem, StatusReport } from '../../src/model/status/report.js';
 import { eventually } from '../helpers/eventually.js';
+import { onHost } from '../helpers/host-firewalls.js';
 import { api, formCluster, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
+
+/** Waits for the problem, and returns the command that it suggests. */
+async function suggestedFor(at: Host, code: string): Promise<string> {
+  let problem: Problem | undefined;
+  await eventually(async () => {
+    const { body } = await api<Partial<StatusReport>>(at, 'GET', '/shoal/status');
+    problem = body.Problems?.find(({ Code }) => Code === code);
+    return problem ? undefined : JSON.stringify(body);
+  });
+  return problem!.Command;
+}
+
+describe('a node with less free disk space than its limit', function () {
+  this.timeout(120_000);
+  const lab = useTestLab(1, { daemonFlags: ['--min-free-disk', '100t'] });
+
+  it('suggests a command that shows what the engine stores', async () => {
+    const host = lab().hosts[0]!;
+    await formCluster(lab(), 1);
+    const command = await suggestedFor(host, 'node-disk-low');
+    assert.match(await onHost(host, `DOCKER_HOST=unix://${host.engineSocket} ${command}`), /^Images +[1-9]/m);
+  });
+});
 
 describe('one of three managers with a full disk', function () {
   this.timeout(240_000);
@@ -31,11 +55,6 @@ describe('one of three managers with a full disk', function () {
       Data: Buffer.alloc(20_000, 'x').toString('base64'),
     });
   const untilCreated = (at: Host) => eventually(async () => (await createConfig(at)).body.message);
-  const untilProblem = (at: Host, code: string) =>
-    eventually(async () => {
-      const { body } = await api<Partial<StatusReport>>(at, 'GET', '/shoal/status');
-      return body.Problems?.some(({ Code }) => Code === code) ? undefined : JSON.stringify(body);
-    });
 
   for (const role of ['follower', 'leader']) {
     it(`as the ${role}: answers reads with the latest changes, names the disk, gets tasks, and goes on when there is room`, async () => {
@@ -44,7 +63,8 @@ describe('one of three managers with a full disk', function () {
       const other = hosts().find((host) => host !== full)!;
       await full.exec(['sh', '-c', `cat /dev/zero >${stateOf(full)}/filler`]);
       await untilCreated(other);
-      await untilProblem(full, 'manager-disk-full');
+      const showsFullDisk = new RegExp(`100% ${stateOf(full)}$`, 'm');
+      assert.match(await onHost(full, await suggestedFor(full, 'manager-disk-full')), showsFullDisk);
 
       for (let round = 0; round < 3; round++) {
         await untilCreated(other);
@@ -68,7 +88,7 @@ describe('one of three managers with a full disk', function () {
         return status === 503 ? 'no leader' : undefined;
       });
       await converged(other, role, 1);
-      await untilProblem(other, 'node-disk-low');
+      assert.match(await onHost(full, await suggestedFor(other, 'node-disk-low')), showsFullDisk);
 
       await full.exec(['rm', `${stateOf(full)}/filler`]);
       await untilCreated(full);

@@ -166,6 +166,12 @@ describe('common mistakes, all in one cluster', function () {
     assert.deepEqual((await report()).Problems.filter(isAbout('low-limit')), []);
   });
 
+  it('suggest flags that replace a failing health check command with a request by the node', async () => {
+    const [, flags] = /(--no-healthcheck with --health-http)/.exec(naming('slow-check', await statusTexts())) ?? [];
+    await must(`service update ${flags?.replace(' with', '')} / slow-check`);
+    assert.deepEqual((await report()).Problems.filter(isAbout('slow-check')), []);
+  });
+
   it('are named when an update rolls back, until the suggested command dismisses that', async () => {
     const flags =
       '--update-failure-action rollback --update-order start-first --update-monitor 1m --entrypoint "cat /settings"';
