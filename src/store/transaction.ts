@@ -2,9 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import * as features from '../features/claims.js';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
 import { isEnabled } from '../model/feature-level.js';
+import { isUnexplainedLoss } from '../model/node/mass-silence.js';
 import { withReturn } from '../model/node/probation.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
-import type { Operation, Service, Transaction } from '../model/types.js';
+import type { Node, Operation, Service, Transaction } from '../model/types.js';
 import type { FeatureClaims } from './feature-claims.js';
 import { checkFileUnused } from './files-in-use.js';
 import { type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
@@ -167,8 +168,9 @@ function withObservedFields(
     return { ...(object as ObjectTypes['Task']), Status, CreatedIndex };
   }
   if (kind === 'Node') {
-    const { Description, Status, Number: number, Returns } = before as ObjectTypes['Node'];
-    return { ...(object as ObjectTypes['Node']), Description, Status, Number: number, ...(Returns && { Returns }) };
+    const { Description, Status, Number: number, Returns, SilentAt } = before as ObjectTypes['Node'];
+    const outages = { ...(Returns && { Returns }), ...(SilentAt !== undefined && { SilentAt }) };
+    return { ...(object as ObjectTypes['Node']), Description, Status, Number: number, ...outages };
   }
   if (kind === 'Network')
     return { ...(object as ObjectTypes['Network']), Number: (before as ObjectTypes['Network']).Number };
@@ -219,13 +221,20 @@ function observe(staged: StagedChanges, index: number, time: string, { kind, id,
   } else if (kind === 'Node') {
     const was = before as ObjectTypes['Node'];
     const is = mergeNodeReport(was, object as ObjectTypes['Node'], index);
-    const isBack = was.Status?.State === 'down' && is?.Status?.State === 'ready';
-    after =
-      isBack && isEnabled('node-returns', clusterOf(staged)) ? { ...is, Returns: withReturn(was.Returns, time) } : is;
+    after = is && withOutage(staged, was, is, time);
   } else {
     reject('invalid-argument', `observe: a ${kind} has no observed fields`);
   }
   if (after !== undefined) staged.put(kind, after);
+}
+
+/** Records that the node has gone down, or is back. */
+function withOutage(staged: StagedChanges, was: Node, is: Node, time: string): Node {
+  const [from, to] = [was.Status?.State, is.Status?.State];
+  if (from === 'down' && to === 'ready' && isEnabled('node-returns', clusterOf(staged)))
+    return { ...is, Returns: withReturn(was.Returns, time) };
+  if (from === 'down' || to !== 'down' || !isEnabled('mass-silence', clusterOf(staged))) return is;
+  return { ...is, SilentAt: isUnexplainedLoss(is, staged.get('Node', is.Status!.SessionManager)) ? time : '' };
 }
 
 function checkVersion(staged: StagedChanges, { kind, id }: Subject, expected: number | undefined): void {

@@ -3,6 +3,7 @@ import { canaryMutants } from './cluster/canaries/mutants.js';
 import { farApartMutants } from './cluster/far-apart-mutants.js';
 import { featureMutants } from './cluster/features/mutants.js';
 import { leaseMutants } from './cluster/leases/mutants.js';
+import { massSilenceMutants } from './cluster/mass-silence/mutants.js';
 import {
   idleMutants,
   rebalancingMutants,
@@ -42,6 +43,7 @@ export const hunts: Record<string, Hunt> = {
   upgrades: { mutants: upgradesMutants, source: 'src', seeds: 60, scenario: 'upgrades' },
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
   outages: { mutants: outageMutants, source: 'src', seeds: 5, scenario: 'outages' },
+  'mass-silence': { mutants: massSilenceMutants, source: 'src', seeds: 10, scenario: 'mass-silence' },
   leases: { mutants: leaseMutants, source: 'src', seeds: 20, scenario: 'leases' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },

@@ -4,6 +4,7 @@ import { simulateFarApart } from './cluster/far-apart.js';
 import { simulateFeatures } from './cluster/features/scenario.js';
 import { simulateIdle } from './cluster/idle.js';
 import { simulateLeases } from './cluster/leases/scenario.js';
+import { simulateMassSilence } from './cluster/mass-silence/scenario.js';
 import { simulateMoves } from './cluster/moves.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
@@ -34,6 +35,7 @@ export const scenarios = {
   rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
   features: simulateFeatures,
   leases: simulateLeases,
+  'mass-silence': simulateMassSilence,
   moves: simulateMoves,
   outages: simulateOutages,
   volumes: simulateVolumes,

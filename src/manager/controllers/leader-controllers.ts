@@ -2,6 +2,7 @@ import * as features from '../../features/controllers.js';
 import { newestLevel } from '../../model/feature-level.js';
 import type { Controller, ControllerInputs, FeatureController } from './controller.js';
 import { featureLevelController } from './feature-level.js';
+import { massSilenceController } from './mass-silence.js';
 import { membershipController } from './membership.js';
 import { overlayKeysController } from './overlay-keys.js';
 import { rootRotationController } from './root-rotation.js';
@@ -13,6 +14,7 @@ import { volumesController } from './volumes.js';
 export function createControllers(inputs: ControllerInputs): Controller[] {
   return [
     membershipController(inputs.raftStatus),
+    massSilenceController,
     new ServiceController(inputs.upToDate),
     rootRotationController,
     overlayKeysController,

@@ -5,6 +5,7 @@ import type { IPAllocator } from './networking/ip-allocator.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';
 import type { CompanionTasks } from './placement/companion-tasks.js';
 import type { PlanBuilder } from './plan/plan-builder.js';
+import type { SilencedTasks } from './restarts/silenced-tasks.js';
 
 /** What the services of one plan share. */
 export interface ReconcileContext {
@@ -13,6 +14,7 @@ export interface ReconcileContext {
   now: number;
   random: Random;
   nodes: ClusterNodes;
+  silenced: SilencedTasks;
   companions: CompanionTasks;
   ports: PublishedPorts;
   addresses: IPAllocator;

@@ -7,6 +7,7 @@ import { IPAllocator } from './networking/ip-allocator.js';
 import { ClusterNodes } from './placement/cluster-nodes.js';
 import { CompanionTasks } from './placement/companion-tasks.js';
 import { PlanBuilder } from './plan/plan-builder.js';
+import { SilencedTasks } from './restarts/silenced-tasks.js';
 
 /** `nodesWithinCapacity`: nodes that have not changed since a plan found room for all their tasks; they are not checked again. */
 export function createReconcileContext(
@@ -20,6 +21,7 @@ export function createReconcileContext(
     now,
     random,
     nodes: new ClusterNodes(view, nodesWithinCapacity),
+    silenced: new SilencedTasks(view, now),
     companions: new CompanionTasks(view),
     ports: new PublishedPorts(view),
     addresses: new IPAllocator(view, now),

@@ -87,7 +87,8 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
       (task) =>
         (updating && isUpdateTask(reconciler, task)) ||
         isNeededForRestartCount(reconciler, slot, task) ||
-        awaitsItsNode(slot, task),
+        awaitsItsNode(slot, task) ||
+        context.silenced.mayBeSilenced(task),
     );
   }
   return reconciler;

@@ -34,6 +34,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * | which slots get canaries, and what the others run meanwhile | updates/canaries.ts |
  * | whether a task may stay on its node | restarts/replace-tasks.ts `mustRelocate` |
  * | whether a task goes on when its node is back | restarts/spare-tasks.ts, restarts/adopt-tasks.ts |
+ * | how fast tasks are replaced when most nodes go silent | restarts/silenced-tasks.ts, restarts/throttle-stand-ins.ts |
  * | published ports, virtual IPs, addresses of tasks, their ports for HTTP routes | networking/ |
  * | when ended tasks leave the store | cleanup/ |
  *

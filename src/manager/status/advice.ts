@@ -13,6 +13,8 @@ const versionAdvice = 'Nodes run versions that are too old for what the service 
 export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'node-unavailable': 'Nodes are drained, paused or down. Activate one, or start it again.',
   'node-awaited': 'It goes on if it still runs when the node is back. If the node is lost for good, remove it.',
+  'mass-silence':
+    'Check the network of the managers. Nodes that return keep their tasks; "shoal status" shows how to replace them now.',
   'disk-space':
     'The disks of nodes are full, nearly full or read-only. Make room there, or repair them: they take tasks again by themselves.',
   'no-space': 'Its node had no room for it. Make room there, or add a node.',

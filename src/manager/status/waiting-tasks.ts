@@ -1,5 +1,6 @@
+import { massSilenceLabels } from '../../model/node/mass-silence-labels.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
-import { reasonCodeOf } from '../../model/reasons/reasons.js';
+import { factsOf, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Task } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
@@ -24,12 +25,16 @@ export function waitingProblems(view: View, judgements: readonly Judgement[]): P
     const first = services.get(names[0]!)!;
     const isAlike = [...services.values()].every(({ Status }) => Status?.Err === first.Status?.Err);
     const causes = names.slice(0, 3).map((name) => `${name}: ${services.get(name)?.Status?.Err}`);
+    const tasks = `${countOf(count, 'task')} of ${abbreviatedList(names)}`;
+    const silence = factsOf(first.Status, 'mass-silence');
     return newProblem('tasks-waiting', reason, {
       Severity: 'warning',
-      Message: `${countOf(count, 'task')} of ${abbreviatedList(names)} cannot get a node`,
+      Message: `${tasks} cannot get a node`,
       Details: isAlike ? (first.Status?.Err ?? '') : causes.join('. '),
       Remedy: adviceFor(view, first),
+      ...(silence && describeSilence(tasks, silence)),
       Facts: {
+        ...silence,
         reason,
         tasks: String(count),
         services: names.join(','),
@@ -37,4 +42,14 @@ export function waitingProblems(view: View, judgements: readonly Judgement[]): P
       },
     });
   });
+}
+
+function describeSilence(tasks: string, { since = '', until = '' }) {
+  return {
+    Message: `Most nodes went silent at once: ${tasks} will be replaced gradually`,
+    Details: `The managers may be behind a network partition while those tasks still run. The last is replaced by ${until.slice(0, 19)}Z.`,
+    Remedy:
+      'Check the network of the managers: nodes that return keep their tasks. If the nodes have really failed, replace all now:',
+    Command: `shoal swarm update --${massSilenceLabels.confirmed.flag} ${since}`,
+  };
 }

@@ -4,6 +4,7 @@ import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
 import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
+import { massSilenceLabels } from '../node/mass-silence-labels.js';
 import { holdLabels } from '../service/connection-hold.js';
 import { containerOptions } from '../service/container-options/container-options.js';
 import { networkOptionLabels } from '../service/container-options/network-options.js';
@@ -31,6 +32,7 @@ export const labelTable: readonly LabelRow[] = [
   strategyLabel,
   priorityLabel,
   rollbackTargetLabel,
+  ...Object.values(massSilenceLabels),
   volumePlacementLabel,
   volumeOverlapLabel,
   volumeLossLabel,

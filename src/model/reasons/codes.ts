@@ -35,6 +35,8 @@ export interface ReasonFacts {
   'host-port': 'ports';
   /** They have as many replicas as one node may. */
   'max-replicas': 'limit';
+  /** Most nodes went silent at once, so their tasks are replaced gradually: the last at `until`. */
+  'mass-silence': 'since' | 'until';
 
   // Pending tasks: volumes
   /** Its service has the label `shoal.recovery.hold`. */

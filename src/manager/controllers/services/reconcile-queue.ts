@@ -140,7 +140,11 @@ export class ReconcileQueue {
       this.add(this.#unplaced); // a volume that a task waited for may be there, or given up
     else if (kind === 'Cluster' && planningFields(before as Cluster) !== planningFields(after as Cluster)) {
       this.#all = true;
-    }
+    } else if (
+      kind === 'Cluster' &&
+      !isDeepStrictEqual((before as Cluster)?.MassSilence, (after as Cluster)?.MassSilence)
+    )
+      this.add(this.#unplaced);
     return this.#all || this.#due.size > 0;
   }
 
@@ -204,6 +208,7 @@ export class ReconcileQueue {
  */
 function affectsPlan(before: Task | undefined, after: Task | undefined, awaitingProgress: boolean): boolean {
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
+  if (after.SparedAs !== undefined) return true; // its stand-in may be waiting for it to serve
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is) || lacksHttpPort(before) !== lacksHttpPort(after)) return true;
   if (after.Http?.Ports.some(({ FormerPort }) => FormerPort !== 0) && lacksNeededPort(after)) return true;

@@ -7,6 +7,7 @@ import type { Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { trackFormerAddress } from '../../membership/moved-manager.js';
 import type { Leadership } from '../publishing/managers.js';
+import { LossBatching } from './loss-batching.js';
 import type { Session } from './session.js';
 import { SessionExpiry } from './session-expiry.js';
 
@@ -43,10 +44,12 @@ const managerLateAfter = 1.6;
 export class FailureDetector {
   private readonly sessionExpiry = new SessionExpiry();
   private readonly knowsFormerAddress: (node: Node) => boolean;
+  private readonly losses: LossBatching;
   private cancel = () => {};
 
   constructor(private readonly options: FailureDetectorOptions) {
     this.knowsFormerAddress = trackFormerAddress(options.store, options.self);
+    this.losses = new LossBatching(options);
     this.scheduleSweep(options.leadership());
   }
 
@@ -138,7 +141,7 @@ export class FailureDetector {
       isManagerSilent,
       knowsFormerAddress: this.knowsFormerAddress,
     });
-    for (const node of lost) options.onLost(node);
+    for (const node of this.losses.due(lost, now_ms)) options.onLost(node);
   }
 }
 

@@ -23,6 +23,7 @@ import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
 import type { NewTask } from '../plan/plan-builder.js';
 import { mustRelocate } from '../restarts/replace-tasks.js';
+import { throttleStandIns } from '../restarts/throttle-stand-ins.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
@@ -143,6 +144,7 @@ function groupsOf(
 ): Group[] {
   const bySpec = new Map<TaskSpec, PlacementRequest[]>();
   let waitsFor: Explanation | false | undefined; // most services have no unplaced task
+  throttleStandIns(reconciler);
   for (const slot of reconciler.slots.values()) {
     for (const task of slot.live) {
       const newTask = newTasks.get(task.ID);
@@ -152,8 +154,9 @@ function groupsOf(
       const unplacedTask: UnplacedTask = { task, reconciler, isNew: newTask !== undefined, runningTask };
       waitsFor ??= recoveryHold(reconciler) ?? awaitedDependency(reconciler) ?? false;
       // What the new version waits for does not hold up tasks of the stable one.
-      if (waitsFor && !canariesAwaitedBy(reconciler.service, slot.number)) {
-        leavePending(reconciler.context, unplacedTask, waitsFor, false);
+      const obstacle = waitsFor && !canariesAwaitedBy(reconciler.service, slot.number) ? waitsFor : slot.throttled;
+      if (obstacle) {
+        leavePending(reconciler.context, unplacedTask, obstacle, false);
         continue;
       }
       const isCurrent = task.SpecVersion === reconciler.service.SpecVersion;

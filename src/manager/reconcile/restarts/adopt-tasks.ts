@@ -1,23 +1,25 @@
+import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { isTaskReady } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
 import { isLeftBehind } from '../../volumes/changes.js';
-import { dataOfTask, volumeLocationID } from '../../volumes/replica-data.js';
+import { dataOfTask, hasRun, volumeLocationID } from '../../volumes/replica-data.js';
 import { isPaused } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
-import { isTaskEnded, isTaskRunning } from '../slots/task-state.js';
+import { isOlder, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { mustRelocate } from './replace-tasks.js';
 import { awaitsItsNode, successorsOf } from './spare-tasks.js';
 
 /**
  * A node that is back has this long to say which of its tasks have ended, as those must get no traffic. `unchecked`: while it says that it is still looking,
- * as after a reboot. One container that the engine does not tell about must not keep the others out for ever.
+ * as after a reboot, or the task cannot take over from its stand-in yet. One container that the engine does not tell about must not keep the others out for ever.
  */
 const report_ms = { usual: 2_000, unchecked: 60_000 };
 
 /**
  * Decides about the spared tasks of nodes that are back. One is adopted, and its successors are removed, unless one of those has run or the task would
- * have to go anyway. Otherwise its node is now told to stop it.
+ * have to go anyway. Otherwise its node is now told to stop it. After a mass silence it is adopted even if a successor runs.
  */
 export function adoptTasks(reconciler: ServiceReconciler): void {
   const { plan } = reconciler;
@@ -31,7 +33,7 @@ export function adoptTasks(reconciler: ServiceReconciler): void {
     const kept = back.find((task) => mayAdopt(reconciler, slot, task));
     for (const task of back) if (task !== kept) giveUp(reconciler, slot, task);
     if (kept === undefined) continue;
-    const reportedAt = isTaskEnded(kept) ? 0 : endOfReports(reconciler, kept);
+    const reportedAt = isTaskEnded(kept) ? 0 : endOfReports(reconciler, slot, kept);
     slot.awaitsAdoption = reportedAt > reconciler.now;
     if (slot.awaitsAdoption) reconciler.wakeAt(reportedAt);
     else adopt(reconciler, slot, kept);
@@ -39,12 +41,37 @@ export function adoptTasks(reconciler: ServiceReconciler): void {
 }
 
 function mayAdopt(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  const { context, service, specMatch } = reconciler;
-  if (!awaitsItsNode(slot, task) || slot.live.some(isTaskRunning)) return false;
+  const { context } = reconciler;
+  const isReplaced = !awaitsItsNode(slot, task) || slot.live.some(isTaskRunning);
+  if (isReplaced && !outranksStandIns(reconciler, slot, task)) return false;
   if (isTaskEnded(task)) return task.SparedAs === 'complete' && task.Status?.State === 'complete'; // the job's work is done
-  const keepsItsSpec = specMatch.isUpToDate(task) || (isPaused(service.UpdateStatus) && service.CanaryStatus === null);
-  if (!keepsItsSpec || mustRelocate(reconciler, task) || hasOutdatedData(reconciler, slot, task)) return false;
+  if (!keepsItsSpec(reconciler, task) || mustRelocate(reconciler, task) || hasOutdatedData(reconciler, slot, task))
+    return false;
   return ![...context.view.tasksOfNode(task.NodeID)].some(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
+}
+
+/** Whether the task was lost in a mass silence, and no other has done better since: completed the job, run with a newer spec, or served while it cannot. */
+function outranksStandIns(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
+  const { context, specMatch, now } = reconciler;
+  if (context.silenced.silenceOfStateless(task) === undefined || slot.hasCompleted) return false;
+  if (slot.live.some((other) => isOlder(other, task))) return false;
+  const isUpdated = (other: Task) => hasRun(other) && !isTaskEnded(other) && specMatch.isUpToDate(other);
+  if (!specMatch.isUpToDate(task) && successorsOf(slot, task).some(isUpdated)) return false;
+  return !servesLess(slot, task) || endOfReports(reconciler, slot, task) > now;
+}
+
+/** Whether a stand-in takes traffic that the task would not. Otherwise one change of the routes exchanges them, and the stand-in stops after that. */
+function servesLess(slot: Slot, task: Task): boolean {
+  const hasAddress = ({ Status }: Task) => Boolean(Status?.Addresses.length);
+  return slot.live.some(
+    (other) => isTaskReady(other) && (!isTaskReady(task) || (hasAddress(other) && !hasAddress(task))),
+  );
+}
+
+/** After a mass silence, outdated tasks are left to the rolling update: most of the service would stop at once. */
+function keepsItsSpec({ context, service, specMatch, jobIteration }: ServiceReconciler, task: Task): boolean {
+  if (specMatch.isUpToDate(task) || (isPaused(service.UpdateStatus) && service.CanaryStatus === null)) return true;
+  return jobIteration === undefined && !openCanariesOf(service) && context.silenced.silenceOf(task) !== undefined;
 }
 
 /** Whether its local volumes were given up or have gone elsewhere, or a successor may have begun with others. */
@@ -59,11 +86,13 @@ function hasOutdatedData({ context: { view } }: ServiceReconciler, slot: Slot, t
   return isGivenUp || successorsOf(slot, task).some(({ NodeID }) => NodeID !== '' && NodeID !== task.NodeID);
 }
 
-function endOfReports({ nodes, now }: ServiceReconciler, { NodeID }: Task): number {
-  const node = nodes.get(NodeID);
+function endOfReports({ nodes, now }: ServiceReconciler, slot: Slot, task: Task): number {
+  const node = nodes.get(task.NodeID);
   const returnedAt = parseTime(node?.Returns?.At) ?? 0;
   if (isInTheFuture(returnedAt, now)) return 0;
-  return returnedAt + (node?.Status?.HasUncheckedTasks ? report_ms.unchecked : report_ms.usual);
+  return (
+    returnedAt + (node?.Status?.HasUncheckedTasks || servesLess(slot, task) ? report_ms.unchecked : report_ms.usual)
+  );
 }
 
 /** The time that it has to stop begins now. */

@@ -1,4 +1,5 @@
 import { getOrAdd } from '../../../model/collections.js';
+import type { Explanation } from '../../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { ClusterNodes } from '../placement/cluster-nodes.js';
@@ -14,6 +15,8 @@ export class Slot {
   readonly ended: Task[] = [];
   /** The node of a spared task is back, and it is not known yet whether that still runs. No other task takes its place meanwhile. */
   awaitsAdoption = false;
+  /** Why its pending task gets no node yet: see restarts/throttle-stand-ins.ts. */
+  throttled: Explanation | undefined;
 
   constructor(
     readonly key: string,

@@ -1,0 +1,80 @@
+import { clusterSetting } from '../labels/cluster-setting.js';
+import { hasReason } from '../reasons/reasons.js';
+import type { Cluster, MassSilence, Node } from '../types.js';
+import { heartbeat_ms_default } from './heartbeats.js';
+import { massSilenceLabels } from './mass-silence-labels.js';
+
+// When most nodes go silent at once, the managers' own network is a likelier cause than so many failures. Times are milliseconds since 1970.
+
+/** "At once", in heartbeat periods: nodes that lose their manager too are marked down up to nine periods after the first. */
+const simultaneous_heartbeats = 10;
+/** Once the leader hears most nodes again, the others have at least this long to reconnect. */
+const reconnect_ms_min = 30_000;
+
+/** Over which the tasks of the silent nodes are replaced; 0 if the cluster treats them like any lost tasks. */
+export const silencePeriod_ms = (cluster: Cluster | undefined): number =>
+  clusterSetting(massSilenceLabels.period, cluster);
+
+/**
+ * Whether nothing explains why the node, which has just been marked down, is gone. It may have said why; and after a restore or a forced new cluster the owner
+ * knows of the loss. `manager`: the node that had its session.
+ */
+export function isUnexplainedLoss(node: Node, manager: Node | undefined): boolean {
+  return hasReason(node.Status, 'node-silent') && !node.VolumeCheck && manager?.Spec?.Role === 'manager';
+}
+
+/** The cluster's record as the nodes call for it now: the stored object itself if that needs no change. */
+export function nextMassSilence(cluster: Cluster, nodes: Iterable<Node>, now: number): MassSilence | undefined {
+  const stored = cluster.MassSilence ?? undefined;
+  if (silencePeriod_ms(cluster) === 0) return stored;
+  const silentSince: number[] = [];
+  let heard = 0;
+  for (const { Spec, Status, SilentAt } of nodes) {
+    if (Status?.State === 'ready') heard++;
+    else if (SilentAt && Spec?.Availability !== 'drain') silentSince.push(Date.parse(SilentAt));
+  }
+  const isMost = (silent: number) => silent > heard || (silent === 1 && heard === 1);
+  if (stored !== undefined && isInEffect(cluster, stored, now)) {
+    const silent = silentSince.filter((at) => at >= Date.parse(stored.Since)).length;
+    const ReturnedAt = isMost(silent) ? '' : stored.ReturnedAt || new Date(now).toISOString();
+    const IsSingleNode = stored.IsSingleNode && silent < 2;
+    const isSame = ReturnedAt === stored.ReturnedAt && IsSingleNode === stored.IsSingleNode;
+    return isSame ? stored : { ...stored, ReturnedAt, IsSingleNode };
+  }
+  const fresh = silentSince.filter(
+    (at) => at <= now + simultaneous_ms(cluster) && !isPartOfSilence(cluster, stored, at),
+  );
+  const latest = Math.max(...fresh);
+  const together = fresh.filter((at) => at >= latest - simultaneous_ms(cluster));
+  if (!isMost(together.length)) return stored;
+  const Since = new Date(Math.min(...together)).toISOString();
+  const begun = { Since, ReturnedAt: '', IsSingleNode: together.length === 1 };
+  return isInEffect(cluster, begun, now) && !(stored && isBefore(begun, stored, now)) ? begun : stored;
+}
+
+/** A node that was lost before the last silence begins no other. A record from the future had a wrong clock. */
+function isBefore(one: MassSilence, other: MassSilence, now: number): boolean {
+  return one.Since < other.Since && Date.parse(other.Since) <= now;
+}
+
+/** Whether a node that was marked down at `silentAt` is part of the silence. */
+export function isPartOfSilence(cluster: Cluster, silence: MassSilence | undefined, silentAt: number): boolean {
+  if (silence === undefined || silentAt < Date.parse(silence.Since)) return false;
+  return silentAt <= (Date.parse(silence.ReturnedAt) || endOfSilence(cluster, silence));
+}
+
+/** From when on no task waits any more. */
+export function endOfSilence(cluster: Cluster, { Since, ReturnedAt }: MassSilence): number {
+  const end = Date.parse(Since) + silencePeriod_ms(cluster);
+  if (ReturnedAt === '') return end;
+  return Math.min(end, Date.parse(ReturnedAt) + Math.max(reconnect_ms_min, simultaneous_ms(cluster)));
+}
+
+/** Not if it lies in the future, by a wrong clock. */
+export function isInEffect(cluster: Cluster, silence: MassSilence, now: number): boolean {
+  return now >= Date.parse(silence.Since) - simultaneous_ms(cluster) && now < endOfSilence(cluster, silence);
+}
+
+function simultaneous_ms({ Spec }: Cluster): number {
+  return simultaneous_heartbeats * Math.max((Spec?.Dispatcher?.HeartbeatPeriod ?? 0) / 1e6, heartbeat_ms_default);
+}

@@ -1,0 +1,8 @@
+import { simulateSeeds } from '../../run-seeds.js';
+
+describe('a cluster whose managers lose most nodes at once', function () {
+  this.timeout(3_600_000);
+
+  it('replaces their tasks gradually, keeps those that return, and heals if none does', () =>
+    simulateSeeds('mass-silence', 1, ['kept', 'standIns', 'failovers', 'leaders', 'upgrades']));
+});
