@@ -113,6 +113,8 @@ export class NodeWorker {
         onRoutes: (routes) => this.#dataPlaneSync.receive(routes),
         onMessage: (message) => {
           for (const feature of this.#agent.features) feature.receive?.(message);
+          if (message.ImageReportRequest)
+            options.imageReporter?.reportTo((ImageReport) => this.#session.send({ ImageReport }));
         },
         onManagers: ({ Managers, TrustedIDs, ValidAtIndex }) => {
           this.#managers = Managers.map(({ Addr }) => Addr);

@@ -9,6 +9,7 @@ import type { NodeRole } from '../security/identity.js';
 import type { NodeSockets } from './container/docker-socket.js';
 import type { NodeDisks } from './disk-watch.js';
 import type { Engine } from './engine/engine.js';
+import type { ImageReporter } from './images/image-reporter.js';
 import type { NodeImages } from './images/node-images.js';
 import type { HostNetwork } from './networks/host-network.js';
 import type { SessionOptions } from './session/session.js';
@@ -57,6 +58,8 @@ export interface NodeWorkerOptions
   engine: Engine;
   /** Owned by the worker. Undefined: images come from registries only. */
   images?: NodeImages | undefined;
+  /** Undefined: every image lookup asks this node. */
+  imageReporter?: ImageReporter | undefined;
   /** Owned by the worker: closed when it stops. */
   dataPlane: DataPlane;
   /** Owned by the worker. Undefined: the node serves no HTTP routes. */

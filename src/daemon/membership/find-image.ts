@@ -7,7 +7,7 @@ import type { NodeImagesOptions } from '../../worker/images/node-images.js';
 /** Calls managers until one answers. */
 export type CallManager = <T>(call: (address: string) => Promise<T>) => Promise<T>;
 
-/** The leader asks all nodes. */
+/** The leader may have to ask many nodes. */
 const timeout_ms = 20_000;
 /** Each is a connection; managers accept 32 of a worker. */
 const concurrentSearches_max = 8;

@@ -260,6 +260,7 @@ export function startLocalWorker(
     raftSilence_ms,
     engine,
     images,
+    imageReporter: images?.reporter,
     host: { ...parts, diskReserve, tmpfsDirectory, clusterPort, dialer: credentials },
     dataPlane:
       hasTunnel && kernel

@@ -5,6 +5,7 @@ import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
 import type { Cluster, DispatcherHandlers, FromNode, ManagerPeersHandlers, Node, Task } from '../../model/types.js';
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { Commit } from '../../store/view.js';
+import { ImageIndex } from '../images/image-index.js';
 import type { DispatcherFeature, DispatcherFeatureClass } from './dispatcher-feature.js';
 import type { DispatcherOptions } from './dispatcher-options.js';
 import { AbsentNodes } from './draining/absent-nodes.js';
@@ -56,6 +57,7 @@ export class Dispatcher {
   private readonly failureDetector: FailureDetector;
   private readonly heartbeats: HeartbeatRequests;
   readonly raftLiveness: RaftLiveness;
+  readonly imageIndex: ImageIndex;
   private readonly statusReports: StatusReports;
   private readonly volumeReports: VolumeReports;
   private readonly features: readonly DispatcherFeature[];
@@ -81,7 +83,11 @@ export class Dispatcher {
     this.volumeReports = new VolumeReports(options);
     const sessionOf = (nodeID: string) => this.nodeSessions.get(nodeID)?.session;
     const context = { ...options, sessionOf };
-    this.features = Object.values<DispatcherFeatureClass>(features).map((Feature) => new Feature(context));
+    this.imageIndex = new ImageIndex(context);
+    this.features = [
+      ...Object.values<DispatcherFeatureClass>(features).map((Feature) => new Feature(context)),
+      this.imageIndex,
+    ];
     this.routes = new RoutePublisher(store);
     this.trust = new TrustPublisher({ ...options, sessions: () => this.sessions() });
     const currentEpoch = (nodeID: string) => this.nodeSessions.get(nodeID)?.session.epoch;

@@ -6,6 +6,8 @@ import type {
   FindImageRequest,
   FindImageResponseInit,
   ImageDirectoryHandlers,
+  SkippableNodesRequest,
+  SkippableNodesResponseInit,
   TaskSpec,
   UnusedImagesRequest,
   UnusedImagesResponseInit,
@@ -20,6 +22,8 @@ import { type Holder, type ImageOffers, type ImageOffersOptions, offerAddressOf,
 
 export interface ImageDirectoryOptions extends Pick<ImageOffersOptions, 'view' | 'dialer' | 'clock'> {
   offers: ImageOffers;
+  /** See ImageIndex. */
+  skippableNodes(image: string): string[];
   raft: RaftNode;
   store: ReplicatedStore;
   identityOf: IdentityOf;
@@ -55,6 +59,9 @@ export class ImageDirectory {
         const options = { credentials, timeout_ms: forwardTimeout_ms };
         return callOnce('ImageDirectory', 'Find', address, { ...request, NodeID: nodeID }, options);
       }),
+      FindSkippable: unaryHandler<SkippableNodesRequest, SkippableNodesResponseInit>(async ({ Image }) => ({
+        NodeIDs: this.options.skippableNodes(Image),
+      })),
       FindUnused: unaryHandler<UnusedImagesRequest, UnusedImagesResponseInit>((request) => this.findUnused(request)),
     };
   }

@@ -5,11 +5,13 @@ import { Limiter } from '../../model/async/limiter.js';
 import { getOrAdd } from '../../model/collections.js';
 import { serviceClient } from '../../model/encoding/rpc.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
+import { nodesWithoutReports_max } from '../../model/node/image-reports.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
 import type { Node, OfferImageRequestInit, OfferImageResponse } from '../../model/types.js';
 import { callThrough } from '../../security/grpc-calls.js';
 import type { Dialer } from '../../security/identity.js';
 import type { View } from '../../store/view.js';
+import { isMarkedSilent } from '../dispatcher/reports/node-state.js';
 import type { NamedImage } from './choose-image.js';
 
 export interface ImageOffersOptions {
@@ -38,20 +40,27 @@ export interface Search {
 
 /** What a deployment asks the nodes about images. */
 export interface NodeImageNames {
-  /** What the ready nodes have under a name, and the IDs of those that did not answer. */
+  /** Each image that ready nodes have under a name, with the nodes that got it last at least, and the IDs of those that did not answer. */
   lookUp(image: string): Promise<{ found: NamedImage[]; silent: string[] }>;
   /** Has a node keep the image of a `keyReference`, whatever becomes of its name. Does nothing if the node does not answer. */
   keep(nodeID: string, reference: string): Promise<void>;
 }
 
-const offerTimeout_ms = 5_000;
-const connect_ms_max = 3_000;
+const limits = { timeout_ms: 5_000, connect_ms_max: 3_000 };
 /** For one image. */
 const concurrentOffers_max = 64;
-/** A deployment asks every node for each of its images, and a handshake costs ten times as much as a question. Longer than a call may take. */
+/** A deployment asks much the same nodes for each of its images, and a handshake costs ten times as much as a question. Longer than a call may take. */
 const keepConnections_ms = 10_000;
 /** How often it is checked whether an answer can still come. */
 const review_ms = 100;
+
+/** Closing a channel visits every connection of its pool, which took seconds for thousands in the shared one. */
+const ownPool = { 'grpc.use_local_subchannel_pool': 1 };
+
+interface Peer {
+  client: grpc.Client;
+  address: string;
+}
 
 interface Connection {
   client: grpc.Client;
@@ -89,8 +98,9 @@ export class ImageOffers implements NodeImageNames {
     if (node?.Status?.State === 'ready') await this.offer(node, { Image: reference });
   }
 
-  /** Asks all ready nodes. Searches for one image share the questions that are not sent yet, so no answer is older than the search. */
+  /** Searches for one image share the questions that are not sent yet, so no answer is older than the search. */
   async search(image: string): Promise<Search> {
+    const nodes = await this.nodesToAsk(image);
     const queue = this.queues.get(image) ?? { limiter: new Limiter(concurrentOffers_max), unsent: new Map() };
     this.queues.set(image, queue);
     const ask = (node: Node): Promise<Answer> => {
@@ -103,7 +113,6 @@ export class ImageOffers implements NodeImageNames {
       queue.unsent.set(node.ID, answer);
       return answer;
     };
-    const nodes = [...this.options.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
     const holders: Holder[] = [];
     const silent: string[] = [];
     const offers = await Promise.all(nodes.map(ask));
@@ -115,13 +124,61 @@ export class ImageOffers implements NodeImageNames {
     return { holders, silent };
   }
 
+  /** The ready nodes, without the workers that their managers rule out. Managers are where users build right before they deploy. */
+  private async nodesToAsk(Image: string): Promise<Node[]> {
+    const ready = [...this.options.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
+    if (ready.length <= nodesWithoutReports_max) return ready;
+    const managerIDs = new Set(ready.map(({ Status }) => Status!.SessionManager));
+    const skippable = new Map(
+      await Promise.all(
+        Array.from(managerIDs, async (id) => [id, new Set(await this.skippableAt(id, Image))] as const),
+      ),
+    );
+    return ready.filter(
+      ({ ID, Spec, Status }) => Spec?.Role === 'manager' || !skippable.get(Status!.SessionManager)!.has(ID),
+    );
+  }
+
+  /** None if the manager does not respond, or is of version 0.3. */
+  private async skippableAt(managerID: string, Image: string): Promise<string[]> {
+    const manager = this.options.view.get('Node', managerID);
+    if (manager?.Spec?.Role !== 'manager') return [];
+    try {
+      const call = (peer: Peer) => callThrough('ImageDirectory', 'FindSkippable', peer, { Image }, limits);
+      // A manager whose engine is down still serves sessions.
+      return (await this.callNode(manager, call, (node) => !isMarkedSilent(node.Status))).NodeIDs;
+    } catch (error) {
+      this.options.log.debug('all nodes of a manager are asked for an image', {
+        manager: managerID,
+        reason: messageOf(error),
+      });
+      return [];
+    }
+  }
+
   async offer(node: Node, request: OfferImageRequestInit): Promise<Answer> {
-    const { dialer, dialAddress, clock, log } = this.options;
+    const { clock, log } = this.options;
     if (offerAddressOf(node) === '') return undefined;
+    try {
+      const sent_ms = clock.now();
+      const call = (peer: Peer) => callThrough('ImageSource', 'Offer', peer, request, limits);
+      const offer = await this.callNode(node, call, ({ Status }) => Status?.State === 'ready');
+      // A node's clock that is outside the time of the call is off by at least that much.
+      const offset_ms = offer.Now === 0 ? 0 : offer.Now - Math.min(Math.max(offer.Now, sent_ms), clock.now());
+      return { ...offer, TaggedAt: offer.TaggedAt - offset_ms };
+    } catch (error) {
+      log.debug('a node does not offer images', { node: node.ID, reason: messageOf(error) });
+      return codeOf(error) === 'unavailable' ? 'silent' : undefined;
+    }
+  }
+
+  /** Over a shared connection. Throws `unavailable` as soon as the node no longer `isUp`. */
+  private async callNode<T>(node: Node, call: (peer: Peer) => Promise<T>, isUp: (node: Node) => boolean): Promise<T> {
+    const { dialer, dialAddress, clock } = this.options;
     const address = dialAddress(offerAddressOf(node));
     const key = `${node.ID} ${address} ${node.Status?.SessionEpoch}`; // a machine that has restarted has not closed its connections
     const connection = getOrAdd(this.connections, key, () => ({
-      client: serviceClient('ImageSource', address, dialer.credentials({ nodeID: node.ID })),
+      client: serviceClient('ImageSource', address, dialer.credentials({ nodeID: node.ID }), ownPool),
       openCalls: 0,
     }));
     const { client } = connection;
@@ -129,20 +186,10 @@ export class ImageOffers implements NodeImageNames {
     this.cancelClosing();
     this.cancelClosing = clock.after(keepConnections_ms, () => this.close());
     try {
-      const sent_ms = clock.now();
-      const limits = { timeout_ms: offerTimeout_ms, connect_ms_max };
-      const offer = await this.unlessGone(
-        node.ID,
-        callThrough('ImageSource', 'Offer', { client, address }, request, limits),
-      );
-      // A node's clock that is outside the time of the call is off by at least that much.
-      const offset_ms = offer.Now === 0 ? 0 : offer.Now - Math.min(Math.max(offer.Now, sent_ms), clock.now());
-      return { ...offer, TaggedAt: offer.TaggedAt - offset_ms };
+      return await this.unlessGone(node.ID, call({ client, address }), isUp);
     } catch (error) {
-      log.debug('a node does not offer images', { node: node.ID, reason: messageOf(error) });
-      if (codeOf(error) !== 'unavailable') return undefined;
-      if (this.connections.get(key) === connection) this.connections.delete(key);
-      return 'silent';
+      if (codeOf(error) === 'unavailable' && this.connections.get(key) === connection) this.connections.delete(key);
+      throw error;
     } finally {
       // Other questions on a connection that is given up may still be answered.
       if (--connection.openCalls === 0 && this.connections.get(key) !== connection) client.close();
@@ -150,12 +197,13 @@ export class ImageOffers implements NodeImageNames {
   }
 
   /** A machine without power refuses nothing, so the call would take all its time. */
-  private unlessGone<T>(nodeID: string, call: Promise<T>): Promise<T> {
+  private unlessGone<T>(nodeID: string, call: Promise<T>, isUp: (node: Node) => boolean): Promise<T> {
     const { view, isGone, clock } = this.options;
     let cancel = () => {};
     const gone = new Promise<never>((_resolve, reject) => {
       const review = () => {
-        if (view.get('Node', nodeID)?.Status?.State !== 'ready' || isGone?.(nodeID))
+        const node = view.get('Node', nodeID);
+        if (node === undefined || !isUp(node) || isGone?.(nodeID))
           reject(new ShoalError('unavailable', `node ${nodeID} is down`));
         else cancel = clock.after(review_ms, review);
       };

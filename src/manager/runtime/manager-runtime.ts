@@ -162,6 +162,7 @@ export class ManagerRuntime {
     const { clock } = this.#options;
     const images = new ImageDirectory({
       offers: this.images,
+      skippableNodes: (image) => this.#dispatcher?.imageIndex.skippableNodes(image) ?? [],
       view: this.#store,
       dialer,
       clock,

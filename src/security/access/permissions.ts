@@ -25,6 +25,7 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.Doctor/SendProbes', managers],
   ['/shoal.Doctor/StartCounting', managers],
   ['/shoal.ImageDirectory/Find', nodes],
+  ['/shoal.ImageDirectory/FindSkippable', managers],
   ['/shoal.ImageDirectory/FindUnused', nodes],
   ['/shoal.ImageSource/Describe', nodes],
   ['/shoal.ImageSource/Offer', managers],

@@ -10,8 +10,9 @@ import { buildLabel, normaliseImageName, repositoryOf } from '../../model/servic
 import { digestOf, type OriginFields, originOf, taggedAt_ms } from '../../model/service/image-origin.js';
 import { labelNames } from '../container/labels.js';
 import { requireSpace } from '../images/free-space.js';
-import type { ImageStore, StoredImage } from '../images/image-store.js';
+import type { ImageStore, ListedImage, StoredImage } from '../images/image-store.js';
 import { LayerContents } from '../images/layer-contents.js';
+import type { EventStream } from './engine.js';
 import { type EngineRequests, ignoreStatuses } from './engine-requests.js';
 import { flushEngineDisk } from './flush-disk.js';
 import { suggestsDamage } from './image-damage.js';
@@ -145,9 +146,22 @@ export class DockerImages implements ImageStore {
     return Promise.all(images.map(({ Id }) => limiter.run(async () => (await this.inspect(Id))?.RootFS?.Layers ?? [])));
   }
 
-  async list(): Promise<{ id: string; names: string[] }[]> {
-    const images = await this.listAll();
-    return images.map(({ Id, RepoTags }) => ({ id: Id, names: (RepoTags ?? []).filter((name) => !/[<@]/.test(name)) }));
+  async list(): Promise<ListedImage[]> {
+    return (await this.listAll()).map(({ Id, RepoTags, RepoDigests }) => ({
+      id: Id,
+      names: (RepoTags ?? []).filter((name) => !/[<@]/.test(name)),
+      digests: (RepoDigests ?? []).filter((name) => !name.includes('<')),
+    }));
+  }
+
+  watch(call: (subject: string) => void): Promise<EventStream> {
+    const query = new URLSearchParams({ filters: JSON.stringify({ type: ['image'] }) });
+    return this.requests.stream('the events of images', readTimeout_ms, async (abortSignal) => {
+      const stream = await this.get<IncomingMessage>(`/events?${query}&`, abortSignal, true);
+      return async () => {
+        for await (const line of jsonLines(stream)) call((line as ImageEvent).Actor?.ID ?? '');
+      };
+    });
   }
 
   async flush(): Promise<void> {

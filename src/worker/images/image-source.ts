@@ -70,7 +70,7 @@ export class ImageSource {
   }
 
   /** Under the ID that it has on the node that it is from. */
-  private async findOriginal(image: string): Promise<OfferImageResponseInit> {
+  async findOriginal(image: string): Promise<OfferImageResponseInit> {
     const { copies, clock } = this.options;
     const [name, found] = await this.findNamed(image);
     if (found === undefined) return {};

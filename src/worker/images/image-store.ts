@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
+import type { EventStream } from '../engine/engine.js';
 
 /** An image on this node's engine. */
 export interface StoredImage {
@@ -22,6 +23,14 @@ export interface StoredImage {
   isUnreadable?: true;
 }
 
+export interface ListedImage {
+  id: string;
+  /** With tags. */
+  names: string[];
+  /** Such as `nginx@sha256:…`. */
+  digests?: string[];
+}
+
 /** The images of the node's engine. Calls throw what those of `Engine` throw. */
 export interface ImageStore {
   /** By name, digest or ID; undefined if the node does not have it. */
@@ -40,8 +49,9 @@ export interface ImageStore {
   listBuilt(): Promise<string[]>;
   /** Takes a name from an image, and deletes the image with its last name. Returns false when a container uses it. */
   remove(name: string): Promise<boolean>;
-  /** All images, with their tags. */
-  list(): Promise<{ id: string; names: string[] }[]>;
+  list(): Promise<ListedImage[]>;
+  /** Calls back when an image changes: with its ID or, for a pull or push, its name. */
+  watch(call: (subject: string) => void): Promise<EventStream>;
   /** Resolves once everything that the engine has written so far is on disk. */
   flush(): Promise<void>;
   /** Reads all files of the image. Resolves with what is wrong with them, if anything; throws if that cannot be found out. */

@@ -6,6 +6,7 @@
 //   image-archives.ts  the archives on disk that both use: archive.ts, growing-file.ts
 //   image-copies.ts    remembers which images the cluster brought; unused-images.ts removes them
 //   pinned-images.ts   finds and keeps the images that services are pinned to; image-names.ts tells when an image got its name
+//   image-reporter.ts  tells the manager of a large cluster which images are here
 //   flushed-images.ts  knows which images a power cut may have damaged; image-repairs.ts verifies and replaces them
 //
 // A manager decides who reads from whom: src/manager/images/.
@@ -22,6 +23,7 @@ import { ImageCopies } from './image-copies.js';
 import { ImageNames } from './image-names.js';
 import { type FetchOptions, ImageReceiver } from './image-receiver.js';
 import { ImageRepairs } from './image-repairs.js';
+import { ImageReporter } from './image-reporter.js';
 import { ImageSource } from './image-source.js';
 import type { ImageStore } from './image-store.js';
 import { PinnedImages } from './pinned-images.js';
@@ -60,6 +62,7 @@ export interface ClusterImages {
 export class NodeImages implements ClusterImages {
   readonly flushed: FlushedImages;
   readonly repairs: ImageRepairs;
+  readonly reporter: ImageReporter;
   private readonly archives: ImageArchives;
   private readonly receiver: ImageReceiver;
   private readonly source: ImageSource;
@@ -93,6 +96,7 @@ export class NodeImages implements ClusterImages {
       pinned: this.pinned,
       whenRequested: () => this.receiver.whenRequested(),
     });
+    this.reporter = new ImageReporter({ ...options, copies, offerOf: (name) => this.source.findOriginal(name) });
     this.unused = new UnusedImages({ ...options, copies });
   }
 
@@ -123,6 +127,7 @@ export class NodeImages implements ClusterImages {
   /** Ends transfers to other nodes, and deletes the archives. */
   async close(): Promise<void> {
     this.unused.stop();
+    this.reporter.stop();
     await Promise.all([this.archives.close(), this.names.close(), this.flushed.close()]);
   }
 }

@@ -51,6 +51,10 @@ export class MemoryImageStore implements ImageStore {
     return sha256(config);
   }
 
+  async watch() {
+    return { ended: new Promise<string>(() => {}), close() {} };
+  }
+
   async find(reference: string): Promise<StoredImage | undefined> {
     const image = this.get(reference);
     if (image === undefined) return undefined;

@@ -11,6 +11,7 @@ import type { Node } from '../../../../src/model/types.js';
 import { ClusterListener } from '../../../../src/security/access/cluster-listener.js';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { Credentials } from '../../../../src/security/credentials.js';
+import { unaryHandler } from '../../../../src/security/grpc-calls.js';
 import type { View } from '../../../../src/store/view.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
@@ -54,7 +55,8 @@ describe('a manager that asks nodes for an image', () => {
     };
     clock = new ManualClock();
     isGone = false;
-    const view = { list, get: () => node } as unknown as View;
+    const get = (_kind: string, ID: string) => (ID === 'manager' ? { ...node, ID, Spec: { Role: 'manager' } } : node);
+    const view = { list, get } as unknown as View;
     offers = new ImageOffers({
       view,
       isGone: () => isGone,
@@ -122,6 +124,25 @@ describe('a manager that asks nodes for an image', () => {
       assert.deepEqual(silent, ['node0']);
     });
   }
+
+  it('skips the workers of a large cluster that their own manager rules out, and none if that does not know the call', async function () {
+    this.timeout(60_000);
+    for (let at = 0; at < 70; at++) await offers.offer({ ...node, ID: `node${at}` }, { Image: 'web' }); // see below
+    nodeCount = 70;
+    node.Status!.SessionManager = 'manager';
+    assert.equal((await offers.search('web')).holders.length, 70);
+    const NodeIDs = Array.from({ length: 68 }, (_, at) => `node${at}`);
+    listener.addService(
+      { FindSkippable: serviceDefinition('ImageDirectory').FindSkippable! },
+      { FindSkippable: unaryHandler(async () => ({ NodeIDs })) },
+    );
+    questions = 0;
+    assert.deepEqual(
+      (await offers.search('web')).holders.map((holder) => holder.node.ID),
+      ['node68', 'node69'],
+    );
+    assert.equal(questions, 2);
+  });
 
   it('shares unsent questions between searches, but no answer from before a search began', async function () {
     this.timeout(60_000);

@@ -1,0 +1,5 @@
+/** Up to this many nodes are asked for an image in one round of calls, so their managers request no reports. */
+export const nodesWithoutReports_max = 64;
+
+/** Names, digests and IDs in the report of a node's images. A node that has more sends none. */
+export const reportedImages_max = 1_000;
