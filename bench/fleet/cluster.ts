@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DaemonProcess } from '../../test/helpers/daemon-process.js';
@@ -25,6 +25,7 @@ export class FleetCluster {
   readonly managers: DaemonProcess[] = [];
   /** The last of them has the nodes that will fall silent. */
   readonly hollow: ChildProcess[] = [];
+  private readonly otherWork: ChildProcess[] = [];
   private readonly nodeOutput: string[] = [];
   private addresses: string[] = [];
   private token = '';
@@ -68,11 +69,9 @@ export class FleetCluster {
     for (let at = 0; at < managerCount; at++) {
       const address = `127.0.0.1:${await freePort()}`;
       const directory = await mkdtemp(join(this.directory, 'manager-'));
-      const manager = new DaemonProcess(directory, address, 'api.sock', this.flags, [
-        '--publish-addr',
-        `127.2.0.${at + 1}`,
-      ]);
-      manager.answerTimeout_ms = 120_000; // an image's name is looked up on every node
+      const flags = [...this.flags, '--import', new URL('./report-blocks.js', import.meta.url).href];
+      const manager = new DaemonProcess(directory, address, 'api.sock', flags, ['--publish-addr', `127.2.0.${at + 1}`]);
+      manager.answerTimeout_ms = 120_000; // an overloaded manager is measured, not given up
       this.addresses.push(address);
       this.managers.push(manager);
       await manager.start();
@@ -147,6 +146,33 @@ export class FleetCluster {
     return this.managers.reduce((sum, { output }) => sum + output.split(`"message":"${message}"`).length - 1, 0);
   }
 
+  /** The longest block of a manager's event loop that ended after this `profileTime`: see report-blocks.ts. */
+  longestBlock(since: number): { elapsed_ms: number; own_ms: number } {
+    const blocks = this.managers
+      .flatMap(({ output }) => [...output.matchAll(/^blocked: (\d+) (\d+) (\d+)$/gm)])
+      .filter((block) => Number(block[3]) > since);
+    const longest = (field: number) => blocks.reduce((most, block) => Math.max(most, Number(block[field])), 0);
+    return { elapsed_ms: longest(1), own_ms: longest(2) };
+  }
+
+  /** From now on other processes take this share of all cores. Needs root. */
+  takeCPU(share: number): void {
+    for (let core = 0; core < availableParallelism(); core++)
+      this.otherWork.push(fork(new URL('./other-work.js', import.meta.url), [String(share)]));
+  }
+
+  /** Tasks that have a successor, without those of the nodes from number `firstLost` on. */
+  async replacedTasks(firstLost: number): Promise<number> {
+    const nodes: { ID: string; Description: { Hostname: string } }[] = await this.anyManager.ok('GET', '/nodes');
+    const lost = nodes.filter(({ Description }) => Number(Description.Hostname?.replace('hollow', '')) >= firstLost);
+    const lostIDs = new Set(lost.map(({ ID }) => ID));
+    const tasks: { NodeID: string }[] = await this.anyManager.ok(
+      'GET',
+      '/tasks?filters={"desired-state":["shutdown"]}',
+    );
+    return tasks.filter(({ NodeID }) => !lostIDs.has(NodeID)).length;
+  }
+
   async readyNodes(): Promise<number> {
     const list = (await this.anyManager.ok('GET', '/nodes')) as { Status: { State: string } }[];
     return list.filter((node) => node.Status.State === 'ready').length;
@@ -168,15 +194,21 @@ export class FleetCluster {
     return found?.ServiceStatus.RunningTasks ?? 0;
   }
 
-  /** Creates a service without tasks whose image has no digest, so that the manager asks every node for it. */
-  async lookUpImage(name: string): Promise<void> {
+  /** Creates a service without tasks whose image has no digest, so that the manager looks it up. */
+  async lookUpImage(Image: string): Promise<void> {
     const spec = {
-      Name: name,
-      TaskTemplate: { ContainerSpec: { Image: name } },
+      Name: Image.split(':')[0],
+      TaskTemplate: { ContainerSpec: { Image } },
       Mode: { Replicated: { Replicas: 0 } },
     };
     const { Warnings } = await this.anyManager.ok('POST', '/services/create', spec);
     if (Warnings?.length > 0) throw new Error(`not every node answered: ${Warnings[0]}`);
+  }
+
+  /** Whether the manager finds the image on that node: it then refuses to look the name up in a registry. */
+  async findsImageOn(hostname: string, image: string): Promise<boolean> {
+    const { body } = await this.anyManager.call('GET', `/distribution/${image}/json`);
+    return String(body.message).includes(`node ${hostname}:`);
   }
 
   /** Creates the services, through all managers in turn. */
@@ -242,7 +274,7 @@ export class FleetCluster {
 
   async end(): Promise<void> {
     this.hollow.at(-1)?.kill('SIGCONT');
-    for (const child of this.hollow) if (child.connected) child.disconnect();
+    for (const child of [...this.hollow, ...this.otherWork]) if (child.connected) child.disconnect();
     await Promise.all(this.managers.map((manager) => manager.end('SIGTERM')));
     if (this.profile !== undefined) {
       for (const [at, { output }] of this.managers.entries())

@@ -49,7 +49,8 @@ export function costRow(what: string, cost: CPUCost, count?: number): string[] {
   const managers = count === undefined ? '' : ((1e6 * (cost.leader + cost.followers)) / count).toFixed(0);
   return [
     what,
-    ...[cost.seconds, cost.leader, cost.followers, cost.nodes, cost.others, cost.idle].map((one) => one.toFixed(1)),
+    cost.seconds.toFixed(2),
+    ...[cost.leader, cost.followers, cost.nodes, cost.others, cost.idle].map((one) => one.toFixed(1)),
     managers,
     each,
   ];

@@ -11,6 +11,7 @@ import { unaryHandler } from '../../src/security/grpc-calls.js';
 import { joinCluster } from '../../src/security/join/join.js';
 import { NodeWorker } from '../../src/worker/node-worker.js';
 import { HollowEngine } from './hollow-engine.js';
+import { createHollowImages } from './hollow-images.js';
 import { HollowNetwork } from './hollow-network.js';
 
 // A process of its own for bench/fleet/run.ts: `count` hollow nodes. Of a node everything is real (its certificate, its connection, its session,
@@ -60,7 +61,11 @@ async function startNode({ firstNumber, token, managers }: HollowNodes, at: numb
   const address = `127.1.${(number >> 8) & 255}.${number & 255}`; // managers call it
   const listener = new ClusterListener({ credentials, clock, log });
   listener.setAuthorizer({ removalReason: () => undefined, demotionReason: () => undefined });
-  listener.addService({ Offer: serviceDefinition('ImageSource').Offer! }, { Offer: unaryHandler(async () => ({})) });
+  const images = createHollowImages(number, { clock, log });
+  listener.addService(
+    { Offer: serviceDefinition('ImageSource').Offer! },
+    { Offer: unaryHandler(({ Image }: { Image: string }) => images.offerOf(Image)) },
+  );
   const port = await listener.listen(address, 0);
   new NodeWorker({
     node: {
@@ -75,6 +80,7 @@ async function startNode({ firstNumber, token, managers }: HollowNodes, at: numb
     managers: managers.map((Addr) => ({ NodeID: '', Addr })),
     connect: (to) => serviceClient('Dispatcher', to, credentials.credentials({ role: 'manager' })),
     engine,
+    imageReporter: images.reporter,
     dataPlane: network.plane,
     kernel: network.kernel,
     encryption: { unsupportedReason: 'there is no kernel' },

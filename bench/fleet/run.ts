@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 import { printTable } from '../figures.js';
 import { FleetCluster } from './cluster.js';
 import { type CPUCost, costRow, measureCost, memoryOf } from './cpu-cost.js';
+import { builtImage, commonImages } from './hollow-images.js';
 import { profileTime, waitForCount } from './waiting.js';
 
 const pollOneService_ms = 50;
@@ -25,6 +26,7 @@ export async function run(args: string[]): Promise<void> {
       heartbeat: { type: 'string', default: '1' },
       idle: { type: 'string', default: '10' },
       cycles: { type: 'string', default: '0' },
+      busy: { type: 'string', default: '0' },
       profile: { type: 'string' },
       flags: { type: 'string', default: '' },
     },
@@ -46,7 +48,8 @@ export async function run(args: string[]): Promise<void> {
     const from = profileTime();
     const cost = await measureCost(parts, work);
     if (values.profile !== undefined) console.error(`${what}: in the profiles from ${from} to ${profileTime()}`);
-    const row = costRow(what, cost, count);
+    const { own_ms, elapsed_ms } = cluster.longestBlock(from);
+    const row = [...costRow(what, cost, count), `${own_ms} (${elapsed_ms})`];
     console.error(row.join('  '));
     costs.push(row);
     return cost;
@@ -83,11 +86,14 @@ export async function run(args: string[]): Promise<void> {
     );
     record('memory of each manager, no tasks', memory());
 
+    if (Number(values.busy) > 0) cluster.takeCPU(Number(values.busy));
     const start = await phase('tasks start', startAll, tasks);
     record(
       `${tasks} tasks of ${services} services on ${nodes} nodes: tasks a second`,
       (tasks / start.seconds).toFixed(0),
     );
+    const all = start.leader + start.followers + start.nodes + start.others + start.idle;
+    record('CPU time that other work took meanwhile', `${((100 * start.others) / all).toFixed(0)} %`);
     record('memory of each manager', memory());
 
     await sleep(settle_ms);
@@ -95,8 +101,10 @@ export async function run(args: string[]): Promise<void> {
     const share = (one: number) => `${((100 * one) / idle.seconds).toFixed(1)} % of a core`;
     record('idle: all managers, all nodes', `${share(idle.leader + idle.followers)}, ${share(idle.nodes)}`);
 
-    await phase('an image name is looked up', () => cluster.lookUpImage('first'), nodes);
-    await phase('another, right after', () => cluster.lookUpImage('second'), nodes);
+    await phase('lookup of an image on one node', () => cluster.lookUpImage(builtImage));
+    await phase('lookup of an image on every node', () => cluster.lookUpImage(commonImages[0]!));
+    await phase('lookup of an image on no node', () => cluster.lookUpImage('absent'));
+    if (!(await cluster.findsImageOn('hollow0', builtImage))) throw new Error(`${builtImage} was not found`);
 
     if (Number(values.cycles) > 0) await recordMemory('everything started once');
     for (let cycle = 1; cycle <= Number(values.cycles); cycle++) {
@@ -131,9 +139,24 @@ export async function run(args: string[]): Promise<void> {
     record(`${lost} nodes silent at once: all their tasks run elsewhere`, `${healing.seconds.toFixed(1)} s`);
     record('memory of each manager then', memory());
     record('healthy nodes that were taken for lost', String(cluster.timesLogged('a node is down') - lost));
+    record('tasks of healthy nodes that were replaced', String(await cluster.replacedTasks(nodes - lost)));
     record('calls that had to be repeated', String(cluster.refusedCalls));
-    record('changes of the leader', String(cluster.timesLogged('planning begins') - 1));
-    printTable(['', 's', 'leader, CPU s', 'followers', 'nodes', 'others', 'idle', 'µs each: managers', 'all'], costs);
+    record('elections', String(cluster.timesLogged('planning begins') - 1));
+    printTable(
+      [
+        '',
+        's',
+        'leader, CPU s',
+        'followers',
+        'nodes',
+        'others',
+        'idle',
+        'µs each: managers',
+        'all',
+        'longest block, ms',
+      ],
+      costs,
+    );
     printTable(['', ''], figures);
   } finally {
     await cluster.end();
