@@ -5,6 +5,7 @@ import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { NodeConnections } from '../manager/runtime/node-connections.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { DiskReserve } from '../model/node/disks.js';
+import type { LocalStatus } from '../model/status/local-status.js';
 import type { Actor, Diagnosis, Node } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
 import type { EngineAccess } from '../worker/engine/engine-requests.js';
@@ -22,6 +23,8 @@ export interface Backend {
   local(): LocalNode;
   /** How far this node has come since its daemon started. */
   readiness(): Promise<NodeReadiness>;
+  /** Undefined outside a cluster. */
+  localStatus?(): LocalStatus | undefined;
   /** '' outside a cluster. */
   readonly clusterID: string;
   /** `docker swarm init`: makes this node the first manager of a new cluster. Resolves with its node id. */

@@ -128,6 +128,10 @@ export class Daemon implements Backend {
     this.#current.onManagerChange(call);
   }
 
+  localStatus() {
+    return this.#current.member?.localStatus();
+  }
+
   async verifyNetworks(): Promise<NetworkCheckResult> {
     if (this.#current.member === undefined) throw new ShoalError('not-a-manager', 'This node is not part of a swarm');
     return this.#current.member.verifyNetworks();

@@ -8,6 +8,7 @@ import { ClientHolds } from './client-holds.js';
 import type { DataPlane, ShadowedPorts } from './data-plane.js';
 import type { HttpEntrance } from './http-entrance.js';
 import type { PeerWatch } from './reachability/peer-watch.js';
+import type { OwnTasks } from './reachability/task-watch.js';
 import { DesiredRoutes } from './routes/desired-routes.js';
 import type { NetworkTopology } from './routes/network-table.js';
 
@@ -96,6 +97,16 @@ export class DataPlaneSync {
     this.applyPending();
   }
 
+  /** Until `followManagers`, the routes follow what nodes report of their own tasks. */
+  followTasks(own: OwnTasks): void {
+    // Before the first routes the kernel has those of the former daemon, which an empty set must not replace.
+    if (this.desiredRevision > 0) this.options.peers?.watchTasks(this.desired.taskIDs(), own);
+  }
+
+  followManagers(): void {
+    this.options.peers?.tasks?.finish();
+  }
+
   /** Applies no further change, and resolves once the current one is done. The data plane keeps its routes. */
   async close(): Promise<void> {
     this.isClosed = true;
@@ -110,7 +121,7 @@ export class DataPlaneSync {
     if (this.desiredRevision < this.namesRevision) return;
     this.namesRevision = this.desiredRevision;
     const { networks, peers } = this.options;
-    const topology = this.desired.topology();
+    const topology = this.liveTopology();
     networks?.updateNames(peers?.filter.topology(topology) ?? topology);
   }
 
@@ -161,10 +172,17 @@ export class DataPlaneSync {
     this.namesRevision = revision;
     try {
       const { plane, entrance, networks, taskPorts, peers } = this.options;
-      const [routes, topology] = [this.holds.routes.mark(this.desired.routes.values()), this.topologyWithHolds()];
+      const sent = {
+        routes: [...this.desired.routes.values()],
+        backends: [...this.desired.backends.values()],
+        topology: this.desired.topology(),
+      };
+      const live = peers?.tasks?.endpoints;
+      const routes = this.holds.routes.mark(live?.routes(sent.routes) ?? sent.routes);
+      const topology = this.topologyWithHolds();
       const shadowed = taskPorts?.setRoutes(this.desired.routes);
       const { http } = this.desired;
-      const backends = this.holds.backends.mark(this.desired.backends.values());
+      const backends = this.holds.backends.mark(live?.routes(sent.backends) ?? sent.backends);
       const proxied = entrance && http?.settings.Role === 'proxy' ? backends : [];
       const applying = Promise.all([
         plane.apply(peers?.filter.routes(routes) ?? routes, shadowed, backends),
@@ -173,7 +191,7 @@ export class DataPlaneSync {
       // The proxy needs the tunnel to new tasks. It must let go of the former ones even if the kernel could not be updated.
       const applyEntrance = () => entrance?.apply(http, peers?.filter.routes(proxied) ?? proxied);
       const [{ failed }] = await (entrance ? applying.finally(applyEntrance) : applying);
-      peers?.follow([...routes, ...proxied], topology);
+      peers?.follow([...sent.routes, ...(proxied.length > 0 ? sent.backends : [])], sent.topology);
       if (failed.length > 0) {
         this.options.log.warn('some routes could not be applied', {
           count: failed.length,
@@ -195,8 +213,13 @@ export class DataPlaneSync {
     }
   }
 
-  private topologyWithHolds(): NetworkTopology {
+  private liveTopology(): NetworkTopology {
     const topology = this.desired.topology();
+    return this.options.peers?.tasks?.endpoints?.topology(topology) ?? topology;
+  }
+
+  private topologyWithHolds(): NetworkTopology {
+    const topology = this.liveTopology();
     const services = this.holds.services.mark(topology.services.values());
     if (!services.some(({ HoldsClients }) => HoldsClients)) return topology;
     return { ...topology, services: new Map(services.map((service) => [service.ID, service])) };

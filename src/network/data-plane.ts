@@ -6,7 +6,7 @@ import type { Route } from '../model/types.js';
 //   ingress/      published ports in the kernel; ingress-rules.ts follows a packet through the tables
 //   user-space/   published ports in this process, for traffic that the kernel rules do not cover
 //   overlay/      overlay networks: tunnels, bridges, routes, and rules of virtual IPs
-//   reachability/ which peers this node cannot reach, whose tasks are taken out before routes are applied
+//   reachability/ which peers this node cannot reach and, without managers, which tasks have ended: both are taken out before routes are applied
 //   traffic/      counts of requests: by task for services that ask for them, by published port for /metrics
 //   encryption/   IPsec for encrypted overlay networks
 //   dns/          the DNS server of overlay networks

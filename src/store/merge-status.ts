@@ -53,6 +53,7 @@ function addsDetail(current: TaskStatus | null, reported: TaskStatus): boolean {
       status.Addresses,
       status.Lacking,
       status.Listening,
+      status.LocalRestarts?.Count,
       status.AppliedBy,
     ]);
   return shown(current) !== shown(reported);

@@ -10,15 +10,18 @@
 //   volumes/    the report of the engine's volumes
 //   engine/     calls to the Docker Engine
 
+import { timestamp } from '../model/async/clock.js';
 import { complete } from '../model/encoding/codec.js';
 import { messageOf, ShoalError } from '../model/errors.js';
 import { hostPart } from '../model/network/ip.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import { resourceKind } from '../model/node/generic-resources.js';
 import { runtimeOf } from '../model/runtime.js';
-import type { Assignments, HelloInit, NodeDescription } from '../model/types.js';
+import type { LocalStatus } from '../model/status/local-status.js';
+import type { Assignments, HelloInit, NodeDescription, PeerTasksHandlers } from '../model/types.js';
 import { DataPlaneSync } from '../network/data-plane-sync.js';
 import { DiskWatch } from './disk-watch.js';
+import { localStatus, type Outage } from './local-status.js';
 import { NodeNetworks } from './networks/node-networks.js';
 import type { UnmanagedContainers } from './networks/unmanaged-containers.js';
 import { ManagerSession } from './session/session.js';
@@ -42,6 +45,7 @@ export class NodeWorker {
   #cancelEngineReport: () => void = () => {};
   readonly #stopWatching: () => void;
   #hasConnected = false;
+  #outage: Outage | undefined;
   #stopReason = '';
   #managers: readonly string[];
 
@@ -49,6 +53,7 @@ export class NodeWorker {
   constructor(options: NodeWorkerOptions) {
     this.#options = options;
     const { node, events } = options;
+    this.#outage = { since: timestamp(options.clock), reason: '' };
     this.#managers = options.managers.map(({ Addr }) => Addr);
     this.#networks = new NodeNetworks({
       nodeID: node.id,
@@ -130,7 +135,8 @@ export class NodeWorker {
           events.onRejected(reason);
           if (isRemoval) this.#stopAllTasks();
         },
-        onState: ({ connected }) => {
+        onState: ({ connected, reason }) => {
+          this.#sessionChanged(connected, reason);
           if (!connected) options.peers?.checkNow();
           if (!connected) return events.onDisconnected?.();
           this.#hasConnected = true;
@@ -179,6 +185,28 @@ export class NodeWorker {
   /** Whether routes from a manager were applied since the node started. */
   get hasAppliedRoutes(): boolean {
     return this.#dataPlaneSync.revision > 0;
+  }
+
+  localStatus(): LocalStatus {
+    return localStatus(this.#agent, this.#outage, this.#managers, this.#options.peers?.statuses ?? []);
+  }
+
+  /** Answers peers that have no manager. */
+  peerTasksHandlers(): PeerTasksHandlers {
+    return this.#agent.liveTasks.handlers();
+  }
+
+  /** Without a manager the node restarts its own tasks, and asks its peers about theirs. */
+  #sessionChanged(isConnected: boolean, reason: string): void {
+    const before = this.#outage;
+    this.#outage = isConnected ? undefined : { since: before?.since ?? timestamp(this.#options.clock), reason };
+    if (isConnected) {
+      this.#agent.restarter.end();
+      this.#dataPlaneSync.followManagers();
+    } else if (before === undefined) {
+      this.#agent.restarter.begin();
+      this.#dataPlaneSync.followTasks(this.#agent.liveTasks);
+    }
   }
 
   #assign(assignments: Assignments): void {

@@ -19,6 +19,7 @@ import { restartMutants } from './cluster/restarts/mutants.js';
 import { backupMutants, copyMutants, failoverMutants } from './cluster/volume-copies/mutants.js';
 import { neighbourMutants, volumeMoveMutants } from './cluster/volume-moves/mutants.js';
 import { volumeMutants } from './cluster/volume-mutants.js';
+import { withoutManagersMutants } from './cluster/without-managers/mutants.js';
 import type { Mutant } from './mutants.js';
 import { raftMutants } from './raft/mutants.js';
 import type { ScenarioName } from './scenarios.js';
@@ -47,6 +48,7 @@ export const hunts: Record<string, Hunt> = {
   leases: { mutants: leaseMutants, source: 'src', seeds: 20, scenario: 'leases' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },
+  'without-managers': { mutants: withoutManagersMutants, source: 'src', seeds: 12, scenario: 'without-managers' },
   volumes: { mutants: volumeMutants, source: 'src', seeds: 40, scenario: 'volumes' },
   'volume-moves': { mutants: volumeMoveMutants, source: 'src', seeds: 20, scenario: 'volume-moves' },
   'volume-neighbours': { mutants: neighbourMutants, source: 'src', seeds: 100, scenario: 'volume-neighbours' },

@@ -19,6 +19,7 @@ import { simulateVolumeFailover } from './cluster/volume-copies/failover.js';
 import { simulateMovesBesideFeatures } from './cluster/volume-moves/neighbours.js';
 import { simulateVolumeMoves } from './cluster/volume-moves/scenario.js';
 import { simulateVolumes } from './cluster/volumes.js';
+import { simulateWithoutManagers } from './cluster/without-managers/scenario.js';
 import { simulate as simulateRaft } from './raft/scenario.js';
 
 /** Each runs one seed and returns what it counted. What goes wrong is thrown, with the command that repeats the seed. */
@@ -49,6 +50,7 @@ export const scenarios = {
   far: simulateFarApart,
   proxies: simulateProxies,
   restarts: simulateRestarts,
+  'without-managers': simulateWithoutManagers,
   schedules: (seed: number) => simulateSchedules(seed),
 };
 

@@ -7,6 +7,7 @@ import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
+import { withLocalRestartsShown } from '../../model/task/local-restarts.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
@@ -53,7 +54,9 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     if (!filters.matches('runtime', task.Spec?.Runtime || 'container')) continue;
     if (upToDate !== undefined && isUpToDate(view, current, task) !== upToDate) continue;
     found.push(
-      upToDate ? withCauseOfRestart(view, asShownInProgress(task, view.get('Service', task.ServiceID))) : task,
+      upToDate
+        ? withCauseOfRestart(view, asShownInProgress(task, view.get('Service', task.ServiceID)))
+        : withLocalRestartsShown(task),
     ); // the filter of Docker's progress display
   }
   await sendJSONList(context, found, (task) => taskToJSON(view, task));

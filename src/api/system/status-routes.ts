@@ -10,6 +10,7 @@ import { filledBoard, managerFacts } from './status.js';
 export const statusRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/status', access: 'viewers', handle: status },
   { method: 'GET', pattern: '/shoal/rollouts', access: 'viewers', handle: rollouts },
+  { method: 'GET', pattern: '/shoal/status/node', access: 'viewers', handle: nodeStatus },
 ];
 
 /** Without a leader it answers by what this manager has, and says so. */
@@ -36,4 +37,10 @@ async function rollouts(api: Api, context: RequestContext): Promise<void> {
     ? [resolveReference(view, 'Service', reference)]
     : [...view.list('Service')].filter(({ Spec }) => Spec?.Labels[stackLabel] === stack);
   await sendJSONList(context, services, (service) => judgeRollout({ view, service, now_ms: api.clock.now() }));
+}
+
+async function nodeStatus(api: Api, context: RequestContext): Promise<void> {
+  const local = api.backend.localStatus?.();
+  if (local === undefined) throw new ShoalError('not-a-manager', 'This node is not an active member of a swarm');
+  sendJSON(context, 200, local);
 }

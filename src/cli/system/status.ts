@@ -2,12 +2,13 @@ import { abbreviatedList } from '../../model/node/node-names.js';
 import type { ClusterSummary, StatusReport } from '../../model/status/report.js';
 import { countOf } from '../../model/wording.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { CliError, isUnknownToDaemon } from '../base/errors.js';
+import { CliError, DaemonError, isUnknownToDaemon } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
 import { describeProblem } from '../base/output/problem.js';
 import { oneLine } from '../base/output/table.js';
 import { ago } from '../base/output/units.js';
+import { printStatusWithoutManager } from './local-status.js';
 
 /** The dashboard's first page. Fails when something needs attention, in any format. */
 export const status: CommandSpec = {
@@ -21,11 +22,16 @@ export const status: CommandSpec = {
         : format === 'json'
           ? JSON.stringify
           : await parseTemplate(format);
-    const report = await context.client.get<StatusReport>('/shoal/status').catch((thrown: unknown) => {
+    const report = await context.client.get<StatusReport>('/shoal/status').catch(async (thrown: unknown) => {
+      const isWorker = thrown instanceof DaemonError && thrown.code === 'not-a-manager';
+      if (isWorker && (await printStatusWithoutManager(context, format)))
+        throw new CliError('this node has no manager');
       if (!isUnknownToDaemon(thrown)) throw thrown;
       throw new CliError('the daemon has no status: that needs Shoal 0.3.0 or newer there', { cause: thrown });
     });
     context.out.write(`${render(report)}\n`);
+    if (format === '' && report.Problems.some(({ Code }) => Code === 'no-leader'))
+      await printStatusWithoutManager(context, format, '\n');
     const { length } = report.Problems;
     if (length > 0) throw new CliError(`${countOf(length, 'problem needs', 'problems need')} your attention`);
   },

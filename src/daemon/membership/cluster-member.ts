@@ -199,6 +199,10 @@ export class ClusterMember {
   get hasSession(): boolean {
     return this.#worker?.hasSession === true;
   }
+
+  localStatus() {
+    return this.#worker?.localStatus();
+  }
   /** Whether the node has looked for its managers in vain. One that has just started has no session either. */
   get hasLostManagers(): boolean {
     return !this.hasSession && this.#hasSessionFailed && (this.manager?.raft.status().leader ?? 0) === 0;

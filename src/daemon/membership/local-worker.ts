@@ -56,6 +56,7 @@ export type LocalWorker = Pick<
   | 'hasAppliedRoutes'
   | 'remainingStopGrace_ms'
   | 'verifyNetworks'
+  | 'localStatus'
   | 'unmanagedContainers'
   | 'stop'
 >;
@@ -138,6 +139,7 @@ export function startLocalWorker(
     nodeID,
     hasTunnel,
     send: sendTcpProbe,
+    connect: (peerID, address) => serviceClient('PeerTasks', address, credentials.credentials({ nodeID: peerID })),
     counters: readHostCounters,
     remembered: parts.unreachablePeers,
     ...runtimeOf(parts, 'networks'),
@@ -242,7 +244,7 @@ export function startLocalWorker(
   clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
   for (const feature of parts.startedFeatures ?? []) feature.serve?.(clusterPort, { dialer: credentials, local });
-  return new NodeWorker({
+  const worker = new NodeWorker({
     node: {
       id: state.nodeID,
       hostname,
@@ -297,6 +299,8 @@ export function startLocalWorker(
     log,
     limitations,
   });
+  clusterPort.addService(serviceDefinition('PeerTasks'), worker.peerTasksHandlers());
+  return worker;
 }
 
 /**

@@ -2,7 +2,6 @@ import type { ReconcileContext } from '../../manager/reconcile/context.js';
 import { nodePoolOf, occupancyOf } from '../../manager/reconcile/placement/placement.js';
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { VolumePlacement } from '../../manager/reconcile/placement/volumes.js';
-import { hasExited } from '../../manager/reconcile/restarts/restart-attempts.js';
 import { ServiceReconciler } from '../../manager/reconcile/service-reconciler.js';
 import type { Slot } from '../../manager/reconcile/slots/slot.js';
 import { isOlder } from '../../manager/reconcile/slots/task-state.js';
@@ -14,6 +13,7 @@ import { namespaceService } from '../../model/service/container-options/shared-n
 import { isBinpacked } from '../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isTaskReady } from '../../model/task/readiness.js';
+import { hasExited } from '../../model/task/restart-policy.js';
 import type { Service, Task } from '../../model/types.js';
 import { computePlacement } from '../../scheduler/compute-placement.js';
 import type { Candidate, NodePool } from '../../scheduler/nodes.js';

@@ -1,17 +1,8 @@
 import { isOwnImageUpdate } from '../../model/service/image-following.js';
-import { monitor_ms_default, restartDelay_ms_default } from '../../model/service/policy-defaults.js';
+import { monitor_ms_default } from '../../model/service/policy-defaults.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
+import { type RestartPolicy, taskRestartPolicy } from '../../model/task/restart-policy.js';
 import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
-
-/** How a service restarts tasks that ended. */
-export interface RestartPolicy {
-  condition: 'none' | 'on-failure' | 'any';
-  delay_ms: number;
-  /** 0: any number. */
-  maxAttempts: number;
-  /** Restarts longer ago than this do not count as attempts; 0: all count. */
-  window_ms: number;
-}
 
 /** How a service replaces tasks whose spec has changed. */
 export interface UpdatePolicy {
@@ -34,15 +25,9 @@ function milliseconds(nanoseconds: number): number {
 
 /** A run of a scheduled job must come to an end, or later ones would be left out for ever: its attempts are limited, and never expire. */
 export function restartPolicyOf({ Spec }: Pick<Service, 'Spec'>): RestartPolicy {
-  const policy = Spec?.TaskTemplate?.RestartPolicy;
-  const isScheduled = isScheduledJob(Spec?.Labels ?? {});
-  const condition = policy?.Condition;
-  return {
-    condition: condition === 'none' || condition === 'on-failure' ? condition : 'any',
-    delay_ms: policy?.Delay === undefined ? restartDelay_ms_default : milliseconds(policy.Delay),
-    maxAttempts: policy?.MaxAttempts || (isScheduled ? scheduledRestarts_default : 0),
-    window_ms: isScheduled ? 0 : milliseconds(policy?.Window ?? 0),
-  };
+  const policy = taskRestartPolicy(Spec?.TaskTemplate);
+  if (!isScheduledJob(Spec?.Labels ?? {})) return policy;
+  return { ...policy, maxAttempts: policy.maxAttempts || scheduledRestarts_default, window_ms: 0 };
 }
 
 /** The policy of the update in progress: a rollback has its own. An absent config means Docker's defaults. */

@@ -3,6 +3,7 @@ import { newID } from '../../model/ids.js';
 import type { LabelledPorts } from '../../model/service/http-backends.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import type { RestartPolicy } from '../../model/task/restart-policy.js';
 import type { Node, Service, Task, TaskSpec } from '../../model/types.js';
 import { constraintMatcher } from '../../scheduler/filters.js';
 import type { ReconcileContext } from './context.js';
@@ -11,14 +12,7 @@ import type { ClusterNodes } from './placement/cluster-nodes.js';
 import { isBeingMoved } from './placement/rebalancing.js';
 import { recentFailures } from './placement/recent-failures.js';
 import type { PlanBuilder } from './plan/plan-builder.js';
-import {
-  historyLimitOf,
-  isUpdating,
-  type RestartPolicy,
-  restartPolicyOf,
-  type UpdatePolicy,
-  updatePolicyOf,
-} from './policy.js';
+import { historyLimitOf, isUpdating, restartPolicyOf, type UpdatePolicy, updatePolicyOf } from './policy.js';
 import { restartsOfNewTask } from './restarts/restart-counts.js';
 import { routedPortsOf } from './routed-ports.js';
 import { groupBySlot, mayStillRun, Slot } from './slots/slot.js';

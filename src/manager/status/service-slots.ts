@@ -1,6 +1,7 @@
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
+import { isRestarting } from '../../model/task/local-restarts.js';
 import { lacksNeededPort } from '../../model/task/readiness.js';
 import { isSpared, nodeReturn_ms } from '../../model/task/spared-tasks.js';
 import { isFinal, isStopRequested } from '../../model/task/task-states.js';
@@ -26,12 +27,13 @@ export function isNodeUp(view: View, nodeID: string): boolean {
 
 /** The state of a task on a lost node is unknown, so it does not count as running. */
 export const runsOnLiveNode = (view: View, task: Task): boolean =>
-  task.Status?.State === 'running' && isNodeUp(view, task.NodeID);
+  task.Status?.State === 'running' && !isRestarting(task) && isNodeUp(view, task.NodeID);
 
 export const isTaskWanted = ({ DesiredState }: Task): boolean => !isStopRequested(DesiredState);
 
 /** RFC 3339: when its state last changed. */
-export const stateTimeOf = ({ Status, CreatedAt }: Task): string => Status?.AppliedAt || Status?.Timestamp || CreatedAt;
+export const stateTimeOf = ({ Status, CreatedAt }: Task): string =>
+  (!isRestarting({ Status }) && Status?.AppliedAt) || Status?.Timestamp || CreatedAt;
 
 /** The tasks of a service, or of a job's present iteration, by their slots, and what each slot amounts to. */
 export class ServiceSlots implements JudgedService {

@@ -3,6 +3,7 @@ import { hasReason } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Shortage } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
+import { isRestarting } from '../../model/task/local-restarts.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
 import { countOf } from '../../model/wording.js';
 import { adviceByCode, adviceFor, stepWords } from './advice.js';
@@ -67,6 +68,7 @@ function explainSlot(slots: ServiceSlots, slot: SlotHistory): Omit<Shortage, 'Ta
     return { State: 'waiting', Message: `waiting for a node: ${Err}`, Remedy: adviceFor(slots.view, present) };
   if (State === 'starting' && Err !== '' && !(failure && hasReason(present.Status, 'http-check-failed')))
     return { State: 'waiting', Message: `not started: it ${Err}`, Remedy: adviceFor(slots.view, present) };
+  if (isRestarting(present)) return { State: 'starting', Message: `restarting on ${node}: ${Err}`, Remedy: '' };
   if (failure !== undefined) return failure;
   if (State === 'running')
     return { State: 'starting', Message: `on ${node}, which is down`, Remedy: 'It is replaced on another node.' };

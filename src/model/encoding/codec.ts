@@ -46,6 +46,7 @@ export function protobufRoot(): protobuf.Root {
         'volume-backup-api',
         'volume-moves',
         'volume-transfer',
+        'peer-tasks',
         'upgrade-transfer',
         'doctor',
       ].map((name) => `${name}.proto`),

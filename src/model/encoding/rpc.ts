@@ -58,6 +58,11 @@ export interface RPCServices {
     handlers: model.NodeUsageHandlers;
     definition: model.NodeUsageDefinition;
   };
+  PeerTasks: {
+    client: model.PeerTasksClient;
+    handlers: model.PeerTasksHandlers;
+    definition: model.PeerTasksDefinition;
+  };
   StateCopy: {
     client: model.StateCopyClient;
     handlers: model.StateCopyHandlers;

@@ -16,6 +16,7 @@ import { priorityLabel, strategyLabel } from '../service/placement-labels.js';
 import { discoveryLabel } from '../service/proxy-discovery.js';
 import { rollbackTargetLabel } from '../service/rollback-target-label.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
+import { localRestartsLabel } from '../task/local-restarts.js';
 import { volumeOverlapLabel } from '../volume/overlap.js';
 import { type LabelMap, type LabelPlace, type LabelRow, ownLabel, type TrafficOptions } from './label-row.js';
 
@@ -38,6 +39,7 @@ export const labelTable: readonly LabelRow[] = [
   volumeLossLabel,
   firewallMatchLabel,
   taskPortsLabel,
+  localRestartsLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,
   ...networkOptionLabels,

@@ -134,8 +134,10 @@ export interface ReasonFacts {
   exited: 'exitCode';
   /** Another process has stopped, removed or replaced the container. */
   'outside-change': never;
-  /** No failure of the task. The cause is `engine`, `removal`, `socket`, `address`, `lease` or `stop`. */
+  /** No failure of the task. The cause is `engine`, `removal`, `socket`, `address`, `lease`, `namespace` or `stop`. */
   interrupted: 'cause';
+  /** Its node has restarted the task while it had no manager. It gets no traffic until it is healthy again. */
+  restarting: never;
   /** Its node was removed from the cluster. */
   'node-removed': never;
   /** Its node is down, and no other task takes its place. It goes on if it still runs when the node is back. */

@@ -1,6 +1,7 @@
 import { type Explanation, explained, reason } from '../reasons/reasons.js';
 import { httpTargetsOf, repointedHttpPorts } from '../service/http-backends.js';
 import type { Service, Task, TaskHttpPort } from '../types.js';
+import { isRestarting } from './local-restarts.js';
 
 // What follows from TaskStatus.Listening. A task without it was not observed, and counts as ready once it runs.
 
@@ -16,7 +17,8 @@ export const usualStart_ms = 60_000;
 /** Whether it has yet to listen on a port of the tasks before it, or has ended without. */
 export const awaitsPorts = ({ Status }: Pick<Task, 'Status'>): boolean => Boolean(Status?.Listening?.Awaited.length);
 
-export const isTaskReady = (task: Task): boolean => task.Status?.State === 'running' && !awaitsPorts(task);
+export const isTaskReady = (task: Task): boolean =>
+  task.Status?.State === 'running' && !awaitsPorts(task) && !isRestarting(task);
 
 export const hasWaited = ({ Status }: Task, time_ms: number): boolean =>
   (Status?.Listening?.WaitedMilliseconds ?? 0) >= time_ms;

@@ -1,14 +1,16 @@
 import type { UnreachablePeer } from '../../model/network/network-check.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import type { Runtime } from '../../model/runtime.js';
+import type { PeerStatus } from '../../model/status/local-status.js';
 import type { Route } from '../../model/types.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { HostCounters } from './host-counters.js';
 import { PeerFilter } from './peer-filter.js';
 import { type CheckResult, checkPeer, type SendProbe } from './probe.js';
+import { type OwnTasks, TaskWatch, type TaskWatchOptions } from './task-watch.js';
 import { type PeerPath, type SendingNode, watchedPeers } from './watched-peers.js';
 
-export interface PeerWatchOptions extends Omit<Runtime, 'random'>, SendingNode {
+export interface PeerWatchOptions extends Omit<Runtime, 'random'>, SendingNode, Pick<TaskWatchOptions, 'connect'> {
   send: SendProbe;
   counters: () => HostCounters | undefined;
   /** The ids of unreachable peers, which a watch leaves to the next one of the process: `--force-new-cluster` replaces the worker. */
@@ -56,9 +58,12 @@ export class PeerWatch {
   private idlePackets_max = 0;
   private cancelRound: (() => void) | undefined;
   private isClosed = false;
-  /** For the peers that are unreachable now. */
+  private known: NetworkTopology['peers'] = new Map();
+  /** Undefined until the node first loses its manager. */
+  tasks: TaskWatch | undefined;
+  /** For the nodes that are unreachable now, or cannot see their own tasks. */
   filter: PeerFilter;
-  /** Called when there is another `filter`. */
+  /** Called when there is another `filter`, or `tasks` has other endpoints. */
   onChange = () => {};
 
   constructor(private readonly options: PeerWatchOptions) {
@@ -71,6 +76,14 @@ export class PeerWatch {
       .map(([nodeID, { path }]) => ({ nodeID, address: path.address }));
   }
 
+  get statuses(): PeerStatus[] {
+    return Array.from(this.peers, ([NodeID, { path, isUnreachable }]) => ({
+      NodeID,
+      Addr: path.address,
+      State: isUnreachable ? 'unreachable' : (this.tasks?.stateOf(NodeID) ?? 'unknown'),
+    }));
+  }
+
   /** Whether probes of the peer get no response. */
   isFailing(nodeID: string): boolean {
     return this.failing.has(nodeID);
@@ -80,6 +93,7 @@ export class PeerWatch {
   follow(routes: readonly Route[], topology: NetworkTopology): void {
     if (this.isClosed) return;
     this.pending = { routes, topology };
+    this.known = topology.peers;
     if (this.cancelRound === undefined) this.runRound();
   }
 
@@ -90,10 +104,32 @@ export class PeerWatch {
     if (!wasAlert) this.startChecks();
   }
 
+  /** The node has lost its manager, so peers are also asked about these tasks until `tasks.finish`. */
+  watchTasks(taskIDs: ReadonlySet<string>, own: OwnTasks): void {
+    if (this.isClosed) return;
+    this.tasks ??= new TaskWatch({
+      ...this.options,
+      own,
+      peers: () => this.clusterAddresses(),
+      onChange: () => this.changed(0),
+    });
+    this.tasks.begin(taskIDs);
+  }
+
+  private clusterAddresses(): Map<string, string> {
+    const addresses = new Map<string, string>();
+    for (const [id, { isUnreachable }] of this.peers) {
+      const address = this.known.get(id)?.ClusterAddress;
+      if (address && !isUnreachable) addresses.set(id, address);
+    }
+    return addresses;
+  }
+
   close(): void {
     this.isClosed = true;
     this.cancelRound?.();
     this.onChange = () => {};
+    this.tasks?.close();
     for (const { nodeID } of this.unreachable) this.options.remembered?.add(nodeID);
     this.setPeers(new Map());
   }
@@ -211,7 +247,8 @@ export class PeerWatch {
 
   private changed(by: number): void {
     this.options.metrics?.child('peers').count('unreachable', {}, by);
-    this.filter = new PeerFilter(new Set(this.unreachable.map(({ nodeID }) => nodeID)), this.options);
+    const avoided = [...this.unreachable.map(({ nodeID }) => nodeID), ...(this.tasks?.unobserved ?? [])];
+    this.filter = new PeerFilter(new Set(avoided), this.options);
     this.onChange();
   }
 }

@@ -37,6 +37,7 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.Membership/Drain', nodes],
   ['/shoal.NodeUsage/Read', managers],
   ['/shoal.NodeUsage/ReadLoad', managers],
+  ['/shoal.PeerTasks/Watch', nodes],
   ['/shoal.Raft/Messages', managers],
   ['/shoal.Raft/Stream', managers],
   ['/shoal.StateCopy/Read', managers],

@@ -30,13 +30,20 @@ export interface EndEvidence {
 
 /** An end that nobody saw, before a restart of the engine, counts as the engine's doing: work is rather repeated than taken for done. */
 export function judgeEnd(evidence: EndEvidence): ContainerEnd {
-  const { container, events } = evidence;
+  const { container } = evidence;
+  const events = eventsOfLastExit(evidence.events);
   const exitCode = events.find(({ action }) => action === 'die')?.exitCode ?? container?.exitCode;
   if (endedWithEngine(evidence, exitCode)) return { cause: 'engine', exitCode };
   // Other signals tell programs to reload, or to open their logs again.
   const endings = [constants.signals.SIGKILL, signalNumber(container?.stopSignal || 'SIGTERM')];
   const wasAsked = events.some(({ action, signal = 0 }) => action === 'stop' || endings.includes(signal));
   return { cause: wasAsked ? 'request' : 'itself', exitCode };
+}
+
+/** A container that its node has restarted has several runs. */
+function eventsOfLastExit(events: EndEvidence['events']): EndEvidence['events'] {
+  const actions = events.map(({ action }) => action);
+  return events.slice(Math.max(0, actions.lastIndexOf('start', actions.lastIndexOf('die'))));
 }
 
 function endedWithEngine(evidence: EndEvidence, exitCode: number | undefined): boolean {

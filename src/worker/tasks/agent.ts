@@ -4,6 +4,7 @@
 //   task-controller.ts  drives a task to its goal; task-step.ts decides the next step
 //   task-container.ts   makes the engine calls; ../container/container-config.ts determines the container's options
 //   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
+//   local-restarter.ts  restarts tasks while the node has no manager; live-tasks.ts then says which serve
 //   node-ports.ts       keeps the ports that lead to tasks out of the way of published ones
 
 import * as features from '../../features/node.js';
@@ -28,9 +29,12 @@ import { AdaptiveConcurrency } from './adaptive-concurrency.js';
 import { CleanupFailures } from './cleanup-failures.js';
 import { ImagePulls } from './image-pulls.js';
 import { listeningPorts } from './listening-ports.js';
+import { LiveTaskFeed } from './live-tasks.js';
+import { LocalRestarter } from './local-restarter.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from './node-feature.js';
 import { NodePorts } from './node-ports.js';
 import { OrphanedContainers } from './orphaned-containers.js';
+import { asResumed } from './restart-status.js';
 import { StatusReportBatcher } from './status-report-batcher.js';
 import { TaskCheck } from './task-check.js';
 import type { TaskContext } from './task-context.js';
@@ -52,6 +56,10 @@ export interface Agent {
   onEngineChange(call: () => void): () => void;
   /** How many tasks are assigned, and of how many it is known whether and how their containers run; undefined before the first assignment. */
   readonly taskAdoption: { assigned: number; adopted: number } | undefined;
+  /** The assigned tasks with their latest statuses; undefined before the first assignment. */
+  readonly tasks: readonly Task[] | undefined;
+  readonly liveTasks: LiveTaskFeed;
+  readonly restarter: LocalRestarter;
   /** Whether a proxy that discovers tasks may send to one of this node's. */
   readonly hasProxiedTasks: boolean;
   /** Stop grace periods of the tasks that have not ended. */
@@ -112,6 +120,8 @@ class NodeAgent implements Agent {
   private readonly attached: AttachedContainers;
   readonly unmanagedContainers: UnmanagedContainers;
   readonly ports: NodePorts;
+  readonly liveTasks: LiveTaskFeed;
+  readonly restarter: LocalRestarter;
   private readonly context: TaskContext;
   private readonly concurrency: AdaptiveConcurrency;
   private readonly listeners = new Set<() => void>();
@@ -134,6 +144,13 @@ class NodeAgent implements Agent {
       () => changes.isBusy,
       (reports) => options.report(reports),
     );
+    this.liveTasks = new LiveTaskFeed(this, clock);
+    this.restarter = new LocalRestarter({
+      controllers: this.controllers,
+      restart: (task) => this.restartTask(task),
+      clock,
+      log,
+    });
     this.closeable = closeableEngine(options.engine);
     const { engine } = this.closeable;
     this.ports = new NodePorts({
@@ -167,6 +184,8 @@ class NodeAgent implements Agent {
         for (const feature of this.features) feature.recordStatus?.(taskID, status);
         this.reports.add(taskID, status, isAwaited);
         this.check.recordReport(taskID, status);
+        if (this.controllers.has(taskID)) this.restarter.recordStatus(taskID, status);
+        this.liveTasks.recordChange();
       },
       onReleased: (taskID) => this.removeTask(taskID),
     };
@@ -202,6 +221,8 @@ class NodeAgent implements Agent {
   assign(assignments: Assignments): void {
     if (this.stopped) return;
     const { files } = this.context;
+    this.liveTasks.recordChange();
+    this.restarter.isEnabled = assignments.RestartsLocally ?? (!assignments.Full && this.restarter.isEnabled);
     this.ports.opensTaskPorts = !assignments.ClosesTaskPorts;
     if (assignments.Full || assignments.ObservesPorts) this.setPortObservation(assignments.ObservesPorts === true);
     files.assigned.assign(assignments.Full, assignments.Secrets, assignments.Configs);
@@ -255,6 +276,10 @@ class NodeAgent implements Agent {
     return { assigned: controllers.length, adopted };
   }
 
+  get tasks(): Task[] | undefined {
+    return this.hasFullAssignment ? Array.from(this.controllers.values(), ({ current }) => current) : undefined;
+  }
+
   get hasProxiedTasks(): boolean {
     return [...this.controllers.values()].some(({ isProxied }) => isProxied);
   }
@@ -271,6 +296,8 @@ class NodeAgent implements Agent {
     if (this.stopped) return;
     this.stopped = true;
     this.concurrency.stop();
+    this.restarter.end();
+    this.liveTasks.stop();
     for (const feature of this.features) feature.stop?.();
     this.reports.stop();
     const stopped = [...this.controllers.values()].map((controller) => controller.stop());
@@ -314,12 +341,22 @@ class NodeAgent implements Agent {
     const start = { known: mayExist ? ('unknown' as const) : undefined, paused: !this.isEngineReady };
     for (const feature of this.context.features) feature.add?.(task);
     this.check.add(task);
-    this.controllers.set(task.ID, new TaskController(task, this.context, start));
+    this.restarter.recordStatus(task.ID, task.Status);
+    this.controllers.set(task.ID, new TaskController(asResumed(task), this.context, start));
+  }
+
+  private restartTask(task: Task): void {
+    void this.controllers.get(task.ID)?.stop();
+    this.controllers.set(
+      task.ID,
+      new TaskController(task, this.context, { known: 'unknown', paused: false, isRestart: true }),
+    );
   }
 
   private removeTask(taskID: string): void {
     this.controllers.delete(taskID);
     this.check.remove(taskID);
+    this.restarter.remove(taskID);
     this.ports.release(taskID);
     for (const feature of this.context.features) feature.remove?.(taskID);
     this.context.files.removeFiles(taskID);
@@ -329,6 +366,7 @@ class NodeAgent implements Agent {
   // ---------------------------------------------------------------- the engine
 
   private updateEngineInfo(info: EngineInfo): void {
+    this.restarter.recordEngineConnection();
     this.options.networks.engineVersion = info.version;
     this.concurrency.setMax(Math.max(concurrentChanges_min, info.cpus * concurrentChangesPerCPU));
     const before = JSON.stringify(this.info);
@@ -363,6 +401,7 @@ class NodeAgent implements Agent {
 
   private notifyListeners(): void {
     if (this.stopped) return;
+    this.liveTasks.recordChange();
     for (const call of [...this.listeners]) call();
   }
 }

@@ -67,7 +67,8 @@ export class OutsideChanges {
   /** The engine has refused to create or start the container. Returns whether a new one is worth a try. */
   forgives(step: 'create' | 'start', error: unknown): boolean {
     const isOld = this.hasWaited || this.isInherited;
-    const mayHelp = removedMeanwhile.test(messageOf(error)) || (step === 'start' && isOld);
+    const hasData = Boolean(this.task.Status?.LocalRestarts); // its anonymous volumes and its log would go with it
+    const mayHelp = removedMeanwhile.test(messageOf(error)) || (step === 'start' && isOld && !hasData);
     if (!mayHelp || this.renewals === renewals_max) return false;
     this.context.log.info('creating the container of a task again', { task: this.task.ID, reason: messageOf(error) });
     this.renewals += 1;

@@ -2,6 +2,7 @@ import { timestamp } from '../../model/async/clock.js';
 import type { Explanation } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { TaskListening, TaskStatus } from '../../model/types.js';
+import { asReported } from './restart-status.js';
 import type { TaskContext } from './task-context.js';
 import { hasNewInformation } from './task-status.js';
 
@@ -15,7 +16,7 @@ export class StatusReporter {
 
   report(status: TaskStatus, isAwaited?: boolean): void {
     this.status = status;
-    this.context.reportStatus(this.taskID, status, isAwaited);
+    this.context.reportStatus(this.taskID, asReported(status), isAwaited);
   }
 
   /** Reports the status again if the managers' copy is outdated. */

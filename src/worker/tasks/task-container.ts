@@ -40,6 +40,8 @@ export class TaskContainer {
   constructor(
     private task: Task,
     private readonly context: TaskContext,
+    /** The container has exited, and is to run again. Until then it passes for one that was never started. */
+    private awaitsRestart = false,
   ) {
     this.id = task.Status?.ContainerStatus?.ContainerID ?? '';
     this.specHash = specHash(task.Spec);
@@ -178,6 +180,7 @@ export class TaskContainer {
   }
 
   async start(container: Container, signal: AbortSignal): Promise<void> {
+    if (this.awaitsRestart) this.context.files.write(this.task, this.context.description(), this.context.fileAccess());
     await this.context.changeLimiter.run(async () => {
       for (let attempt = 1; !signal.aborted; attempt++) {
         try {
@@ -187,6 +190,7 @@ export class TaskContainer {
         }
       }
     });
+    this.awaitsRestart = false;
     if (this.task.NetworksAttachments.length > 0) await this.context.networks.onContainerStarted();
   }
 
@@ -263,7 +267,8 @@ export class TaskContainer {
   private adopt(found: Container | undefined): Container | undefined {
     if (found?.labels[labelNames.taskID] !== this.task.ID) return undefined;
     this.id = found.id;
-    return found;
+    this.awaitsRestart &&= found.phase !== 'running';
+    return this.awaitsRestart ? { ...found, phase: 'created', started: false, exitCode: 0 } : found;
   }
 }
 

@@ -15,6 +15,7 @@ import { PortWatch } from '../readiness/port-watch.js';
 import { isConsistentWith, matchesSummary } from './container-agreement.js';
 import { EarlyHealthCheck } from './early-health-check.js';
 import { OutsideChanges } from './outside-changes.js';
+import { asReported } from './restart-status.js';
 import { StatusReporter } from './status-reporter.js';
 import { StepFailures } from './step-failures.js';
 import { TaskContainer } from './task-container.js';
@@ -47,6 +48,8 @@ export class TaskController {
   private readonly portWatch: PortWatch;
   private readonly httpCheck: HttpCheck;
   private readonly earlyHealth: EarlyHealthCheck | undefined;
+  /** As the managers sent it last. */
+  private assigned: Task;
   private goal: TaskGoal;
   private known: KnownContainer;
   /** Why the task cannot continue. */
@@ -64,13 +67,14 @@ export class TaskController {
   private readonly backoff: Backoff;
   private readonly stepFailures = new StepFailures();
 
-  /** `known`: undefined if the task cannot have a container yet. `paused`: the engine is unavailable. */
+  /** `known`: undefined if the task cannot have a container yet. `paused`: the engine is unavailable. `isRestart`: see LocalRestarter. */
   constructor(
     private task: Task,
     private readonly context: TaskContext,
-    start: { known: KnownContainer; paused: boolean },
+    start: { known: KnownContainer; paused: boolean; isRestart?: boolean },
   ) {
-    this.taskContainer = new TaskContainer(task, context);
+    this.taskContainer = new TaskContainer(task, context, start.isRestart);
+    this.assigned = task;
     this.evidence = new TaskEvidence(task, context, this.taskContainer);
     this.outside = new OutsideChanges(task, context);
     this.portWatch = new PortWatch(task, context, () => this.reporter.reportListening(this.portWatch.listening));
@@ -102,9 +106,27 @@ export class TaskController {
     return this.status.State === 'running' && discoveryTimeByLabels_ms(this.task.ServiceLabels) > 0;
   }
 
+  /** The task with its latest status, which the managers may not have. */
+  get current(): Task {
+    const DesiredState = shouldRun(this.goal) ? this.assigned.DesiredState : 'shutdown';
+    return { ...this.assigned, DesiredState, Status: asReported(this.status) };
+  }
+
+  /** Whether the task has ended, the managers are not known to have heard so, and nothing is left to do for its container. */
+  get isAtRest(): boolean {
+    const isIdle = !this.isLooping && !this.paused && this.cancelRetry === undefined;
+    return isIdle && isFinal(this.status.State) && !isFinal(this.assigned.Status?.State ?? '');
+  }
+
   // ---------------------------------------------------------------- inputs
 
+  interrupt(why: Explanation): void {
+    this.failure ??= why;
+    this.startLoop();
+  }
+
   update(task: Task): void {
+    this.assigned = task;
     if (task.Status && isFinal(task.Status.State) && isLaterState(task.Status.State, this.status.State)) {
       this.reporter.status = task.Status; // ended by the managers: what still runs must stop
       this.context.files.removeFiles(task.ID);

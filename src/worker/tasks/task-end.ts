@@ -20,6 +20,7 @@ const interruptions = {
   socket: 'the API socket that it mounts was replaced',
   address: 'its ports are bound to an address that this node no longer has',
   lease: 'its node could not renew its lease in time',
+  namespace: 'the container whose namespaces it shares was restarted',
   stop: 'its engine did not stop it in time, so its node has killed it',
 };
 

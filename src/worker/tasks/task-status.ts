@@ -60,6 +60,7 @@ export function buildTaskStatus(
     ...(now.listening && { Listening: now.listening }),
     ...(Image && { Image }),
     ...(Warning && { Warning }),
+    ...(before.LocalRestarts && { LocalRestarts: before.LocalRestarts }),
     ...(isRunning && lacking.length > 0 && { Lacking: { Ports: lacking } }),
   };
 }
@@ -74,5 +75,5 @@ function reasonsOf(why: Explanation | undefined): Reason[] {
 export function hasNewInformation(after: TaskStatus, before: TaskStatus): boolean {
   const what = ({ State, Err, ContainerStatus, PortStatus, Addresses, Lacking, Listening, Output }: TaskStatus) =>
     JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses, Lacking, Listening, Output]);
-  return what(after) !== what(before);
+  return what(after) !== what(before) || after.LocalRestarts?.Count !== before.LocalRestarts?.Count;
 }

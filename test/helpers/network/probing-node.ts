@@ -1,6 +1,7 @@
+import assert from 'node:assert/strict';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { NodeLimitations } from '../../../src/model/node/node-limitations.js';
-import type { NetworkService, Route, Routes } from '../../../src/model/types.js';
+import type { NetworkService, PeerTasksClient, Route, Routes } from '../../../src/model/types.js';
 import { DataPlaneSync } from '../../../src/network/data-plane-sync.js';
 import { PeerWatch } from '../../../src/network/reachability/peer-watch.js';
 import type { ProbeTarget } from '../../../src/network/reachability/watched-peers.js';
@@ -63,6 +64,7 @@ export class ProbingNode {
   readonly sync: DataPlaneSync;
   /** What becomes of a probe. */
   fate: (target: ProbeTarget) => 'answered' | 'unsent' | 'lost' = () => 'answered';
+  connect: (nodeID: string) => PeerTasksClient = () => assert.fail('it asks a peer about its tasks');
   roundTrip_ms = 1;
   /** Added to the kernel's counters each time that they are read. */
   traffic = { forwarded: 0, retransmitted: 0 };
@@ -93,6 +95,7 @@ export class ProbingNode {
           cancel();
         };
       },
+      connect: (nodeID) => this.connect(nodeID),
       counters: () => {
         counters.forwarded += this.traffic.forwarded;
         counters.retransmitted += this.traffic.retransmitted;

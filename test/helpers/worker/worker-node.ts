@@ -49,6 +49,7 @@ export class WorkerNode {
   agent: Agent | undefined;
   /** Of the next `start`. */
   acceptsTunnelTraffic = false;
+  restartsLocally = false;
   networks: NodeNetworks | undefined;
 
   constructor(
@@ -145,6 +146,7 @@ export class WorkerNode {
       RemovedConfigIDs: [],
       DataPathKeys: null,
       ClosesTaskPorts: true,
+      RestartsLocally: this.restartsLocally,
     });
   }
 }

@@ -15,6 +15,9 @@ describe('a cluster whose tasks and nodes come and go', function () {
   it('stops no task that the kernel of a restarting node still sends to', () =>
     simulateSeeds('restarts', 1, ['restarts', 'tasks']));
 
+  it('restarts crashed tasks, and sends them no traffic meanwhile, during ten minutes without managers', () =>
+    simulateSeeds('without-managers', 0.5, ['crashes']));
+
   it('never runs a slot twice that has the label shoal.at-most-one', () =>
     simulateSeeds('leases', 1, ['starts', 'kills']));
 });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { judgeService } from '../../../src/manager/status/judge-service.js';
 import { seededRandom } from '../../../src/model/random.js';
 import { firstSeed } from '../../helpers/seeds.js';
@@ -75,6 +76,13 @@ class Owner extends ScriptedScenario {
     watch();
   }
 
+  async setLabel(name: string, value: string): Promise<void> {
+    const cluster = this.view.cluster()!;
+    const Spec = { ...cluster.Spec!, Labels: { ...cluster.Spec!.Labels, [name]: value } };
+    await this.propose(() => [updateIfUnchanged('Cluster', { ...cluster, Spec })]);
+    await this.wait(1);
+  }
+
   update = (flags: string, expectedCode = 0) => this.shoal(`service update ${flags} web`, expectedCode);
   wait = (time_s: number) => this.pass(time_s * 1000);
 
@@ -103,6 +111,42 @@ describe('a service without a health check', function () {
   this.timeout(120_000);
   const loopback = '--env-add ADDRESS=127.0.0.1';
   const cause = /listens on 127.0.0.1:80, but published port 8080 leads to port 80/;
+
+  for (const flags of ['--update-monitor 60s', '--canary-replicas 1']) {
+    story(
+      `fails an update whose new task has crashed and was restarted without a manager (${flags})`,
+      async (owner) => {
+        const [manager, worker] = [owner.hosts[0]!, owner.hosts[1]!];
+        await owner.create('--replicas 2 --constraint node.role==worker');
+        await owner.update(`-d --env-add NEW=1 --update-delay 60s ${flags}`);
+        await owner.wait(10);
+        manager.kill();
+        const updated = () => worker.engine.running().filter((one) => variablesOf(one).NEW);
+        worker.engine.exit(updated()[0]!.id, 1);
+        await owner.wait(120);
+        assert.equal(updated().length, 1);
+        manager.start();
+        await owner.wait(30);
+        assert.equal(owner.service.UpdateStatus?.State, 'paused');
+        assert.match(await owner.shoal('service ps --no-trunc web'), /restarted 1 time without a manager/);
+      },
+    );
+  }
+
+  for (const [setting, running] of [
+    ['on', 1],
+    ['off', 0],
+  ] as const) {
+    story(`has ${running} task after a crash without a manager, with --local-restarts ${setting}`, async (owner) => {
+      await owner.create('--constraint node.role==worker');
+      for (const value of ['off', setting]) await owner.setLabel('shoal.local-restarts', value);
+      owner.hosts[0]!.kill();
+      const { engine } = owner.hosts[1]!;
+      engine.exit(engine.running()[0]!.id, 1);
+      await owner.wait(20);
+      assert.equal(engine.running().length, running);
+    });
+  }
 
   for (const [next, isLeft] of [
     ['--force', true],

@@ -211,6 +211,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (after.SparedAs !== undefined) return true; // its stand-in may be waiting for it to serve
   const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
   if (isFinal(was) !== isFinal(is) || lacksHttpPort(before) !== lacksHttpPort(after)) return true;
+  if (after.Status?.LocalRestarts) return true; // an update may have failed, or waits for it to be healthy again
   if (after.Http?.Ports.some(({ FormerPort }) => FormerPort !== 0) && lacksNeededPort(after)) return true;
   if (is === 'pending' && hasReason(after.Status, 'address-in-use')) return true; // a spared task may have to give it up
   if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))

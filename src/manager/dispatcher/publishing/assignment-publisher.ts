@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { restartsLocally } from '../../../model/task/local-restarts.js';
 import type { Cluster, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { DrainGate } from '../draining/drain-gate.js';
@@ -33,10 +34,10 @@ export class AssignmentPublisher {
     }
   }
 
-  /** New keys of encrypted networks, and a new feature level, may concern every node. */
+  /** New keys of encrypted networks, a new feature level and the setting for local restarts may concern every node. */
   recordClusterChange(before: Cluster | undefined, after: Cluster | undefined): void {
-    if (before?.FeatureLevel === after?.FeatureLevel && isDeepStrictEqual(before?.DataPathKeys, after?.DataPathKeys))
-      return;
+    const sent = (one: Cluster | undefined) => [one?.FeatureLevel, one?.DataPathKeys, restartsLocally(one)];
+    if (isDeepStrictEqual(sent(before), sent(after))) return;
     for (const nodeID of this.nodeSessions.keys()) if (!this.changed.has(nodeID)) this.changed.set(nodeID, new Set());
   }
 

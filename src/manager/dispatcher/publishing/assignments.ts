@@ -5,6 +5,7 @@ import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
+import { restartsLocally } from '../../../model/task/local-restarts.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
 import type { AssignmentsInit, Config, NetworkAttachment, Secret, Task, TaskSpec } from '../../../model/types.js';
@@ -43,6 +44,7 @@ export class AssignmentLedger {
   /** Whether one of its tasks is on an encrypted network; undefined until that is asked. */
   private needsKeys: boolean | undefined;
   private observesPorts = false;
+  private restartsLocally = false;
 
   constructor(
     private readonly nodeID: string,
@@ -56,6 +58,7 @@ export class AssignmentLedger {
     this.configs.clear();
     this.keys = undefined;
     this.observesPorts = false;
+    this.restartsLocally = false;
     this.needsKeys = undefined;
     return {
       ...this.changes(
@@ -99,6 +102,7 @@ export class AssignmentLedger {
       ...ports,
       ...this.dataPathKeys(view),
       ...this.portObservation(view),
+      ...this.localRestarts(view),
     };
   }
 
@@ -106,6 +110,13 @@ export class AssignmentLedger {
     if (this.observesPorts || !isEnabled('readiness', view.cluster())) return {};
     this.observesPorts = true;
     return { ObservesPorts: true };
+  }
+
+  private localRestarts(view: View): Pick<AssignmentsInit, 'RestartsLocally'> {
+    const RestartsLocally = restartsLocally(view.cluster());
+    if (RestartsLocally === this.restartsLocally) return {};
+    this.restartsLocally = RestartsLocally;
+    return { RestartsLocally };
   }
 
   private asShown(task: Task): Task {
@@ -172,7 +183,7 @@ function usesFiles(spec: TaskSpec | null): boolean {
 }
 
 export function isEmptyAssignment(assignments: AssignmentsInit): boolean {
-  if (assignments.DataPathKeys || assignments.ObservesPorts) return false;
+  if (assignments.DataPathKeys || assignments.ObservesPorts || assignments.RestartsLocally !== undefined) return false;
   return [
     assignments.Tasks,
     assignments.RemovedTaskIDs,

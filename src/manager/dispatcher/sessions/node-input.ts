@@ -110,6 +110,7 @@ export function validateStatus(
     AppliedAt: '', // set by the store
     RunningAt: '',
     ...(received.ReadyAt && { ReadyAt: undefined }),
+    ...(received.LocalRestarts && { LocalRestarts: replaceControlCharacters(received.LocalRestarts, controls) }),
     ...(received.Listening && { Listening: replaceControlCharacters(received.Listening, controls) }),
   };
   const size_bytes = encode('TaskStatus', status).length;

@@ -1,10 +1,10 @@
 import { hasReason } from '../../../model/reasons/reasons.js';
+import { hasExited } from '../../../model/task/restart-policy.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import { constraintMatcher } from '../../../scheduler/filters.js';
 import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../volumes/task-volumes.js';
-import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isOlder, isTaskRunning } from '../slots/task-state.js';

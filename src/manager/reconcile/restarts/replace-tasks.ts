@@ -1,4 +1,5 @@
 import { isTaskReady } from '../../../model/task/readiness.js';
+import { hasExited } from '../../../model/task/restart-policy.js';
 import type { Task } from '../../../model/types.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
@@ -8,7 +9,7 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { isBesideCanary } from '../updates/canary-slots.js';
-import { hasExited, shouldRestart } from './restart-attempts.js';
+import { shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
 import { spareIfLost } from './spare-tasks.js';
 

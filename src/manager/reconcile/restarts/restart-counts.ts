@@ -1,16 +1,19 @@
 import { isEnabled } from '../../../model/feature-level.js';
+import {
+  compactRestarts,
+  isInWindow,
+  type RestartPolicy,
+  restartsInWindow,
+  sumOfRestarts,
+} from '../../../model/task/restart-policy.js';
 import type { RestartCount, Task } from '../../../model/types.js';
 import type { ReconcileContext } from '../context.js';
-import type { RestartPolicy } from '../policy.js';
 import type { Slot } from '../slots/slot.js';
 import { isOlder, isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 
 // The restarts that count against a policy's limit of attempts. Each task carries those of its slot (Task.Restarts). For tasks from before that
 // field they follow from the task history, which then has to keep them.
-
-/** More restarts within a window share entries, and leave the window with the first of them: a limit is reached up to 3 % late, and never early. */
-const entries_max = 64;
 
 /** What is needed of the ServiceReconciler, which itself imports this file. */
 interface Reconciler {
@@ -22,7 +25,7 @@ interface Reconciler {
 /** Restarts before `task` ended. Counted back from its end, so that the answer never changes. */
 export function countRestarts(reconciler: Reconciler, slot: Slot, task: Task): number {
   const endedAt = parseTime(task.Status?.AppliedAt) ?? parseTime(task.Status?.Timestamp) ?? reconciler.now;
-  return sum(restartsUpTo(reconciler, slot, task, endedAt));
+  return sumOfRestarts(restartsUpTo(reconciler, slot, task, endedAt));
 }
 
 /** Task.Restarts of a task that is about to be added to the slot. */
@@ -39,7 +42,7 @@ export function restartsOfNewTask(
     if (task.SpecVersion === specVersion && (last === undefined || isOlder(last, task))) last = task;
   const restarts = last === undefined ? [] : restartsUpTo(reconciler, slot, last, now);
   if (isRestart) restarts.push({ At: new Date(now).toISOString(), Count: 1 });
-  return mergedInto(restartPolicy.window_ms === 0 ? 1 : entries_max, restarts);
+  return compactRestarts(restartPolicy, restarts);
 }
 
 /** Whether the task history has to keep the task, or restarts would be forgotten. */
@@ -48,7 +51,7 @@ export function isNeededForRestartCount(reconciler: Reconciler, slot: Slot, task
   if (reconciler.restartPolicy.maxAttempts === 0 || newest === undefined) return false;
   if (newest.Restarts.length > 0) return task === newest;
   const endedAt = (isTaskEnded(newest) ? parseTime(newest.Status?.AppliedAt) : undefined) ?? reconciler.now;
-  return isRestartBefore(task, newest, endedAt) && isInWindow(reconciler, task.CreatedAt, endedAt);
+  return isRestartBefore(task, newest, endedAt) && isInWindow(reconciler.restartPolicy, task.CreatedAt, endedAt);
 }
 
 /** The restarts with the spec of `task`, its own included, that are within the policy's window at `time`. */
@@ -60,26 +63,13 @@ function restartsUpTo(reconciler: Reconciler, slot: Slot, task: Task, time: numb
           .filter((other) => isRestartBefore(other, task, time))
           .sort((a, b) => (isOlder(a, b) ? -1 : 1))
           .map(({ CreatedAt }) => ({ At: CreatedAt, Count: 1 }));
-  return restarts.filter(({ At }) => isInWindow(reconciler, At, time));
+  return restartsInWindow(
+    reconciler.restartPolicy,
+    [...restarts, ...(task.Status?.LocalRestarts?.Attempts ?? [])],
+    time,
+  );
 }
 
 function isRestartBefore(other: Task, task: Task, time: number): boolean {
   return other.StartAfter !== '' && other.SpecVersion === task.SpecVersion && (parseTime(other.CreatedAt) ?? 0) <= time;
 }
-
-function isInWindow({ restartPolicy: { window_ms } }: Reconciler, at: string, time: number): boolean {
-  return window_ms === 0 || (parseTime(at) ?? 0) >= time - window_ms;
-}
-
-/** Joins the neighbours with the fewest restarts until `length` entries are left. */
-function mergedInto(length: number, restarts: RestartCount[]): RestartCount[] {
-  while (restarts.length > length) {
-    const pairs = restarts.slice(1).map(({ Count }, at) => Count + restarts[at]!.Count);
-    const Count = Math.min(...pairs);
-    const at = pairs.indexOf(Count);
-    restarts.splice(at, 2, { At: restarts[at]!.At, Count });
-  }
-  return restarts;
-}
-
-const sum = (restarts: readonly RestartCount[]): number => restarts.reduce((total, { Count }) => total + Count, 0);

@@ -9,11 +9,12 @@ import {
   promoted,
   untriedCanaries,
 } from '../../../model/service/canary-status.js';
+import { describeLocalRestarts, firstLocalExit } from '../../../model/task/local-restarts.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
+import { hasExited } from '../../../model/task/restart-policy.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { CanaryStatus, Task } from '../../../model/types.js';
 import { exclusiveVolumeOf } from '../../volumes/overlap.js';
-import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import { isTaskRunning } from '../slots/task-state.js';
@@ -138,11 +139,14 @@ function nextStatus(reconciler: ServiceReconciler, open: OpenCanaries, policy: C
     return { ...status, Slots: status.Slots.filter((number) => reconciler.slots.has(String(number))) };
   const overdue = current.find((task) => hasListenTimedOut(reconciler, task));
   if (overdue !== undefined) return failedCanaries(status, explainListenTimeout(overdue));
-  const ended = current.find(hasExited);
+  const ended = current.find((task) => hasExited(task) || firstLocalExit(task));
   if (ended !== undefined)
     return failedCanaries(
       status,
-      taskFailure(ended, `task ${ended.ID} ended: ${ended.Status?.Err || ended.Status?.State}`),
+      taskFailure(
+        ended,
+        `task ${ended.ID} ended: ${describeLocalRestarts(ended) || ended.Status?.Err || ended.Status?.State}`,
+      ),
     );
   return { ...status, Slots: chooseSlots(reconciler, open.Slots, policy) };
 }

@@ -1,8 +1,8 @@
 import { type Explanation, explained, hasReason, reason } from '../../../model/reasons/reasons.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
+import { hasExited } from '../../../model/task/restart-policy.js';
 import { nodeReturn_ms } from '../../../model/task/spared-tasks.js';
 import type { Task } from '../../../model/types.js';
-import { hasExited } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isInTheFuture, parseTime } from '../time.js';

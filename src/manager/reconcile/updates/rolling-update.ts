@@ -5,12 +5,14 @@ import { type Explanation, explained, hasReason, reason, taskFailure } from '../
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
+import { firstLocalExit } from '../../../model/task/local-restarts.js';
 import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
+import { hasExited } from '../../../model/task/restart-policy.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task, UpdateStatus } from '../../../model/types.js';
 import type { FeaturePlanning } from '../feature-planning.js';
 import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
-import { hasExited, shouldRestart } from '../restarts/restart-attempts.js';
+import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
@@ -68,7 +70,7 @@ export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   const { failed, attempted } = countFailures(reconciler, policy);
   if (failed.length === 0 || failed.length / attempted <= policy.maxFailureRatio) return false;
   if (hasListenTimedOut(reconciler, failed[0]!)) return stopUpdate(reconciler, explainListenTimeout(failed[0]!));
-  if (!hasExited(failed[0]!)) return stopUpdate(reconciler, explainLoss(failed[0]!));
+  if (!hasExited(failed[0]!) && !firstLocalExit(failed[0]!)) return stopUpdate(reconciler, explainLoss(failed[0]!));
   return stopUpdate(reconciler, taskFailure(failed[0]!, `failure or early termination of task ${failed[0]!.ID}`));
 }
 
@@ -142,6 +144,8 @@ function crashOnTrialOf(reconciler: ServiceReconciler, slot: Slot): Task | undef
 /** Whether the task ended by itself before it listened, or within the monitoring period after that. */
 function failedEarly(task: Task, policy: UpdatePolicy): boolean {
   const status = task.Status;
+  const exit = firstLocalExit(task);
+  if (exit !== undefined && exit.RunMilliseconds <= policy.monitor_ms) return true;
   if (status === null || !hasExited(task)) return false;
   const mustListen = task.Readiness?.IsRequired;
   if (mustListen && awaitsPorts(task)) return true;

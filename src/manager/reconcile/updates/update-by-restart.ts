@@ -1,5 +1,5 @@
 import { isCronjob } from '../../../model/service/cronjob.js';
-import { hasExited } from '../restarts/restart-attempts.js';
+import { hasExited } from '../../../model/task/restart-policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 
 /**

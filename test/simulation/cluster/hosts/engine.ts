@@ -51,8 +51,9 @@ export class WatchedEngine extends SimulatedEngine {
   }
 
   override async start(id: string): Promise<void> {
+    const hadExited = this.containers.get(id)?.phase === 'exited';
     await super.start(id);
-    if (!this.started_ms.has(id)) this.started_ms.set(id, this.world.now_ms);
+    if (hadExited || !this.started_ms.has(id)) this.started_ms.set(id, this.world.now_ms);
     const container = this.containers.get(id);
     if (container?.phase === 'running') this.witness.started(taskOf(container));
   }

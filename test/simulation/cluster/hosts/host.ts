@@ -4,6 +4,7 @@ import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { VolumeProtection } from '../../../../src/features/volume-data/protection/volume-protection.js';
 import { type LeveledStateMachine, ManagerRuntime } from '../../../../src/manager/runtime/manager-runtime.js';
 import type { Clock } from '../../../../src/model/async/clock.js';
+import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { buildLabels, newestLevel, oldestLevel } from '../../../../src/model/feature-level.js';
 import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
@@ -28,6 +29,7 @@ import type { SimulatedTraffic } from '../workload/traffic.js';
 import { SimulatedDataPlane } from './data-plane.js';
 import { type EngineWitness, engineFor, WatchedEngine } from './engine.js';
 import { SimulatedEntrance } from './entrance.js';
+import { simulatedPeerWatch } from './peer-watch.js';
 import { type SimulatedServer, simulatedPortProbe } from './port-probe.js';
 import { VolumeDisk } from './volume-disk.js';
 import { SimulatedVolumeMachine } from './volume-machine.js';
@@ -100,6 +102,8 @@ export class Host {
   diskDelay_ms = 2;
   /** Undefined: the ports of its containers are not observed. */
   server: SimulatedServer | undefined;
+  /** Whether it probes its peers, and exchanges reports of tasks with them while managers are away. */
+  watchesPeers = false;
   /** No timer of its daemon fires before this time of the world. */
   stalledUntil_ms = 0;
   process: Process | undefined;
@@ -131,7 +135,7 @@ export class Host {
   }
 
   /** What it says of where its tasks answer: m1 is 10.1.0.1, w1 10.2.0.1. Nobody connects there. */
-  private get ip(): string {
+  get ip(): string {
     return `10.${this.name.startsWith('m') ? 1 : 2}.0.${this.name.slice(1)}`;
   }
 
@@ -261,6 +265,7 @@ export class Host {
       dataPlane: own.plane,
       httpEntrance: own.entrance,
       kernel: undefined,
+      peers: this.watchesPeers ? simulatedPeerWatch(ground, { host: name, nodeID, alive }, { clock, log }) : undefined,
       encryption: { unsupportedReason: 'there is no kernel' },
       acceptsTunnelTraffic: false,
       tmpfsDirectory: undefined,
@@ -293,6 +298,8 @@ export class Host {
       random: this.draw(),
       log,
     });
+    if (this.watchesPeers)
+      ground.rpc.portOf(name)!.addService(serviceDefinition('PeerTasks'), own.worker.peerTasksHandlers());
   }
 
   private draw() {

@@ -47,8 +47,11 @@ function checkGivenUp(
 }
 
 /** A task that is not restarted remains a replica until it is removed. */
-function hasEndedForGood({ Spec, DesiredState }: Task): boolean {
-  return Spec?.RestartPolicy?.Condition === 'none' && DesiredState === 'shutdown';
+function hasEndedForGood({ Spec, DesiredState, Status }: Task): boolean {
+  const { Condition, MaxAttempts } = Spec?.RestartPolicy ?? {};
+  const isExhausted =
+    Status?.State === 'failed' && Status.LocalRestarts?.Attempts.some(({ Count }) => Count === MaxAttempts);
+  return (Condition === 'none' || isExhausted === true) && DesiredState === 'shutdown';
 }
 
 function isWanted({ DesiredState }: Task): boolean {

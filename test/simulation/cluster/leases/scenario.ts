@@ -85,7 +85,7 @@ class LeasesScenario extends ScriptedScenario {
       host.rate = world.between(985, 1_015) / 1_000;
       host.watchdog.lateness_ms = world.between(0, 2_500);
     }
-    await cluster.found();
+    await cluster.found({ labels: { 'shoal.local-restarts': 'on' } });
     const { check } = world;
     world.check = () => {
       check();

@@ -69,6 +69,10 @@ export class Rpc implements Wiring {
     return { ...Object.fromEntries(methods), close: () => {} } as unknown as RPCServices[N]['client'];
   }
 
+  openCalls(path: string): number {
+    return this.calls.filter(({ method, isOver }) => method.path === path && !isOver).length;
+  }
+
   private open(method: Method, from: Caller, to: string): Call['client'] {
     const call = new Call(this, method, from, to);
     if (this.calls.push(call) % 64 === 0) this.calls = this.calls.filter((one) => !one.isOver);

@@ -43,7 +43,7 @@ export abstract class CopyingScenario extends FaultyScenario {
       this.rules.committed(commit, view);
     };
     for (const { watchdog } of this.cluster.hosts) watchdog.lateness_ms = this.world.between(0, 2_500);
-    await this.cluster.found();
+    await this.cluster.found({ labels: { 'shoal.local-restarts': 'on' } });
   }
 
   private log({ changes }: Commit): void {

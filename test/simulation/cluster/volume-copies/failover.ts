@@ -50,6 +50,18 @@ class FailoverScenario extends CopyingScenario {
       await this.loseAndWait();
       await this.promoteFirstDatabase();
     },
+    'a promotion beside a local restart': async () => {
+      const { home } = this;
+      this.isolate(home);
+      await this.pass(10_000);
+      const [container] = home.engine.running();
+      home.engine.exit(container!.id, 1);
+      await this.pass(25_000);
+      assert.equal(container!.phase, 'running');
+      await this.promoteFirstDatabase();
+      await this.recover();
+      assert.notEqual(container!.phase, 'running', 'the restarted task keeps its outdated data');
+    },
     'a new deployment while the node is down': async () => {
       await this.loseAndWait();
       await this.removeServices();

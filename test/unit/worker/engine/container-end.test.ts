@@ -24,6 +24,8 @@ describe('the end of a container', () => {
     ['a kill for lack of memory', { events: [{ action: 'oom' }, die(137)] }, 'itself', 137],
     ['an exit after a signal to reload', { events: [kill(1), die(0)] }, 'itself', 0],
     ['an exit after the clock was set back', { events: [start, die(0)], ...ended(50) }, 'itself', 0],
+    ['an exit after a kill and a restart', { events: [start, kill(9), die(137), start, die(0)] }, 'itself', 0],
+    ['docker restart', { events: [start, kill(15), die(0), stop, start] }, 'request', 0],
     ['docker stop', { events: [kill(15), die(0)] }, 'request', 0],
     ['docker stop with the image’s signal', { events: [kill(28), die(0)], ...ended(300, 0, 'WINCH') }, 'request', 0],
     ['docker stop with another signal', { events: [kill(1), stop, die(0)] }, 'request', 0],

@@ -1,0 +1,61 @@
+import { abbreviatedList } from '../model/node/node-names.js';
+import type { LocalStatus, LocalTask, PeerStatus } from '../model/status/local-status.js';
+import type { Problem } from '../model/status/report.js';
+import { describeLocalRestarts, isRestarting } from '../model/task/local-restarts.js';
+import { explainNotListening } from '../model/task/readiness.js';
+import { slotName } from '../model/task/task-names.js';
+import { isFinal, isStopRequested } from '../model/task/task-states.js';
+import type { Task } from '../model/types.js';
+import type { Agent } from './tasks/agent.js';
+
+/** A time without a manager. `since`: RFC 3339. `reason`: why the last attempt to reach one has failed. */
+export interface Outage {
+  since: string;
+  reason: string;
+}
+
+export function localStatus(
+  agent: Agent,
+  outage: Outage | undefined,
+  managers: readonly string[],
+  peers: readonly PeerStatus[],
+): LocalStatus {
+  const wanted = agent.tasks?.filter(({ DesiredState }) => !isStopRequested(DesiredState)) ?? [];
+  const Tasks = wanted.map((task) => describeTask(agent, task, outage !== undefined));
+  if (outage === undefined) return { HasManager: true, Problems: [], Tasks, Peers: [] };
+  const problem: Problem = {
+    ID: 'no-manager',
+    Code: 'no-manager',
+    Severity: 'error',
+    Message: `No manager serves this node; it keeps trying ${abbreviatedList(managers)}`,
+    Details: describeAbilities(agent),
+    Remedy: 'Start the managers, or repair the network to them. To check the connections:',
+    Command: 'shoal doctor',
+    Facts: { since: outage.since, error: outage.reason },
+  };
+  return { HasManager: false, Problems: [problem], Tasks, Peers: peers };
+}
+
+function describeAbilities(agent: Agent): string {
+  if (agent.tasks === undefined)
+    return 'Its daemon has had no manager since it started, so it does not know its tasks and routes. It starts and restarts nothing until one is back.';
+  if (agent.engineError() !== '') return `Its Docker Engine is unavailable too: ${agent.engineError()}`;
+  const restarts = agent.restarter.isEnabled
+    ? 'and it restarts those that crash'
+    : 'but those that crash stay down, because the cluster has --local-restarts off';
+  return `Its tasks keep running, ${restarts}. Do not restart its daemon or reboot it: it would wait for a manager.`;
+}
+
+function describeTask(agent: Agent, task: Task, isAlone: boolean): LocalTask {
+  const { State = '', Err = '', LocalRestarts } = task.Status ?? {};
+  const row = { ID: task.ID, Name: `${task.ServiceName}.${slotName(task)}`, Restarts: LocalRestarts?.Count ?? 0 };
+  if (isFinal(State) && isAlone) {
+    const obstacle = agent.restarter.obstacle(task);
+    const next = obstacle === undefined ? 'will be restarted' : `not restarted: ${obstacle}`;
+    return { ...row, State, Details: `${Err.replace(/^task: /, '') || 'exit code 0'}; ${next}` };
+  }
+  if (agent.engineError() !== '') return { ...row, State: 'unknown', Details: '' };
+  if (task.DesiredState === 'ready') return { ...row, State, Details: 'waits for a manager to start it' };
+  const Details = Err || explainNotListening(task)?.text || describeLocalRestarts(task);
+  return { ...row, State: isRestarting(task) ? 'restarting' : State, Details };
+}
