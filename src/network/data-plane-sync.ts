@@ -7,6 +7,7 @@ import type { NetworkService, Route, Routes } from '../model/types.js';
 import { ClientHolds } from './client-holds.js';
 import type { DataPlane, ShadowedPorts } from './data-plane.js';
 import type { HttpEntrance } from './http-entrance.js';
+import { SentEndpoints } from './reachability/live-endpoints.js';
 import type { PeerWatch } from './reachability/peer-watch.js';
 import type { OwnTasks } from './reachability/task-watch.js';
 import { DesiredRoutes } from './routes/desired-routes.js';
@@ -99,8 +100,14 @@ export class DataPlaneSync {
 
   /** Until `followManagers`, the routes follow what nodes report of their own tasks. */
   followTasks(own: OwnTasks): void {
+    const { desired } = this;
+    const sent = () =>
+      new SentEndpoints(
+        [...desired.routes.values(), ...desired.backends.values()],
+        desired.topology().services.values(),
+      );
     // Before the first routes the kernel has those of the former daemon, which an empty set must not replace.
-    if (this.desiredRevision > 0) this.options.peers?.watchTasks(this.desired.taskIDs(), own);
+    if (this.desiredRevision > 0) this.options.peers?.watchTasks(own, sent);
   }
 
   followManagers(): void {

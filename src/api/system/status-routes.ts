@@ -10,7 +10,7 @@ import { filledBoard, managerFacts } from './status.js';
 export const statusRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/status', access: 'viewers', handle: status },
   { method: 'GET', pattern: '/shoal/rollouts', access: 'viewers', handle: rollouts },
-  { method: 'GET', pattern: '/shoal/status/node', access: 'viewers', handle: nodeStatus },
+  { method: 'GET', pattern: '/shoal/status/node', access: 'viewersOfAll', handle: nodeStatus },
 ];
 
 /** Without a leader it answers by what this manager has, and says so. */

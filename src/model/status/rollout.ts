@@ -115,7 +115,8 @@ export function mayComplete({ Spec }: Service): boolean {
 
 export const hasTaskFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
 const isComplete = ({ Status }: Task) => Status?.State === 'complete';
-const isServing = ({ DesiredState = '', Status }: Task) => !isFinal(DesiredState) && Status?.State === 'running';
+const isServing = ({ DesiredState = '', Status }: Task) =>
+  !isFinal(DesiredState) && Status?.State === 'running' && !hasReason(Status, 'restarting');
 const bySlot = (a: Task, b: Task) => (a.Slot ?? 0) - (b.Slot ?? 0) || ((a.NodeID ?? '') < (b.NodeID ?? '') ? -1 : 1);
 
 /** Whether a service that is not always restarted has run to its end: each of its tasks has completed, or still runs. */

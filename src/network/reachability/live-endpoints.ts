@@ -1,5 +1,7 @@
-import { isDeepStrictEqual } from 'node:util';
-import { getOrAdd, memoized } from '../../model/collections.js';
+// Corrects the managers' last routes by what nodes report of their own tasks. A report can withdraw an endpoint or change its port, but never adds one or
+// leads to another host.
+
+import { getOrAdd } from '../../model/collections.js';
 import type {
   LiveTasks,
   NetworkEndpoint,
@@ -10,83 +12,102 @@ import type {
 } from '../../model/types.js';
 import { directAddressProtocol, type NetworkTopology } from '../routes/network-table.js';
 
+/** By protocol and target port. */
+type Addresses = ReadonlyMap<string, TaskAddress>;
+/** The tasks that differ from their endpoints, by id. */
+export type Corrections = ReadonlyMap<string, Addresses | 'ended'>;
+
 const keyOf = (protocol: string, targetPort: number) => `${protocol}/${targetPort}`;
 
-const addressesByTask = memoized(
-  ({ Tasks }: LiveTasks) =>
-    new Map(
+/** The endpoints in rotation by node, so that a report costs only what its node has. */
+export class SentEndpoints {
+  private readonly byNode = new Map<string, ([RouteEndpoint, Route] | [NetworkEndpoint, undefined])[]>();
+
+  constructor(routes: Iterable<Route>, services: Iterable<NetworkService>) {
+    const listOf = (nodeID: string) => getOrAdd(this.byNode, nodeID, () => []);
+    for (const route of routes) for (const one of route.Endpoints) listOf(one.NodeID).push([one, route]);
+    for (const { ServiceName, Endpoints } of services) {
+      if (ServiceName === '') continue; // an unmanaged container
+      for (const one of Endpoints) listOf(one.NodeID).push([one, undefined]);
+    }
+  }
+
+  compare(nodeID: string, { Tasks }: LiveTasks, isOwn: boolean): Corrections {
+    const live = new Map(
       Tasks.map(({ TaskID, Addresses }) => [
         TaskID,
         new Map(Addresses.map((one) => [keyOf(one.Protocol, one.TargetPort), one])),
       ]),
-    ),
-);
-
-/**
- * Corrects the managers' last routes by what nodes report of their own tasks. A report can withdraw an endpoint or change its port, but never adds one or
- * leads to another host. What is left alone stays the same object.
- */
-export class LiveEndpoints {
-  private readonly correctedRoutes = new WeakMap<Route, Route>();
-  private readonly correctedServices = new WeakMap<NetworkService, NetworkService>();
-
-  /** `reports`: by node id. `taskIDs`: the tasks that they may correct. */
-  constructor(
-    private readonly nodeID: string,
-    private readonly reports: ReadonlyMap<string, LiveTasks>,
-    private readonly taskIDs: ReadonlySet<string>,
-  ) {}
-
-  routes(routes: readonly Route[]): Route[] {
-    const correct = (route: Route) =>
-      withEndpoints(
-        route,
-        route.Endpoints.flatMap((one) => this.routeEndpoint(route, one) ?? []),
-      );
-    return routes.map((route) => getOrAdd(this.correctedRoutes, route, () => correct(route)));
-  }
-
-  topology(topology: NetworkTopology): NetworkTopology {
-    const services = new Map(topology.services);
-    for (const [id, service] of topology.services) {
-      if (service.ServiceName === '') continue; // an unmanaged container
-      const correct = () =>
-        withEndpoints(
-          service,
-          service.Endpoints.map((one) => this.networkEndpoint(one)),
-        );
-      services.set(id, getOrAdd(this.correctedServices, service, correct));
+    );
+    const corrections = new Map<string, Addresses | 'ended'>();
+    for (const [endpoint, route] of this.byNode.get(nodeID) ?? []) {
+      const addresses = live.get(endpoint.TaskID) ?? 'ended';
+      const corrected = route ? routeEndpoint(route, endpoint, addresses, isOwn) : networkEndpoint(endpoint, addresses);
+      if (corrected !== endpoint) corrections.set(endpoint.TaskID, addresses);
     }
-    return { ...topology, services };
-  }
-
-  private routeEndpoint(route: Route, endpoint: RouteEndpoint): RouteEndpoint | undefined {
-    const addresses = this.addressesOf(endpoint);
-    if (addresses === 'unknown') return endpoint;
-    const address = addresses?.get(keyOf(route.Protocol, endpoint.TargetPort ?? route.TargetPort));
-    if (address === undefined) return undefined;
-    // Only its own node connects to a container's address.
-    const { ContainerAddress } = endpoint.NodeID === this.nodeID ? address : endpoint;
-    return { ...endpoint, Port: address.Port, ContainerAddress };
-  }
-
-  private networkEndpoint(endpoint: NetworkEndpoint): NetworkEndpoint {
-    const addresses = this.addressesOf(endpoint);
-    if (!endpoint.Serving || addresses === 'unknown' || addresses?.has(keyOf(directAddressProtocol, 0)))
-      return endpoint;
-    return { ...endpoint, Serving: false, ...(addresses && { AwaitsHealth: true }) };
-  }
-
-  /** Undefined: its container does not run. */
-  private addressesOf({
-    NodeID,
-    TaskID,
-  }: RouteEndpoint | NetworkEndpoint): Map<string, TaskAddress> | 'unknown' | undefined {
-    const report = this.reports.get(NodeID);
-    return report && this.taskIDs.has(TaskID) ? addressesByTask(report).get(TaskID) : 'unknown';
+    return corrections;
   }
 }
 
-function withEndpoints<Item extends Route | NetworkService>(item: Item, Endpoints: Item['Endpoints']): Item {
-  return isDeepStrictEqual(item.Endpoints, Endpoints) ? item : { ...item, Endpoints };
+/** Applies corrections. What it leaves alone stays the same object. */
+export class LiveEndpoints {
+  private readonly corrected = new WeakMap<Route | NetworkService, Route | NetworkService>();
+
+  constructor(
+    private readonly nodeID: string,
+    private readonly corrections: Corrections,
+  ) {}
+
+  routes(routes: readonly Route[]): Route[] {
+    return routes.map((route) =>
+      this.correct(route, (one, addresses) => routeEndpoint(route, one, addresses, one.NodeID === this.nodeID)),
+    );
+  }
+
+  topology(topology: NetworkTopology): NetworkTopology {
+    const services = Array.from(
+      topology.services,
+      ([id, service]) => [id, this.correct(service, networkEndpoint)] as const,
+    );
+    return { ...topology, services: new Map(services) };
+  }
+
+  private correct<Item extends Route | NetworkService>(
+    item: Item,
+    change: (
+      endpoint: Item['Endpoints'][number],
+      addresses: Addresses | 'ended',
+    ) => Item['Endpoints'][number] | undefined,
+  ): Item {
+    return getOrAdd(this.corrected, item, () => {
+      if (!item.Endpoints.some(({ TaskID }) => this.corrections.has(TaskID))) return item;
+      const Endpoints = item.Endpoints.flatMap((one) => {
+        const addresses = this.corrections.get(one.TaskID);
+        return addresses ? (change(one, addresses) ?? []) : one;
+      });
+      return { ...item, Endpoints };
+    }) as Item;
+  }
+}
+
+function routeEndpoint(
+  route: Route,
+  endpoint: RouteEndpoint,
+  addresses: Addresses | 'ended',
+  isOwn: boolean,
+): RouteEndpoint | undefined {
+  const address =
+    addresses !== 'ended' && addresses.get(keyOf(route.Protocol, endpoint.TargetPort ?? route.TargetPort));
+  if (!address) return undefined;
+  const { ContainerAddress } = isOwn ? address : endpoint; // only its own node connects there
+  const isSame = address.Port === endpoint.Port && ContainerAddress === endpoint.ContainerAddress;
+  return isSame ? endpoint : { ...endpoint, Port: address.Port, ContainerAddress };
+}
+
+function networkEndpoint(endpoint: NetworkEndpoint, addresses: Addresses | 'ended'): NetworkEndpoint {
+  if (!endpoint.Serving) return endpoint;
+  if (addresses === 'ended') return { ...endpoint, Serving: false };
+  return addresses.has(keyOf(directAddressProtocol, 0))
+    ? endpoint
+    : { ...endpoint, Serving: false, AwaitsHealth: true };
 }

@@ -104,16 +104,17 @@ export class PeerWatch {
     if (!wasAlert) this.startChecks();
   }
 
-  /** The node has lost its manager, so peers are also asked about these tasks until `tasks.finish`. */
-  watchTasks(taskIDs: ReadonlySet<string>, own: OwnTasks): void {
+  /** The node has lost its manager, so peers are also asked about their tasks until `tasks.finish`. */
+  watchTasks(own: OwnTasks, sent: TaskWatchOptions['sent']): void {
     if (this.isClosed) return;
     this.tasks ??= new TaskWatch({
       ...this.options,
       own,
+      sent,
       peers: () => this.clusterAddresses(),
       onChange: () => this.changed(0),
     });
-    this.tasks.begin(taskIDs);
+    this.tasks.begin();
   }
 
   private clusterAddresses(): Map<string, string> {

@@ -4,10 +4,12 @@ import type { LiveTasks, PeerTasksClient, PeerTasksResponse } from '../../model/
 /** After a network partition a new connection works sooner than TCP's retransmissions. */
 const unansweredPings_max = 5;
 
+/** `refused`: nothing listens on the peer's cluster port. `busy`: it has reported once, and has too many streams to go on. */
+type StreamEnd = 'refused' | 'busy' | 'failed';
+
 export interface TaskStreamEvents {
   onReport(report: LiveTasks): void;
-  /** `isRefused`: nothing listens on the peer's cluster port. */
-  onEnd(isRefused: boolean): void;
+  onEnd(end: StreamEnd): void;
 }
 
 /** Receives one peer's reports of its tasks. Nothing is called after `close`. */
@@ -26,13 +28,15 @@ export class TaskStream {
       if (Live && !this.isClosed) events.onReport(Live);
     });
     // gRPC has the system's error code only in its text.
-    this.call.on('error', ({ details = '' }: grpc.ServiceError) => this.end(details.includes('ECONNREFUSED')));
-    this.call.on('end', () => this.end(false));
+    this.call.on('error', ({ details = '' }: grpc.ServiceError) =>
+      this.end(details.includes('ECONNREFUSED') ? 'refused' : 'failed'),
+    );
+    this.call.on('end', () => this.end('busy'));
     this.ping();
   }
 
   ping(): void {
-    if (this.unansweredPings++ === unansweredPings_max) this.end(false);
+    if (this.unansweredPings++ === unansweredPings_max) this.end('failed');
     else this.call.write({});
   }
 
@@ -42,9 +46,9 @@ export class TaskStream {
     this.client.close();
   }
 
-  private end(isRefused: boolean): void {
+  private end(end: StreamEnd): void {
     if (this.isClosed) return;
     this.close();
-    this.events.onEnd(isRefused);
+    this.events.onEnd(end);
   }
 }

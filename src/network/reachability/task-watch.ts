@@ -5,7 +5,7 @@ import { getOrAdd } from '../../model/collections.js';
 import { restartWindow_ms } from '../../model/node/restart-window.js';
 import type { PeerStatus } from '../../model/status/local-status.js';
 import type { LiveTasks, PeerTasksClient } from '../../model/types.js';
-import { LiveEndpoints } from './live-endpoints.js';
+import { type Corrections, LiveEndpoints, type SentEndpoints } from './live-endpoints.js';
 import { TaskStream } from './task-stream.js';
 
 /** The tasks of this node. */
@@ -19,6 +19,7 @@ export interface OwnTasks {
 export interface TaskWatchOptions {
   nodeID: string;
   own: OwnTasks;
+  sent(): SentEndpoints;
   /** The reachable peers that this node sends to: host:port of their cluster ports, by node id. */
   peers(): ReadonlyMap<string, string>;
   connect(nodeID: string, address: string): PeerTasksClient;
@@ -37,12 +38,15 @@ const opensPerRound_max = 16;
 /** Further peers take turns. */
 const streams_max = 128;
 const retryRounds_max = 8;
+/** So that a peer that 5,000 nodes send to keeps up with their handshakes. */
+const busyRounds = 60;
 /** Ends before the kernel of a stopped daemon turns clients away, however late the first and the last attempt were. */
 const daemonRestartRounds = restartWindow_ms / round_ms - retryRounds_max - firstRound;
 
 interface AskedPeer {
   dueRound: number;
   failures: number;
+  isReporting?: boolean;
   refusedSinceRound?: number | undefined;
 }
 
@@ -51,8 +55,10 @@ export class TaskWatch {
   private readonly asked = new Map<string, AskedPeer>();
   /** The oldest first. */
   private readonly streams = new Map<string, TaskStream>();
-  private readonly reports = new Map<string, LiveTasks>();
-  private taskIDs: ReadonlySet<string> = new Set();
+  /** By node id. */
+  private readonly corrections = new Map<string, Corrections>();
+  /** As of the loss of the session: tasks that a manager adds later may be newer than a report. */
+  private sent: SentEndpoints | undefined;
   private round = 0;
   /** Set once a manager is back. */
   private lastRound: number | undefined;
@@ -65,16 +71,13 @@ export class TaskWatch {
 
   constructor(private readonly options: TaskWatchOptions) {}
 
-  /** The session is lost. `taskIDs`: of all endpoints. Tasks that a manager adds later may be newer than a report. */
-  begin(taskIDs: ReadonlySet<string>): void {
+  /** The session is lost. */
+  begin(): void {
     const { own, nodeID, clock } = this.options;
-    this.taskIDs = taskIDs;
     this.lastRound = undefined;
-    for (const id of this.reports.keys()) if (!this.streams.has(id)) this.reports.delete(id);
-    this.unsubscribe();
+    this.disconnect(); // after a short session, all reports are compared with its routes
     this.unsubscribe = own.onChange(() => this.record(nodeID, own.current));
     this.cancelRound ??= clock.after(round_ms, () => this.runRound());
-    if (this.round > 0) this.record(nodeID, own.current);
   }
 
   /** A manager is back. */
@@ -85,19 +88,25 @@ export class TaskWatch {
 
   stateOf(nodeID: string): PeerStatus['State'] {
     if (this.unobserved.has(nodeID)) return 'unobserved';
-    return this.reports.has(nodeID) && this.asked.get(nodeID)?.failures === 0 ? 'reporting' : 'unknown';
+    return this.asked.get(nodeID)?.isReporting ? 'reporting' : 'unknown';
   }
 
   close(): void {
     this.cancelRound?.();
     this.cancelRound = undefined;
     this.round = 0;
-    this.unsubscribe();
-    for (const stream of this.streams.values()) stream.close();
-    for (const known of [this.streams, this.asked, this.reports, this.unobserved]) known.clear();
+    this.disconnect();
+    for (const known of [this.asked, this.corrections, this.unobserved]) known.clear();
     if (this.endpoints === undefined) return;
     this.endpoints = undefined;
     this.options.onChange();
+  }
+
+  private disconnect(): void {
+    this.unsubscribe();
+    for (const stream of this.streams.values()) stream.close();
+    this.streams.clear();
+    this.sent = undefined;
   }
 
   private runRound(): void {
@@ -113,6 +122,7 @@ export class TaskWatch {
   private openStreams(): void {
     const rank = (id: string) => `${id > this.options.nodeID ? 0 : 1}${id}`;
     const due = [...this.options.peers()]
+      .filter(([id]) => this.lastRound === undefined || this.corrections.has(id) || this.unobserved.has(id))
       .map(([id, address]) => ({ id, address, peer: getOrAdd(this.asked, id, () => ({ dueRound: 0, failures: 0 })) }))
       .filter(({ id, peer }) => !this.streams.has(id) && peer.dueRound <= this.round)
       .sort((a, b) => a.peer.dueRound - b.peer.dueRound || (rank(a.id) < rank(b.id) ? -1 : 1));
@@ -128,13 +138,16 @@ export class TaskWatch {
     const stream = new TaskStream(this.options.connect(id, address), {
       onReport: (report) => {
         peer.failures = 0;
+        peer.isReporting = true;
         peer.refusedSinceRound = undefined;
         this.record(id, report);
       },
-      onEnd: (isRefused) => {
+      onEnd: (end) => {
         this.streams.delete(id);
-        peer.dueRound = this.round + exponentialDelay(++peer.failures, 1, retryRounds_max);
-        if (!isRefused) return; // an older version, or a firewall: its tasks stay as they were
+        peer.isReporting &&= end === 'busy';
+        peer.dueRound =
+          this.round + (end === 'busy' ? busyRounds : exponentialDelay(++peer.failures, 1, retryRounds_max));
+        if (end !== 'refused') return; // an older version, or a firewall: its tasks stay as they were
         peer.refusedSinceRound ??= this.round;
         if (this.round - peer.refusedSinceRound >= daemonRestartRounds) this.record(id, undefined);
       },
@@ -144,14 +157,18 @@ export class TaskWatch {
 
   /** `report`: undefined if the node's daemon is down. */
   private record(id: string, report: LiveTasks | undefined): void {
+    const { nodeID } = this.options;
     const listsTasks = report !== undefined && !report.IsUnassigned;
     const isUnobserved = !listsTasks || report.IsEngineDown;
-    const hasNews = listsTasks && !isDeepStrictEqual(report, this.reports.get(id));
-    if (!hasNews && isUnobserved === this.unobserved.has(id)) return;
-    if (listsTasks) this.reports.set(id, report);
+    const before: Corrections = this.corrections.get(id) ?? new Map();
+    this.sent ??= this.options.sent();
+    const found = listsTasks ? this.sent.compare(id, report, id === nodeID) : before;
+    if (isDeepStrictEqual(found, before) && isUnobserved === this.unobserved.has(id)) return;
+    if (found.size > 0) this.corrections.set(id, found);
+    else this.corrections.delete(id);
     if (isUnobserved) this.unobserved.add(id);
     else this.unobserved.delete(id);
-    this.endpoints = new LiveEndpoints(this.options.nodeID, new Map(this.reports), this.taskIDs);
+    this.endpoints = new LiveEndpoints(nodeID, new Map([...this.corrections.values()].flatMap((some) => [...some])));
     this.options.onChange();
   }
 }

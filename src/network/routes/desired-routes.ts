@@ -23,12 +23,6 @@ export class DesiredRoutes {
     return { peers, networks, services, ...(nonPeerAddresses && { nonPeerAddresses }) };
   }
 
-  /** Of all endpoints. */
-  taskIDs(): Set<string> {
-    const items = [...this.routes.values(), ...this.backends.values(), ...this.services.values()];
-    return new Set(items.flatMap(({ Endpoints }) => Endpoints.map(({ TaskID }) => TaskID)));
-  }
-
   applyMessage(message: Routes): void {
     const { Full: isFull } = message;
     updateItems(this.routes, {

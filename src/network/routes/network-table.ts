@@ -9,6 +9,7 @@ import { externalLinksOf } from '../../model/service/external-links.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isSticky, keepsHttpUntouched } from '../../model/service/shoal-labels.js';
 import { stackLabel } from '../../model/service/stack-label.js';
+import { isRestarting } from '../../model/task/local-restarts.js';
 import { isPortWithheld } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type {
@@ -287,7 +288,7 @@ function endpointOf(task: Task, networkID: string, cidrs: readonly string[], vie
   const reaches =
     Status?.Addresses.some((one) => one.Protocol === directAddressProtocol && one.Host === Address) ?? false;
   // A task with a process is still starting only while its health check has not passed, or its ports are closed.
-  const isStarting = Status?.State === 'starting' || isPortWithheld(task);
+  const isStarting = Status?.State === 'starting' || isRestarting(task) || isPortWithheld(task);
   const awaitsHealth = DesiredState === 'running' && isStarting && (Status?.ContainerStatus?.PID ?? 0) > 0;
   return {
     TaskID: task.ID,

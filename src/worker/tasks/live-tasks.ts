@@ -6,6 +6,8 @@ import { directAddressProtocol } from '../../network/routes/network-table.js';
 
 /** An engine that stops ends all of its containers at once. */
 const batch_ms = 20;
+/** The cluster port must have room for the sessions and Raft connections that end an outage. */
+const streams_max = 256;
 /** A peer that reads slowly catches up at its next request. */
 const queuedResponses_max = 4;
 
@@ -46,6 +48,10 @@ export class LiveTaskFeed implements OwnTasks {
   handlers(): PeerTasksHandlers {
     return {
       Watch: (call) => {
+        if (this.#listeners.size >= streams_max) {
+          call.write({ Live: this.current });
+          return void call.end();
+        }
         let sent: LiveTasks | undefined;
         const respond = () => {
           if (call.writableLength >= queuedResponses_max) return;

@@ -97,6 +97,7 @@ export class LocalRestarter {
     if (!this.isEnabled) return 'local restarts are off';
     if (task.DesiredState !== 'running') return 'a manager has stopped it';
     if (!this.#runs.has(task.ID)) return 'it has not been running';
+    if (factsOf(task.Status, 'interrupted')?.cause === 'namespace') return undefined; // managers also let it follow, whatever its policy
     const policy = taskRestartPolicy(task.Spec);
     const all = [...task.Restarts, ...(task.Status?.LocalRestarts?.Attempts ?? [])];
     const attempts = () => sumOfRestarts(restartsInWindow(policy, all, Date.parse(task.Status?.Timestamp ?? '')));

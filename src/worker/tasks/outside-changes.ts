@@ -66,9 +66,10 @@ export class OutsideChanges {
 
   /** The engine has refused to create or start the container. Returns whether a new one is worth a try. */
   forgives(step: 'create' | 'start', error: unknown): boolean {
+    // A container that has run may have data in anonymous volumes, which would be removed with it.
+    if (step === 'start' && this.task.Status?.LocalRestarts) return false;
     const isOld = this.hasWaited || this.isInherited;
-    const hasData = Boolean(this.task.Status?.LocalRestarts); // its anonymous volumes and its log would go with it
-    const mayHelp = removedMeanwhile.test(messageOf(error)) || (step === 'start' && isOld && !hasData);
+    const mayHelp = removedMeanwhile.test(messageOf(error)) || (step === 'start' && isOld);
     if (!mayHelp || this.renewals === renewals_max) return false;
     this.context.log.info('creating the container of a task again', { task: this.task.ID, reason: messageOf(error) });
     this.renewals += 1;

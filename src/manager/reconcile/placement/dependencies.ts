@@ -8,6 +8,7 @@ import {
   type ServiceDependency,
 } from '../../../model/service/depends-on.js';
 import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
+import { isRestarting } from '../../../model/task/local-restarts.js';
 import { completedSlots, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
@@ -118,7 +119,9 @@ function isReady(view: View, service: Service, condition: DependencyCondition): 
   if (condition === 'completed') return hasCompleted(view, service, tasks);
   if (tasks.some(isComplete)) return true; // a job, or a service that runs once
   return tasks.some(
-    (task) => isDesiredUp(task) && (condition === 'started' ? hasContainerStarted(task) : isTaskRunning(task)),
+    (task) =>
+      isDesiredUp(task) &&
+      (condition === 'started' ? hasContainerStarted(task) : isTaskRunning(task) && !isRestarting(task)),
   );
 }
 

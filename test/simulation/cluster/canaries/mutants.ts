@@ -23,7 +23,7 @@ export const canaryMutants: readonly Mutant[] = [
   {
     name: 'a canary that crashes unnoticed',
     file: 'manager/reconcile/updates/canaries.js',
-    find: 'current.find(hasExited)',
+    find: 'hasExited(task) || firstLocalExit(task)',
     replace: 'undefined',
   },
   {

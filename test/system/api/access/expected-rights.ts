@@ -13,7 +13,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /shoal/volume-backups, GET /shoal/volume-backups/{id}, GET /shoal/http-routes, GET /shoal/certificates, GET /shoal/certificate-authority`,
   viewersOfAll: `
     GET /shoal/daemon, GET /shoal/networks/verify, GET /shoal/metrics, HEAD /shoal/metrics, GET /shoal/healthz, HEAD /shoal/healthz,
-    GET /shoal/readyz, HEAD /shoal/readyz`,
+    GET /shoal/readyz, HEAD /shoal/readyz, GET /shoal/status/node`,
   operators: `
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},

@@ -141,6 +141,15 @@ describe('the routes of a node without a manager', () => {
     assert.equal(streams.open, 0);
   });
 
+  it('are not applied again while all tasks serve, and cost no new connection once a manager is back', async () => {
+    await node.receive({ ...routes(Array.from({ length: 100 }, (_, at) => at + 1)), Peers: peersUpTo(100) });
+    const applied = node.routes;
+    await loseManager();
+    node.sync.followManagers();
+    await node.clock.advance(60_000);
+    assert.deepEqual([node.routes === applied, streams.ever], [true, 16]);
+  });
+
   it('follow 250 peers in turns, over 128 connections', async () => {
     const all = Array.from({ length: 250 }, (_, at) => at + 1);
     await node.receive({ ...routes(all), Peers: peersUpTo(250) });

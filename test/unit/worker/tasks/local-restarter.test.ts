@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { Duplex } from 'node:stream';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { describeLocalRestarts, isRestarting } from '../../../../src/model/task/local-restarts.js';
 import { containerName } from '../../../../src/model/task/task-names.js';
@@ -143,7 +144,7 @@ describe('a node without a manager', () => {
     await run({ Delay: 0 });
     const first = container();
     for (let count = 0; count < 6; count++)
-      engine.failNext('start', new ShoalError('internal', 'port is already allocated'));
+      engine.failNext('start', new ShoalError('internal', 'network pruned not found'));
     assert.equal(await crash(1, 60_000), false);
     await clock.advance(60_000);
     assert.equal(first.phase, 'running');
@@ -151,10 +152,27 @@ describe('a node without a manager', () => {
 
   it('restarts a task after the one whose namespaces it shares', async () => {
     await run();
-    const other = node.assign(assignedTask(2, node.id, {}, { NamespaceContainer: containerName(node.tasks.get(id)!) }));
+    const other = node.assign(
+      assignedTask(
+        2,
+        node.id,
+        {},
+        { Spec: { RestartPolicy: { Condition: 'none' } }, NamespaceContainer: containerName(node.tasks.get(id)!) },
+      ),
+    );
     await clock.advance(1_000);
     await crash();
     assert.deepEqual([container(other).phase, container(other).starts], ['running', 2]);
+  });
+
+  it('reports only once to peers beyond the first 256', async () => {
+    await run();
+    const calls = Array.from({ length: 257 }, () => new Duplex({ objectMode: true, read: () => {}, write: () => {} }));
+    for (const call of calls) node.agent!.liveTasks.handlers().Watch(call as never);
+    assert.deepEqual(
+      calls.filter(({ writableEnded }) => writableEnded).map(({ writableLength }) => writableLength),
+      [1],
+    );
   });
 
   it('says that it knows no tasks if its daemon has never had a manager', async () => {
