@@ -8,6 +8,7 @@ export { imageUpdatesStatus } from './image-updates/status.js';
 export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
 export { readinessStatus } from './readiness/status.js';
+export { redundancyStatus } from './redundancy/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { stacksStatus } from './stacks/status.js';
 export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';

@@ -1,11 +1,11 @@
 import { judgeRollout } from '../../manager/status/judge-service.js';
 import { ShoalError } from '../../model/errors.js';
 import { stackLabel } from '../../model/service/stack-label.js';
-import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
+import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
 import { sendJSON, sendJSONList } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { resolveReference } from '../objects/resolve-reference.js';
-import { filledBoard, managerFacts } from './status.js';
+import { filledBoard, findSinglePointsOfFailure, managerFacts } from './status.js';
 
 export const statusRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/status', access: 'viewers', handle: status },
@@ -25,7 +25,10 @@ async function status(api: Api, context: RequestContext): Promise<void> {
   const board = await filledBoard(current ?? manager.view, now_ms);
   const facts = managerFacts(api.backend, manager, now_ms);
   const leaderless = new Map([...facts.managers].map(([id, state]) => [id, { ...state, leader: false }]));
-  sendJSON(context, 200, board.report(current ? facts : { ...facts, managers: leaderless }, now_ms));
+  const report = board.report(current ? facts : { ...facts, managers: leaderless }, now_ms);
+  if (booleanParameter(context, 'singlePointsOfFailure'))
+    report.SinglePointsOfFailure = await findSinglePointsOfFailure(current ?? manager.view);
+  sendJSON(context, 200, report);
 }
 
 async function rollouts(api: Api, context: RequestContext): Promise<void> {

@@ -1,7 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import type { ManagerFacts } from '../../manager/status/cluster-problems.js';
+import { featureStatuses } from '../../manager/status/judge-service.js';
 import { StatusBoard } from '../../manager/status/status-board.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
+import type { Problem } from '../../model/status/report.js';
 import type { View } from '../../store/view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 
@@ -19,6 +21,17 @@ export async function filledBoard(view: View, now_ms: number): Promise<StatusBoa
     await yieldToEventLoop();
   }
   return board;
+}
+
+export async function findSinglePointsOfFailure(view: View): Promise<Problem[]> {
+  const found: Problem[] = [];
+  for (const feature of featureStatuses) {
+    for (const problem of feature.singlePointsOfFailure?.(view) ?? []) {
+      if (problem !== undefined) found.push(problem);
+      await yieldToEventLoop();
+    }
+  }
+  return found;
 }
 
 export function managerFacts({ lastBackup }: Backend, manager: ManagerBackend, now_ms: number): ManagerFacts {

@@ -2,6 +2,7 @@ import { abbreviatedList } from '../../model/node/node-names.js';
 import type { ClusterSummary, StatusReport } from '../../model/status/report.js';
 import { countOf } from '../../model/wording.js';
 import type { CommandSpec } from '../base/command-line/command.js';
+import { booleanFlag } from '../base/command-line/flag.js';
 import { CliError, DaemonError, isUnknownToDaemon } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
@@ -10,10 +11,15 @@ import { oneLine } from '../base/output/table.js';
 import { ago } from '../base/output/units.js';
 import { printStatusWithoutManager } from './local-status.js';
 
+const singlePointsFlag = booleanFlag(
+  'single-points-of-failure',
+  'Also list single points of failure: managers, HTTP proxies, replicas and volumes',
+);
+
 /** The dashboard's first page. Fails when something needs attention, in any format. */
 export const status: CommandSpec = {
   usage: '[OPTIONS]',
-  flags: [inspectFormatFlag],
+  flags: [inspectFormatFlag, singlePointsFlag],
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';
     const render =
@@ -22,7 +28,8 @@ export const status: CommandSpec = {
         : format === 'json'
           ? JSON.stringify
           : await parseTemplate(format);
-    const report = await context.client.get<StatusReport>('/shoal/status').catch(async (thrown: unknown) => {
+    const query = { singlePointsOfFailure: values.get(singlePointsFlag) || undefined };
+    const report = await context.client.get<StatusReport>('/shoal/status', { query }).catch(async (thrown: unknown) => {
       const isWorker = thrown instanceof DaemonError && thrown.code === 'not-a-manager';
       if (isWorker && (await printStatusWithoutManager(context, format)))
         throw new CliError('this node has no manager');
@@ -32,12 +39,17 @@ export const status: CommandSpec = {
     context.out.write(`${render(report)}\n`);
     if (format === '' && report.Problems.some(({ Code }) => Code === 'no-leader'))
       await printStatusWithoutManager(context, format, '\n');
+    if (query.singlePointsOfFailure && !report.SinglePointsOfFailure)
+      throw new CliError('single points of failure are known only to a manager with Shoal 0.4.0 or newer');
     const { length } = report.Problems;
     if (length > 0) throw new CliError(`${countOf(length, 'problem needs', 'problems need')} your attention`);
   },
 };
 
-function describe({ Summary, Services, Problems, Notices = [] }: StatusReport, now_ms: number): string {
+function describe(
+  { Summary, Services, Problems, Notices = [], SinglePointsOfFailure }: StatusReport,
+  now_ms: number,
+): string {
   const others = Services.filter(({ IsUp }) => !IsUp).map(({ Name, State }) => `${Name} (${State})`);
   const summary = [
     `Nodes:     ${Summary.NodesActive} of ${Summary.Nodes} take tasks`,
@@ -50,7 +62,17 @@ function describe({ Summary, Services, Problems, Notices = [] }: StatusReport, n
   ].join('\n');
   const problems =
     Problems.length === 0 ? ['Nothing needs your attention'] : Problems.map((one) => describeProblem(one));
-  return [summary, ...Notices.map((one) => describeProblem(one, 'note')), ...problems].join('\n\n');
+  return [
+    summary,
+    ...Notices.map((one) => describeProblem(one, 'note')),
+    ...problems,
+    ...describeSinglePoints(SinglePointsOfFailure),
+  ].join('\n\n');
+}
+
+function describeSinglePoints(found: StatusReport['SinglePointsOfFailure']): string[] {
+  if (found?.length === 0) return ['No single point of failure was found'];
+  return found?.map((one) => describeProblem(one, 'single point of failure')) ?? [];
 }
 
 function describeBackups(

@@ -43,6 +43,8 @@ export interface FeatureStatus {
   refines?: Readonly<Record<string, string>>;
   /** Its part of the summary. Asked as often. */
   summary?(view: View, now_ms: number): Partial<ClusterSummary>;
+  /** Asked only on request. Yields undefined where it has looked and found none, so that the caller can pause. */
+  singlePointsOfFailure?(view: View): Iterable<Problem | undefined>;
   /** Metrics of each service that has a value, by their names. With `isState` the value is a text, which becomes the label `state`. */
   gauges?: Readonly<
     Record<

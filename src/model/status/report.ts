@@ -96,6 +96,8 @@ export interface StatusReport {
   Services: readonly ServiceState[];
   /** Why tasks are still starting. That may be normal, so it needs no attention yet. */
   Notices?: readonly Problem[];
+  /** Only on request. */
+  SinglePointsOfFailure?: readonly Problem[];
 }
 
 export const worstFirst = (a: Problem, b: Problem): number =>

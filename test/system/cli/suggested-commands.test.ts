@@ -89,6 +89,14 @@ describe('the command that is suggested', () => {
     assert.equal(running().length, 1);
   });
 
+  for (const flags of ['', '-p 8080:80 --scale-min 1 --scale-max 3 --scale-requests 10']) {
+    it(`for single-replica adds one, ${flags ? 'with' : 'without'} autoscaling`, async () => {
+      await create(flags);
+      await follow((await cluster.shoal('status --single-points-of-failure')).out, 'service');
+      assert.equal(running().length, 2);
+    });
+  }
+
   it('for lease-missing replaces the task by one with a lease', async () => {
     await create();
     await cluster.shoal('service update -d --at-most-one web');

@@ -21,6 +21,7 @@ const formerLevel = levelOf('mass-silence') - 1;
 const published = { EndpointSpec: { Ports: [{ TargetPort: 80 }] } };
 const onWorkers: ServiceSpecInit[] = [
   service('web', [], { ...published, ...replicas(webReplicas), UpdateConfig: { Parallelism: 2 } }),
+  service('shards', ['shard-{{.Task.Slot}}'], replicas(2)),
   service('single', [], published),
   service('leased', [], { ...replicas(2), Labels: { 'shoal.at-most-one': 'true' } }),
   service('job', [], { Mode: { ReplicatedJob: { MaxConcurrent: 2, TotalCompletions: 2 } } }),
@@ -150,7 +151,7 @@ class MassSilenceScenario extends CopyingScenario {
   protected override check(view: View): void {
     for (const name of this.served) assert.ok(this.serving(name).length > 0, `${name} has no task in rotation`);
     for (const { ServiceName, Name, Status } of view.list('Task'))
-      assert.ok(ServiceName !== 'db' || !hasReason(Status, 'mass-silence'), `${Name} does not wait for its data`);
+      assert.ok(ServiceName !== 'shards' || !hasReason(Status, 'mass-silence'), `${Name} does not wait for its data`);
     const leased = this.runningOn(this.cluster.hosts, 'leased').map(({ Name }) => Name);
     assert.equal(new Set(leased).size, leased.length, 'a task under a lease runs twice');
   }
