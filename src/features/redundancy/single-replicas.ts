@@ -1,9 +1,11 @@
 import { serviceProblem } from '../../manager/status/judgement.js';
+import { isSchedulable } from '../../model/node/availability.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Service, Task } from '../../model/types.js';
 import { failsOver } from '../../model/volume/failover.js';
+import { constraintMatcher } from '../../scheduler/filters.js';
 import type { View } from '../../store/view.js';
 import { scalePolicyOf } from '../autoscaling/scale-policy.js';
 import { writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
@@ -36,7 +38,13 @@ function advise(view: View, { Spec }: Service, task: Task): { Remedy: string; Co
   if (task.Spec?.LeaseMilliseconds !== undefined)
     return { Remedy: 'It runs under a lease: if the node fails, it starts on another once that has ended.' };
   const { Name, Mode } = Spec!;
-  if (Mode?.Global || (Mode?.Replicated?.Replicas ?? 1) > 1)
+  if (task.Spec?.ContainerSpec?.Mounts.some(({ Type }) => Type === 'volume' || Type === 'bind'))
+    return { Remedy: 'Before you add a replica, make sure that other nodes have what it mounts.' };
+  const allows = constraintMatcher(task.Spec?.Placement?.Constraints ?? []);
+  const hasOtherNode = [...view.list('Node')].some(
+    (node) => node.ID !== task.NodeID && isSchedulable(node) && allows(node),
+  );
+  if (!hasOtherNode || Mode?.Global || (Mode?.Replicated?.Replicas ?? 1) > 1)
     return { Remedy: 'Check that its placement settings and reservations allow another node.' };
   const policy = scalePolicyOf(Spec);
   return {

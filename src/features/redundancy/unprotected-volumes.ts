@@ -1,5 +1,6 @@
 import { serviceProblem } from '../../manager/status/judgement.js';
 import { tracksData } from '../../manager/volumes/implicit-mounts.js';
+import { hasRun } from '../../manager/volumes/replica-data.js';
 import { abbreviatedList, nodeNameByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Service, Task } from '../../model/types.js';
@@ -24,7 +25,10 @@ export function unprotectedVolumes(
   saved: ReadonlySet<string>,
   hasSpareNode: boolean,
 ): Problem | undefined {
-  const mounts = [...latestTasksOf(view, service).values()].flatMap((task) =>
+  const tasks = service.Spec?.Mode?.Global
+    ? [...view.tasksOfService(service.ID)].filter(hasRun)
+    : [...latestTasksOf(view, service).values()];
+  const mounts = tasks.flatMap((task) =>
     writableMountsOf(view, task)
       .filter((mount) => isLocal(view, task, mount) && !saved.has(`${task.NodeID}/${volumeNameOf(task, mount)}`))
       .map((mount) => ({ ...mount, node: nodeNameByID(view, task.NodeID) })),

@@ -49,7 +49,7 @@ function describeSilence(tasks: string, { since = '', until = '' }) {
     Message: `Most nodes went silent at once: ${tasks} will be replaced gradually`,
     Details: `The managers may be behind a network partition while those tasks still run. The last is replaced by ${until.slice(0, 19)}Z.`,
     Remedy:
-      'Check the network of the managers: nodes that return keep their tasks. If the nodes have really failed, replace all now:',
+      'Check the network of the managers: nodes that return keep their tasks. If the nodes have really failed, an admin can replace all now:',
     Command: `shoal swarm update --${massSilenceLabels.confirmed.flag} ${since}`,
   };
 }

@@ -34,13 +34,17 @@ export function nextMassSilence(cluster: Cluster, nodes: Iterable<Node>, now: nu
     else if (SilentAt && Spec?.Availability !== 'drain') silentSince.push(Date.parse(SilentAt));
   }
   const isMost = (silent: number) => silent > heard || (silent === 1 && heard === 1);
-  if (stored !== undefined && isInEffect(cluster, stored, now)) {
-    const silent = silentSince.filter((at) => at >= Date.parse(stored.Since)).length;
+  const silentFrom = (time = '') => silentSince.filter((at) => at >= Date.parse(time)).length;
+  const silent = silentFrom(stored?.Since);
+  const isRepeated = silentFrom(stored?.ReturnedAt) > Math.max(1, heard);
+  if (stored !== undefined && isInEffect(cluster, stored, now) && !isRepeated) {
     const ReturnedAt = isMost(silent) ? '' : stored.ReturnedAt || new Date(now).toISOString();
     const IsSingleNode = stored.IsSingleNode && silent < 2;
     const isSame = ReturnedAt === stored.ReturnedAt && IsSingleNode === stored.IsSingleNode;
     return isSame ? stored : { ...stored, ReturnedAt, IsSingleNode };
   }
+  if (stored?.ReturnedAt === '' && now >= endOfSilence(cluster, stored) && !isMost(silent))
+    return { ...stored, ReturnedAt: new Date(endOfSilence(cluster, stored)).toISOString() };
   const fresh = silentSince.filter(
     (at) => at <= now + simultaneous_ms(cluster) && !isPartOfSilence(cluster, stored, at),
   );

@@ -1,3 +1,4 @@
+import { silencePeriod_ms } from '../../../model/node/mass-silence.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
@@ -50,22 +51,27 @@ function mayAdopt(reconciler: ServiceReconciler, slot: Slot, task: Task): boolea
   return ![...context.view.tasksOfNode(task.NodeID)].some(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
 }
 
-/** Whether the task was lost in a mass silence, and no other has done better since: completed the job, run with a newer spec, or served while it cannot. */
+/** Whether the task was lost in a mass silence, and no other has done better since: completed the job, run with a newer spec, written data for long, or served while it cannot. */
 function outranksStandIns(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
   const { context, specMatch, now } = reconciler;
   if (context.silenced.silenceOfStateless(task) === undefined || slot.hasCompleted) return false;
-  if (slot.live.some((other) => isOlder(other, task))) return false;
-  const isUpdated = (other: Task) => hasRun(other) && !isTaskEnded(other) && specMatch.isUpToDate(other);
+  if (slot.live.some((other) => isOlder(other, task) || hasLastingData(reconciler, other))) return false;
+  const isUpdated = (other: Task) => hasRun(other) && !isTaskEnded(other) && other.SpecVersion > task.SpecVersion;
   if (!specMatch.isUpToDate(task) && successorsOf(slot, task).some(isUpdated)) return false;
-  return !servesLess(slot, task) || endOfReports(reconciler, slot, task) > now;
+  return !servesLess(reconciler, slot, task) || endOfReports(reconciler, slot, task) > now;
+}
+
+/** Whether a stand-in has had a writable mount for a whole period. Going back to the original's data would then be a second loss. */
+function hasLastingData({ context, now }: ServiceReconciler, task: Task): boolean {
+  const writes = task.Spec?.ContainerSpec?.Mounts.some(({ Type, ReadOnly }) => Type !== 'tmpfs' && !ReadOnly) ?? false;
+  return writes && now - (parseTime(task.Status?.RunningAt) ?? now) >= silencePeriod_ms(context.view.cluster());
 }
 
 /** Whether a stand-in takes traffic that the task would not. Otherwise one change of the routes exchanges them, and the stand-in stops after that. */
-function servesLess(slot: Slot, task: Task): boolean {
+function servesLess({ nodes }: ServiceReconciler, slot: Slot, task: Task): boolean {
+  const isSeenReady = isTaskReady(task) && !nodes.get(task.NodeID)?.Status?.HasUncheckedTasks;
   const hasAddress = ({ Status }: Task) => Boolean(Status?.Addresses.length);
-  return slot.live.some(
-    (other) => isTaskReady(other) && (!isTaskReady(task) || (hasAddress(other) && !hasAddress(task))),
-  );
+  return slot.live.some((other) => isTaskReady(other) && (!isSeenReady || (hasAddress(other) && !hasAddress(task))));
 }
 
 /** After a mass silence, outdated tasks are left to the rolling update: most of the service would stop at once. */
@@ -86,12 +92,14 @@ function hasOutdatedData({ context: { view } }: ServiceReconciler, slot: Slot, t
   return isGivenUp || successorsOf(slot, task).some(({ NodeID }) => NodeID !== '' && NodeID !== task.NodeID);
 }
 
-function endOfReports({ nodes, now }: ServiceReconciler, slot: Slot, task: Task): number {
+function endOfReports(reconciler: ServiceReconciler, slot: Slot, task: Task): number {
+  const { nodes, now } = reconciler;
   const node = nodes.get(task.NodeID);
   const returnedAt = parseTime(node?.Returns?.At) ?? 0;
   if (isInTheFuture(returnedAt, now)) return 0;
   return (
-    returnedAt + (node?.Status?.HasUncheckedTasks || servesLess(slot, task) ? report_ms.unchecked : report_ms.usual)
+    returnedAt +
+    (node?.Status?.HasUncheckedTasks || servesLess(reconciler, slot, task) ? report_ms.unchecked : report_ms.usual)
   );
 }
 

@@ -2,6 +2,7 @@ import { getOrAdd } from '../../../model/collections.js';
 import { endOfSilence, isInEffect, silencePeriod_ms } from '../../../model/node/mass-silence.js';
 import { massSilenceLabels } from '../../../model/node/mass-silence-labels.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
+import { isTaskReady } from '../../../model/task/readiness.js';
 import type { MassSilence } from '../../../model/types.js';
 import type { ReconcileContext } from '../context.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -12,7 +13,7 @@ import { awaitsItsNode } from './spare-tasks.js';
 const steps = 10;
 
 /**
- * Sets `Slot.throttled` where the successor of a task that was lost in a mass silence has to wait for its step. A service without a task on a reachable node
+ * Sets `Slot.throttled` where the successor of a task that was lost in a mass silence has to wait for its step. A service without a ready task or a placed stand-in
  * gets one at once. A job does not: it has no clients, and would do its work twice.
  */
 export function throttleStandIns(reconciler: ServiceReconciler): void {
@@ -32,7 +33,10 @@ export function throttleStandIns(reconciler: ServiceReconciler): void {
     if (first === undefined || slot.number < first.number) first = slot;
   }
   if (first === undefined || reconciler.jobIteration !== undefined) return;
-  const hasTask = (slot: Slot) => slot.awaitsAdoption || slot.live.some((task) => mayStillRun(task, nodes));
+  const isStandingIn = ({ ended }: Slot) => ended.some(({ SparedAs }) => SparedAs !== undefined);
+  const hasTask = (slot: Slot) =>
+    slot.awaitsAdoption ||
+    slot.live.some((task) => mayStillRun(task, nodes) && (isTaskReady(task) || isStandingIn(slot)));
   if (![...slots.values()].some(hasTask)) first.throttled = undefined;
 }
 

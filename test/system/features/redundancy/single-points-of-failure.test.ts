@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { silentNode } from '../../../../src/manager/dispatcher/reports/node-state.js';
+import { nodeState, silentNode } from '../../../../src/manager/dispatcher/reports/node-state.js';
+import { machineShutdown } from '../../../../src/model/node/restart-window.js';
 import type { Problem } from '../../../../src/model/status/report.js';
 import { smallSpec } from '../../../helpers/api-fixture.js';
 import { BackupCluster } from '../../../helpers/backup-cluster.js';
@@ -41,8 +42,10 @@ describe('the single points of failure', () => {
   it('include the only manager until the suggested workers are promoted, and a quorum without a spare', async () => {
     await follow('single-manager');
     assert.equal(await find('single-manager'), undefined);
-    api.observeNode('node3', { Status: silentNode });
-    assert.match((await find('single-manager'))!.Message, /^The quorum needs each of the managers node1\b.*node2$/);
+    for (const Status of [silentNode, nodeState(machineShutdown)]) {
+      api.observeNode('node3', { Status });
+      assert.match((await find('single-manager'))!.Message, /^The quorum needs each of the managers node1\b.*node2$/);
+    }
   });
 
   it('suggest new nodes, and not a second manager, where only one worker is left', async () => {
@@ -98,6 +101,7 @@ describe('the single points of failure', () => {
       (await all()).flatMap(({ Facts }) => Facts.volumes ?? []),
       ['shop_data', '/srv/files'],
     );
+    assert.equal((await find('single-replica', 'reader'))!.Command, '', 'other nodes may lack its files');
   });
 
   it('are, for a token limited to stacks, those of its stacks and of the cluster, without commands for admins', async () => {

@@ -66,6 +66,71 @@ describe('when most nodes go silent at once', () => {
     }
   });
 
+  it('a task that is stuck before its start does not count as a replica', () => {
+    deploy(4, 4);
+    cluster.unresponsiveNodes.add('manager');
+    cluster.scale('web', 5);
+    pass(0);
+    cluster.addNode('idle');
+    lose();
+    assert.equal(running().length, 1);
+  });
+
+  it('a second partition soon after the first is throttled from its own start', () => {
+    deploy();
+    lose();
+    pass(480_000);
+    bringBack();
+    pass(15_000);
+    lose();
+    assert.equal(running().length, 1);
+  });
+
+  it('a stand-in stays if the node that is back never confirms its task', () => {
+    deploy(2, 1);
+    const ID = running()[0]!.NodeID;
+    lose();
+    const standIns = idsOf(running());
+    const Status = { ...cluster.node(ID).Status, State: 'ready', HasUncheckedTasks: true };
+    cluster.commit([{ Action: 'observe', Node: { ID, Status } }]);
+    pass(0);
+    pass(60_000);
+    assert.deepEqual(idsOf(running()), standIns);
+  });
+
+  it('stand-ins with a newer spec stay, also after a later update has failed', () => {
+    deploy(2, 3);
+    lose();
+    pass(600_000);
+    cluster.setImage('web', 'web:2');
+    for (let step = 0; step < 9; step++) pass(10_000);
+    const updated = idsOf(running());
+    cluster.taskOutcome = () => 'rejected';
+    cluster.setImage('web', 'web:3');
+    pass(1_000);
+    bringBack();
+    assert.deepEqual(idsOf(running()), updated);
+  });
+
+  it('a stand-in with a writable bind mount goes after two minutes, and stays after an hour', () => {
+    for (const [away_ms, isOriginal] of [
+      [120_000, true],
+      [3_600_000, false],
+    ] as const) {
+      deploy(2, 1, {
+        TaskTemplate: { ContainerSpec: { Image: 'db', Mounts: [{ Type: 'bind', Source: '/srv', Target: '/data' }] } },
+      });
+      lose();
+      pass(away_ms);
+      bringBack();
+      assert.deepEqual(
+        running().map(({ ID }) => originals.includes(ID)),
+        [isOriginal],
+      );
+      assert.ok(cluster.store.cluster()!.MassSilence!.ReturnedAt);
+    }
+  });
+
   it('a service that still has a replica gets no other at once', () => {
     deploy(5);
     lose(workers.slice(1));
