@@ -33,7 +33,7 @@ export interface Side {
 export interface SwarmComparison {
   sizes: readonly number[];
   rounds: number;
-  /** How often a worker, and then the leader, loses its power. */
+  /** How often the leader loses its power. A worker does so before, `rounds` times at most. */
   losses: number;
 }
 
@@ -53,8 +53,8 @@ export async function compareWithSwarm({ sizes, rounds, losses }: SwarmCompariso
     const shoal: Side = { lab: other, socketOf: (host) => host.apiSocket };
     for (const side of [swarm, shoal]) await formCluster(side);
     const rows: string[][] = [];
-    const compare = (what: string, theirs: readonly number[], ours: readonly number[]) => {
-      const [their, own] = [median(theirs), median(ours)];
+    const compare = (what: string, theirs: readonly number[], ours: readonly number[], pick = median) => {
+      const [their, own] = [pick(theirs), pick(ours)];
       rows.push([what, `${Math.round(their)} ms`, `${Math.round(own)} ms`, (own / their).toFixed(2)]);
       console.error(rows.at(-1)?.join('  '));
     };
@@ -74,8 +74,14 @@ export async function compareWithSwarm({ sizes, rounds, losses }: SwarmCompariso
       }
     }
     if (losses > 0) {
-      compare('lost worker: its tasks run elsewhere', ...(await both(losses, measureLostWorker)));
-      compare('lost leader: next write', ...(await both(losses, measureLostLeader)));
+      const workerLosses = Math.min(losses, rounds);
+      compare('lost worker: its tasks run elsewhere', ...(await both(workerLosses, measureLostWorker)));
+      const [theirs, ours] = await both(losses, measureLostLeader);
+      for (const kind of ['write', 'deployment'] as const) {
+        const of = (times: readonly FailoverTimes[]) => times.map((one) => one[kind]);
+        compare(`lost leader: next ${kind}, median`, of(theirs), of(ours));
+        compare(`lost leader: next ${kind}, worst`, of(theirs), of(ours), (times) => Math.max(...times));
+      }
     }
     printTable(['', 'Docker Swarm', 'Shoal', 'ratio'], rows);
   } finally {
@@ -155,32 +161,45 @@ export async function leaderOf(side: Side): Promise<Host> {
   return side.lab.hosts.find(({ address }) => leads?.ManagerStatus?.Addr.startsWith(`${address}:`)) as Host;
 }
 
-async function measureLostLeader(side: Side): Promise<number> {
+/** Milliseconds until a config is created, and a service, whose image is looked up on the lost leader's node too. */
+type FailoverTimes = Record<'write' | 'deployment', number>;
+
+async function measureLostLeader(side: Side): Promise<FailoverTimes> {
   const leader = await leaderOf(side);
   const others = side.lab.hosts.slice(0, managers).filter((host) => host !== leader);
-  const time_ms = await timed(async () => {
+  const times = { write: 0, deployment: 0 };
+  await timed(async () => {
     const cut = leader.crash();
-    await nextWrite(side, others);
+    [times.write, times.deployment] = await Promise.all([
+      nextWrite(side, others, '/configs/create', (Name) => ({ Name, Data: 'eA==' })),
+      nextWrite(side, others, '/services/create', (name) => serviceSpec(name, 0, 0)),
+    ]);
     await cut;
   });
   await leader.start();
   await nodesReady(side);
   const list = await ask<{ ID: string }[]>(side, others[0] as Host, 'GET', '/services');
   for (const { ID } of list) await ask(side, others[0] as Host, 'DELETE', `/services/${ID}`);
-  return time_ms;
+  return times;
 }
 
-/** Resolves with the first service that is created. Requests that hang on the way to the lost leader are not waited for. */
-function nextWrite(side: Side, hosts: readonly Host[]): Promise<void> {
+/** Resolves with the milliseconds until the first object is created. Requests that hang on the way to the lost leader are not waited for. */
+function nextWrite(
+  side: Side,
+  hosts: readonly Host[],
+  path: string,
+  specNamed: (name: string) => object,
+): Promise<number> {
+  const began_ms = performance.now();
   return new Promise((resolve) => {
     let attempts = 0;
     const timer = setInterval(() => {
       for (const host of hosts) {
-        const body = serviceSpec(`write${attempts++}`, 0, 0);
-        ask(side, host, 'POST', '/services/create', body).then(
+        const body = specNamed(`write${Math.round(began_ms)}-${attempts++}`);
+        ask(side, host, 'POST', path, body).then(
           () => {
             clearInterval(timer);
-            resolve();
+            resolve(performance.now() - began_ms);
           },
           () => {}, // the next one is on its way
         );

@@ -51,6 +51,9 @@ export class FleetCluster {
     process.once('exit', () => {
       for (const { pid } of cluster.managers) if (pid !== undefined) process.kill(pid, 'SIGKILL'); // those that were not stopped
       for (const child of cluster.hollow) child.kill('SIGCONT'); // to notice that this process is gone
+      if (profile !== undefined)
+        for (const [at, { output }] of cluster.managers.entries())
+          writeFileSync(join(profile, `manager${at}.log`), output);
       rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
     });
     await cluster.startManagers();
@@ -276,10 +279,6 @@ export class FleetCluster {
     this.hollow.at(-1)?.kill('SIGCONT');
     for (const child of [...this.hollow, ...this.otherWork]) if (child.connected) child.disconnect();
     await Promise.all(this.managers.map((manager) => manager.end('SIGTERM')));
-    if (this.profile !== undefined) {
-      for (const [at, { output }] of this.managers.entries())
-        writeFileSync(join(this.profile, `manager${at}.log`), output);
-    }
     await rm(this.directory, { recursive: true, force: true });
   }
 }

@@ -13,7 +13,8 @@ function used_ms(): number {
 
 setPriority(-20);
 while (process.connected) {
+  const began_ms = performance.now();
   const until_ms = used_ms() + burst_ms;
   while (used_ms() < until_ms);
-  await sleep(Math.max(0, used_ms() / share - performance.now()));
+  await sleep(Math.max(0, began_ms + burst_ms / share - performance.now()));
 }
