@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
@@ -12,7 +12,8 @@ const niceness = -10; // about nine times the share of an ordinary process (sche
  */
 export function raisePriority(log: Logger, limitations?: NodeLimitations): void {
   try {
-    setPriority(niceness);
+    // Each thread has its own, and the main one waits for those of the garbage collector and of file writes. Later ones inherit it.
+    for (const thread of readdirSync('/proc/self/task')) setPriority(Number(thread), niceness);
     if (isSessionLeader(readFileSync('/proc/self/stat', 'utf8'))) raiseSessionPriority(log);
   } catch (error) {
     log.info("could not raise the daemon's priority", { reason: messageOf(error) });

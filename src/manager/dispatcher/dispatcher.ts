@@ -23,6 +23,7 @@ import { isMarkedSilent } from './reports/node-state.js';
 import { StatusReports } from './reports/status-reports.js';
 import { VolumeReports } from './reports/volume-reports.js';
 import { FailureDetector } from './sessions/failure-detector.js';
+import { HeartbeatPeriod } from './sessions/heartbeat-period.js';
 import { HeartbeatRequests } from './sessions/heartbeat-requests.js';
 import { RaftLiveness } from './sessions/raft-liveness.js';
 import type { Session } from './sessions/session.js';
@@ -56,6 +57,7 @@ export class Dispatcher {
   private readonly drains: DrainCoordinator;
   private readonly failureDetector: FailureDetector;
   private readonly heartbeats: HeartbeatRequests;
+  private readonly heartbeatPeriod: HeartbeatPeriod;
   readonly raftLiveness: RaftLiveness;
   readonly imageIndex: ImageIndex;
   private readonly statusReports: StatusReports;
@@ -78,7 +80,18 @@ export class Dispatcher {
   constructor(private readonly options: DispatcherOptions) {
     const { store } = options;
     const heartbeat_ms = () => this.heartbeat_ms;
-    this.notifications = new NotificationBatcher(options.clock, () => this.flush());
+    this.heartbeatPeriod = new HeartbeatPeriod({
+      ...options,
+      onChange: () => {
+        this.drains.reportSoon();
+        this.scheduleFlush(false);
+      },
+    });
+    this.notifications = new NotificationBatcher(
+      options.clock,
+      () => this.flush(),
+      () => this.assignments.hasBacklog,
+    );
     this.statusReports = new StatusReports(options);
     this.volumeReports = new VolumeReports(options);
     const sessionOf = (nodeID: string) => this.nodeSessions.get(nodeID)?.session;
@@ -94,6 +107,7 @@ export class Dispatcher {
     this.absentNodes = new AbsentNodes({ ...options, currentEpoch });
     this.drains = new DrainCoordinator({
       ...options,
+      heartbeatPeriod: this.heartbeatPeriod,
       absentNodes: () => this.absentNodes.progress(),
       connect: options.connectPeer,
       silenceAsLeader_ms: () => {
@@ -171,9 +185,8 @@ export class Dispatcher {
       this.hadLeader = true;
     } else if (this.hadLeader && this.cancelLeaderlessEnd === undefined) {
       this.raftLiveness.recordLeaderLost(lostLeaderSilence_ms);
-      this.cancelLeaderlessEnd = startDeadline(this.options.clock, leaderlessGrace_ms, () =>
-        this.endLeaderlessSessions(),
-      );
+      const grace_ms = leaderlessGrace_ms * (this.heartbeat_ms / this.heartbeatPeriod.configured_ms);
+      this.cancelLeaderlessEnd = startDeadline(this.options.clock, grace_ms, () => this.endLeaderlessSessions());
     }
     this.drains.setManagers(managers);
     this.trust.publishManagers();
@@ -198,14 +211,14 @@ export class Dispatcher {
     this.unwatch();
     this.failureDetector.stop();
     this.heartbeats.stop();
+    this.heartbeatPeriod.stop();
     this.endAllSessions(new ShoalError('unavailable', 'this manager is stopping'));
     this.statusReports.stop();
     this.drains.peers.close();
   }
 
   private get heartbeat_ms(): number {
-    const period = this.options.store.cluster()?.Spec?.Dispatcher?.HeartbeatPeriod ?? 0;
-    return period > 0 ? period / 1e6 : heartbeat_ms_default;
+    return this.heartbeatPeriod.current_ms;
   }
 
   /** Whether a manager that is lost would be noticed in time without the heartbeats of its node. Idle followers answer the leader once a second. */
@@ -298,6 +311,7 @@ export class Dispatcher {
   // ------------------------------------------------------------ changes of the store
 
   private handleCommit(commit: Commit): void {
+    this.heartbeatPeriod.recordCommit();
     this.routes.recordCommit(commit);
     this.volumeReports.recordCommit(commit);
     this.statusReports.recordCommit();

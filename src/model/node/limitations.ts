@@ -295,6 +295,11 @@ const rows = {
     fix: "If the daemon runs in a container, mount the engine's data directory into it at the same path.",
     affects: never,
   },
+  'manager-overloaded': {
+    effect: 'is an overloaded manager, so lost nodes are detected later',
+    fix: 'Give it more CPU time, or move other work off its machine.',
+    isRetried: true,
+  },
   'normal-priority': {
     effect: 'runs its daemon at normal CPU priority, so busy containers can delay it',
     fix: 'Run the daemon with the capability CAP_SYS_NICE.',

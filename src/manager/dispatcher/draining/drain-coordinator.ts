@@ -64,11 +64,16 @@ export class DrainCoordinator {
     this.idleness.recordActivity();
   }
 
+  /** The next `publishProgress` tells the other managers in any case. */
+  reportSoon(): void {
+    this.wake();
+    this.published_ms = Number.NEGATIVE_INFINITY;
+  }
+
   /** To be called after every change of leader or membership. */
   setManagers(managers: readonly ManagerAddress[]): void {
     const { self, clock } = this.options;
-    this.wake();
-    this.published_ms = Number.NEGATIVE_INFINITY; // a new leader has to say for how long the former one has been silent
+    this.reportSoon(); // a new leader has to say for how long the former one has been silent
     const nodeIDs = managers.map((one) => one.nodeID);
     this.gate.setManagers([self, ...nodeIDs], clock.monotonic()); // sessions of this manager count even if it is not a member yet
     this.peers.setManagers(managers);
@@ -83,7 +88,9 @@ export class DrainCoordinator {
     const { clock, lost_ms, onProgress } = this.options;
     const progress = this.recordOwnProgress(index);
     const now_ms = clock.monotonic();
-    if (taskMayWait || index !== this.index || this.gate.hasWaitingTasks) this.idleness.recordActivity();
+    const isOverloaded = this.options.heartbeatPeriod.needed_ms > 0; // the others forget that unless it is repeated
+    if (taskMayWait || isOverloaded || index !== this.index || this.gate.hasWaitingTasks)
+      this.idleness.recordActivity();
     this.index = index;
     const isIdle = this.idleness.check();
     const interval_ms = this.peers.areAllIdle ? idleInterval_ms : lost_ms() / reportsBeforeLost;

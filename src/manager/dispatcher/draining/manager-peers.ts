@@ -5,6 +5,7 @@ import type { Runtime } from '../../../model/runtime.js';
 import type { DrainState, DrainStateInit, ManagerPeersClient, ManagerPeersHandlers } from '../../../model/types.js';
 import type { IdentityOf } from '../../../security/identity.js';
 import type { ManagerAddress } from '../publishing/managers.js';
+import type { HeartbeatPeriod } from '../sessions/heartbeat-period.js';
 import { ConflatingStream } from './conflating-stream.js';
 import type { DrainReport } from './drain-gate.js';
 
@@ -15,6 +16,7 @@ export interface ManagerPeersOptions extends Runtime {
   self: string;
   connect(manager: ManagerAddress): ManagerPeersClient;
   identityOf: IdentityOf;
+  heartbeatPeriod: Pick<HeartbeatPeriod, 'needed_ms' | 'recordPeer'>;
   /** A manager has reported the progress of its sessions. */
   onProgress(nodeID: string, progress: DrainReport): void;
   /** While this manager leads: milliseconds since the last Raft message of each other one, by node id. */
@@ -79,7 +81,13 @@ export class ManagerPeers {
   broadcast({ revision, tasksWithConnections: busy, newestSession }: DrainReport, isIdle = false): void {
     const { self, clock, silenceAsLeader_ms, onLeaderReport } = this.options;
     if (isIdle !== this.isIdle) this.awake_ms = isIdle ? Number.POSITIVE_INFINITY : clock.monotonic();
-    this.latest = { Revision: revision, ConnectedTaskIDs: [...busy], NewestSession: newestSession, Idle: isIdle };
+    this.latest = {
+      Revision: revision,
+      ConnectedTaskIDs: [...busy],
+      NewestSession: newestSession,
+      Idle: isIdle,
+      HeartbeatMilliseconds: this.options.heartbeatPeriod.needed_ms,
+    };
     let report = this.latest;
     const silence_ms = silenceAsLeader_ms();
     if (silence_ms !== undefined) {
@@ -128,21 +136,25 @@ export class ManagerPeers {
     const mine = { call, at_ms: clock.monotonic(), isIdle: false };
     this.incoming.set(nodeID, mine);
     call.sendMetadata(new grpc.Metadata()); // tells the other manager that it is connected
-    call.on('data', ({ Revision, ConnectedTaskIDs, NewestSession, Time, Idle, Silence }: DrainState) => {
-      if (this.incoming.get(nodeID) !== mine) return;
-      mine.at_ms = clock.monotonic();
-      mine.isIdle = Idle;
-      const time_ms = Date.parse(Time);
-      if (!Number.isNaN(time_ms)) {
-        onTime(time_ms, nodeID);
-        onLeaderReport(Silence, Idle);
-      }
-      onProgress(nodeID, {
-        revision: Revision,
-        tasksWithConnections: new Set(ConnectedTaskIDs),
-        newestSession: NewestSession,
-      });
-    });
+    call.on(
+      'data',
+      ({ Revision, ConnectedTaskIDs, NewestSession, Time, Idle, Silence, HeartbeatMilliseconds }: DrainState) => {
+        if (this.incoming.get(nodeID) !== mine) return;
+        mine.at_ms = clock.monotonic();
+        mine.isIdle = Idle;
+        this.options.heartbeatPeriod.recordPeer(nodeID, HeartbeatMilliseconds);
+        const time_ms = Date.parse(Time);
+        if (!Number.isNaN(time_ms)) {
+          onTime(time_ms, nodeID);
+          onLeaderReport(Silence, Idle);
+        }
+        onProgress(nodeID, {
+          revision: Revision,
+          tasksWithConnections: new Set(ConnectedTaskIDs),
+          newestSession: NewestSession,
+        });
+      },
+    );
     const over = () => {
       if (this.incoming.get(nodeID) !== mine) return;
       this.incoming.delete(nodeID);

@@ -6,6 +6,9 @@ import type { DrainGate } from '../draining/drain-gate.js';
 import type { Session } from '../sessions/session.js';
 import { type AssignmentLedger, affectsNode, isEmptyAssignment } from './assignments.js';
 
+/** About 20 ms of work. */
+const batch_max = { nodes: 100, tasks: 1_000 };
+
 /** A session, and the record of what was sent in it. */
 export interface NodeSession {
   session: Session;
@@ -41,12 +44,20 @@ export class AssignmentPublisher {
     for (const nodeID of this.nodeSessions.keys()) if (!this.changed.has(nodeID)) this.changed.set(nodeID, new Set());
   }
 
-  /** Sends each node its changes in one message. Returns the number of nodes. */
+  get hasBacklog(): boolean {
+    return this.changed.size > 0;
+  }
+
+  /** Sends the nodes that have waited longest their changes, in one message each. Returns the number of nodes. */
   publish(): number {
-    const { size } = this.changed;
-    for (const [nodeID, taskIDs] of this.changed) this.send(nodeID, taskIDs);
-    this.changed.clear();
-    return size;
+    let [nodes, tasks] = [0, 0];
+    for (const [nodeID, taskIDs] of this.changed) {
+      this.changed.delete(nodeID);
+      this.send(nodeID, taskIDs);
+      tasks += taskIDs.size;
+      if (++nodes >= batch_max.nodes || tasks >= batch_max.tasks) break;
+    }
+    return nodes;
   }
 
   /** Sends tasks that may stop now because nothing sends them traffic any more. */

@@ -19,10 +19,11 @@ export class NotificationBatcher {
   private cancel = () => {};
   private stopped = false;
 
-  /** `notify` returns how many messages it sent. */
+  /** `notify` returns how many messages it sent. It is called again while it `hasBacklog`. */
   constructor(
     private readonly clock: Clock,
     private readonly notify: () => number,
+    private readonly hasBacklog = () => false,
   ) {}
 
   /** Calls `notify` soon. */
@@ -44,5 +45,6 @@ export class NotificationBatcher {
     if (this.stopped) return;
     const sent = this.notify();
     if (sent > unbatchedMessages_max) this.next_ms = this.clock.monotonic() + sent * perMessage_ms;
+    if (this.hasBacklog()) this.schedule();
   }
 }

@@ -5,7 +5,7 @@ import type { NodeInit, OperationInit, TaskStatus } from '../../../model/types.j
 import type { Proposer } from '../../../store/view.js';
 import { ReportBuffer } from './report-buffer.js';
 
-const transaction_bytes_max = 1024 * 1024; // thousands of reports, and still replicated within a heartbeat period
+const transaction_bytes_max = 192 * 1024; // about a thousand reports, which every manager applies without a pause
 const retry_ms = 100;
 
 /** Errors after which the same transaction can succeed. Reports are merged, so committing one twice does no harm. */

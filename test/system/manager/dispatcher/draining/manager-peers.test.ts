@@ -23,6 +23,7 @@ describe('drain reports between managers', () => {
 
   function peersOf(self: string, address: () => string, more: Partial<ManagerPeersOptions> = {}): ManagerPeers {
     const peers = new ManagerPeers({
+      heartbeatPeriod: { needed_ms: 0, recordPeer: () => {} },
       self,
       connect: () => serviceClient('ManagerPeers', address(), grpc.credentials.createInsecure()),
       identityOf: () => ({ nodeID: 'teller', role: 'manager', clusterID: 'cluster', validAtIndex: 0 }),
