@@ -14,13 +14,13 @@ export class Candidate {
   tasks = 0;
   nanoCPUs: number;
   memory_bytes: number;
-  readonly generic: GenericResourcePool;
+  #generic: GenericResourcePool | undefined;
   /** The generic resource that stands for GPUs here; undefined if the node announces none. */
   readonly gpuKind: string | undefined;
   /** Tasks on the node that are to stop: their resources become free once they have. */
   readonly endingTasks: Task[] = [];
   /** Number of tasks by host port: two while a stopping task still has the port of its successor. */
-  readonly #hostPorts = new Map<string, number>();
+  #hostPorts: Map<string, number> | undefined;
 
   constructor(
     readonly node: Node,
@@ -31,8 +31,13 @@ export class Candidate {
     this.isUnreachable = isActive(node) && !this.isSchedulable;
     this.nanoCPUs = resources?.NanoCPUs ?? 0;
     this.memory_bytes = resources?.MemoryBytes ?? 0;
-    this.generic = new GenericResourcePool(resources?.GenericResources ?? []);
     this.gpuKind = gpuKindOf(resources?.GenericResources ?? []);
+  }
+
+  /** Made when needed: every plan has a candidate for each node. */
+  get generic(): GenericResourcePool {
+    this.#generic ??= new GenericResourcePool(this.node.Description?.Resources?.GenericResources ?? []);
+    return this.#generic;
   }
 
   /** The share of the node's CPUs or memory that tasks reserve, whichever is larger. */
@@ -63,7 +68,7 @@ export class Candidate {
   }
 
   hasHostPorts(demand: Demand): boolean {
-    return demand.hostPorts.length === 0 || demand.hostPorts.every((port) => !this.#hostPorts.has(port));
+    return demand.hostPorts.length === 0 || demand.hostPorts.every((port) => !this.#hostPorts?.has(port));
   }
 
   /** Reserves the resources of a new task, and returns the generic ones that were chosen. */
@@ -83,6 +88,19 @@ export class Candidate {
     if (!isUp) this.endingTasks.push(task);
   }
 
+  /** Counts many tasks that are desired up, by the sum of their reservations. */
+  accountSum(sum: { count: number; nanoCPUs: number; memory_bytes: number }): void {
+    this.tasks += sum.count;
+    this.nanoCPUs -= sum.nanoCPUs;
+    this.memory_bytes -= sum.memory_bytes;
+  }
+
+  /** One task of that sum is to stop. */
+  accountStop(task: Task): void {
+    this.tasks--;
+    this.endingTasks.push(task);
+  }
+
   reserve(task: Task): void {
     this.#take(demandOf(task.Spec), 1);
     if (task.AssignedGenericResources.length > 0) this.generic.remove(task.AssignedGenericResources);
@@ -97,6 +115,7 @@ export class Candidate {
     this.nanoCPUs -= sign * demand.nanoCPUs;
     this.memory_bytes -= sign * demand.memory_bytes;
     if (demand.hostPorts.length === 0) return;
+    this.#hostPorts ??= new Map();
     for (const port of demand.hostPorts) {
       const holders = (this.#hostPorts.get(port) ?? 0) + sign;
       if (holders === 0) this.#hostPorts.delete(port);

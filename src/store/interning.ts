@@ -24,7 +24,7 @@ class StringPool {
 }
 
 const textLength_max = 64;
-const texts_max = 5_000; // ids of services and nodes, messages, and times that many tasks share
+const texts_max = 20_000; // ids of services and nodes, messages, and times that many tasks share
 
 function itemsOf<T>(list: T[]): T[] {
   return list.length === 0 ? (noItems as T[]) : list;

@@ -66,6 +66,9 @@ export class Store implements View, StateMachine {
   tasksOfNode(nodeID: string) {
     return this.tables.tasksOfNode(nodeID);
   }
+  allocationOf(nodeID: string) {
+    return this.tables.allocationOf(nodeID);
+  }
   volumeOn(nodeID: string, name: string) {
     return this.tables.volumeOn(nodeID, name);
   }

@@ -5,6 +5,7 @@ import type { Service, Task, TaskSpec, Volume } from '../model/types.js';
 import { nameOfVolume } from '../model/volume/storage.js';
 import { TaskInterner } from './interning.js';
 import { kinds, mapsByKind, type NamedKind, type ObjectKind, type ObjectTypes } from './kinds.js';
+import { type NodeAllocation, NodeTasks, noAllocation } from './node-tasks.js';
 import type { View } from './view.js';
 
 const specsKept = 4; // per service: the running one, that of an update, that of a rollback, and a spare one
@@ -19,7 +20,7 @@ export class ObjectTables implements View {
   private readonly names = new Map<string, string>(); // "Service/web" → id
   private readonly ports = new Map<string, string>(); // "tcp/8080" → id of the service that publishes it
   private readonly byService = new Map<string, Map<string, Task>>();
-  private readonly byNode = new Map<string, Map<string, Task>>();
+  private readonly byNode = new Map<string, NodeTasks>();
   private readonly volumesByNode = new Map<string, Map<string, Volume>>();
   private readonly volumesByName = new Map<string, Map<string, Volume>>();
   private readonly specs = new Map<string, TaskSpec[]>(); // by service, the newest first
@@ -53,7 +54,11 @@ export class ObjectTables implements View {
   }
 
   tasksOfNode(nodeID: string): Iterable<Task> {
-    return this.byNode.get(nodeID)?.values() ?? [];
+    return this.byNode.get(nodeID)?.byID.values() ?? [];
+  }
+
+  allocationOf(nodeID: string): NodeAllocation {
+    return this.byNode.get(nodeID) ?? noAllocation;
   }
 
   volumeOn(nodeID: string, name: string): Volume | undefined {
@@ -127,11 +132,11 @@ export class ObjectTables implements View {
     if (before !== undefined) {
       // The last changed task comes last in its service and node. The simulations have tested plans with this order.
       removeFromGroup(this.byService, before.ServiceID, before.ID);
-      removeFromGroup(this.byNode, before.NodeID, before.ID);
+      this.removeFromNode(before);
     }
     this.objects.Task.set(kept.ID, kept);
     getOrAdd(this.byService, kept.ServiceID, () => new Map()).set(kept.ID, kept);
-    if (kept.NodeID !== '') getOrAdd(this.byNode, kept.NodeID, () => new Map()).set(kept.ID, kept);
+    if (kept.NodeID !== '') getOrAdd(this.byNode, kept.NodeID, () => new NodeTasks()).add(kept);
     return kept;
   }
 
@@ -155,7 +160,7 @@ export class ObjectTables implements View {
     }
     if (kind === 'Task') {
       this.removeFromService(object as Task);
-      removeFromGroup(this.byNode, (object as Task).NodeID, object.ID);
+      this.removeFromNode(object as Task);
     }
     if (kind === 'Volume') {
       removeFromGroup(this.volumesByNode, (object as Volume).NodeID, object.ID);
@@ -177,6 +182,12 @@ export class ObjectTables implements View {
     }
     this.specs.set(ServiceID, [Spec, ...known.slice(0, specsKept - 1)]);
     return Spec;
+  }
+
+  private removeFromNode(task: Task): void {
+    const tasks = this.byNode.get(task.NodeID);
+    tasks?.delete(task);
+    if (tasks?.byID.size === 0) this.byNode.delete(task.NodeID);
   }
 
   private removeFromService({ ServiceID, ID }: Task): void {

@@ -1,5 +1,6 @@
 import type { Actor, Cluster, Operation, Task, TransactionInit, Volume } from '../model/types.js';
 import type { NamedKind, ObjectKind, ObjectTypes } from './kinds.js';
+import type { NodeAllocation } from './node-tasks.js';
 
 /** The content of the store as of `index`. API checks, the reconciler and routes read the state through this. */
 export interface View {
@@ -18,6 +19,7 @@ export interface View {
   /** Tasks by what they belong to, in no particular order. */
   tasksOfService(serviceID: string): Iterable<Task>;
   tasksOfNode(nodeID: string): Iterable<Task>;
+  allocationOf(nodeID: string): NodeAllocation;
   /** A node has one volume of a name at most. */
   volumeOn(nodeID: string, name: string): Volume | undefined;
   /** Volumes by their node and by their name, in no particular order. */

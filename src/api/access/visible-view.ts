@@ -4,6 +4,7 @@ import { ShoalError } from '../../model/errors.js';
 import { withoutPreemptor } from '../../model/task/preemption.js';
 import type { Task, Volume } from '../../model/types.js';
 import { kinds, type NamedKind, type ObjectKind, type ObjectTypes } from '../../store/kinds.js';
+import { type NodeAllocation, NodeTasks } from '../../store/node-tasks.js';
 import { RejectionError } from '../../store/rejection.js';
 import type { Change, Commit, View } from '../../store/view.js';
 import type { Caller } from './caller.js';
@@ -62,6 +63,12 @@ export class VisibleView implements View {
 
   volumeOn(nodeID: string, name: string): Volume | undefined {
     return this.show('Volume', this.all.volumeOn(nodeID, name));
+  }
+
+  allocationOf(nodeID: string): NodeAllocation {
+    const tasks = new NodeTasks();
+    for (const task of this.tasksOfNode(nodeID)) tasks.add(task);
+    return tasks;
   }
 
   volumesOfNode(nodeID: string): Iterable<Volume> {

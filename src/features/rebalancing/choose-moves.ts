@@ -14,6 +14,7 @@ import { isBinpacked } from '../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isTaskReady } from '../../model/task/readiness.js';
 import { hasExited } from '../../model/task/restart-policy.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
 import { computePlacement } from '../../scheduler/compute-placement.js';
 import type { Candidate, NodePool } from '../../scheduler/nodes.js';
@@ -48,10 +49,7 @@ export function chooseMoves(
 ): Moves {
   const { view } = context;
   const nodePool = nodePoolOf(context);
-  for (const task of view.list('Task')) {
-    const candidate = isBeingMoved(task) && context.plan.willBeDesiredUp(task) ? nodePool.get(task.NodeID) : undefined;
-    if (candidate !== undefined) candidate.tasks--;
-  }
+  for (const { NodeID } of movingTasks(view)) nodePool.get(NodeID)!.tasks--;
   const shared = sharedServices(view);
   const volumes = new VolumePlacement(context);
   const tasks: Task[] = [];
@@ -88,6 +86,11 @@ export function chooseMoves(
     else tasks.push(...moved);
   }
   return { tasks, settled, delayed };
+}
+
+export function movingTasks(view: View): Task[] {
+  const itemized = [...view.list('Node')].flatMap(({ ID }) => [...view.allocationOf(ID).itemized]);
+  return itemized.filter((task) => isBeingMoved(task) && isDesiredUp(task));
 }
 
 /** Services whose namespaces others share: all would have to move at once. */

@@ -1,16 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
+import { ServiceSlices } from '../../manager/controllers/services/service-slices.js';
 import { createReconcileContext } from '../../manager/reconcile/create-context.js';
-import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
 import { probationEnd } from '../../model/node/probation.js';
 import type { Random } from '../../model/random.js';
-import { isDesiredUp } from '../../model/task/task-states.js';
-import type { Cluster, Node, Task } from '../../model/types.js';
+import type { Cluster, Node } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
-import { chooseMoves } from './choose-moves.js';
+import { chooseMoves, movingTasks } from './choose-moves.js';
 import { rebalancingLabels } from './labels.js';
 
 /** Tasks of the whole cluster that move at a time. */
@@ -27,6 +26,7 @@ export class RebalancingController implements Controller {
   /** Whether a node has changed since all was even. */
   #isDue: boolean;
   readonly #settled = new Set<string>();
+  readonly #slices = new ServiceSlices();
   /** When the next node's probation ends, in milliseconds since 1970. */
   #probationEnd: number | undefined;
 
@@ -54,13 +54,19 @@ export class RebalancingController implements Controller {
       this.#isDue = true;
     }
     if (!this.#isDue) return { transactions: [], wakeAt: this.#probationEnd };
-    const moving = [...view.list('Task')].filter((task: Task) => isBeingMoved(task) && isDesiredUp(task)).length;
+    const moving = movingTasks(view).length;
     if (moving >= moves_max || awaitsNodes(view)) return { transactions: [], wakeAt: now + pause_ms };
     const services = [...view.list('Service')].filter(({ ID }) => !this.#settled.has(ID));
     const context = createReconcileContext(view, now, random);
     const probations = probationEnds(view, now);
     this.#probationEnd = earliestOf(probations.values());
-    const { tasks, settled, delayed } = chooseMoves(context, services, moves_max - moving, new Set(probations.keys()));
+    const { slice } = this.#slices.take(new Set(services.map(({ ID }) => ID)), view);
+    const { tasks, settled, delayed } = chooseMoves(
+      context,
+      services.filter(({ ID }) => slice.has(ID)),
+      moves_max - moving,
+      new Set(probations.keys()),
+    );
     for (const id of settled) this.#settled.add(id);
     for (const task of tasks) context.plan.changeTask(task, { Rebalancing: 'moving' });
     this.#isDue = services.length > settled.length || moving > 0;

@@ -28,6 +28,7 @@ const retry_ms = 250;
  * pause is made at once.
  */
 const planInterval_ms_min = 20;
+const shortPlan_ms_max = 5;
 /** Wall time may jump while a timer runs: never sleep longer on it than this. */
 const sleep_ms_max = 30_000;
 /** A clock that is slewed goes back by less than this at a time. */
@@ -155,7 +156,8 @@ export class ControllerRunner {
       const next_ms = ended_ms + Math.max(ended_ms - began_ms, interval_ms);
       this.#planLog.notes(controller.name, plan.notes ?? []);
       await this.#carryOut(plan, controller.name, term);
-      await this.#pause(next_ms - clock.monotonic());
+      // Applying the plan and making the next one would otherwise be one block of the event loop.
+      await this.#pause(Math.max(next_ms - clock.monotonic(), ended_ms - began_ms > shortPlan_ms_max ? 1 : 0));
     } catch (error) {
       const isRejected = error instanceof ShoalError && rejections.has(error.code);
       this.#isCaughtUp = isRejected; // after any other failure the outcome is unknown
@@ -188,7 +190,7 @@ export class ControllerRunner {
   }
 
   /**
-   * Waits before the next plan if the last one was recent or took long. A plan for 100,000 tasks blocks this process for half a second, and status
+   * Waits before the next plan if the last one was recent or took long. A plan for a service of 100,000 tasks blocks this process for half a second, and status
    * reports that require another plan may arrive faster than that.
    */
   async #pause(time_ms: number): Promise<void> {

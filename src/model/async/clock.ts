@@ -18,7 +18,12 @@ export const systemClock: Clock = {
   },
 };
 
+/** Formatting is slow, and a batch of tasks asks for the same millisecond many times. */
+let formatted = { time_ms: Number.NaN, text: '' };
+
 /** Wall time as the API writes it. */
 export function timestamp(clock: Clock): string {
-  return new Date(clock.now()).toISOString();
+  const time_ms = clock.now();
+  if (time_ms !== formatted.time_ms) formatted = { time_ms, text: new Date(time_ms).toISOString() };
+  return formatted.text;
 }

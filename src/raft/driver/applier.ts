@@ -6,7 +6,7 @@ import type { SnapshotSettings, StateMachine } from '../node.js';
 
 /** Applying pauses after this long, so that messages and timers are not delayed. */
 const slice_ms = 20;
-const batchBytes = 1024 * 1024;
+const batchBytes = 64 * 1024;
 /** Maximum size of the entries kept after a snapshot: 500 entries with a thousand tasks each would need as much memory as the snapshot. */
 const trailingBytes = 16 * 1024 * 1024;
 

@@ -76,6 +76,8 @@ export class ClusterNodes {
     const node = this.#view.get('Node', nodeID);
     if (!node?.Description?.Resources?.NanoCPUs || node.Spec?.Availability === 'pause') return excess;
     const room = new Candidate(node, 0);
+    const { nanoCPUs, memory_bytes, itemized } = this.#view.allocationOf(nodeID);
+    if (itemized.size === 0 && nanoCPUs <= room.nanoCPUs && memory_bytes <= room.memory_bytes) return excess;
     const desiredUp = [...this.#view.tasksOfNode(nodeID)].filter(
       (task) => isDesiredUp(task) && !isTaskEnded(task) && !isPreempted(task),
     );

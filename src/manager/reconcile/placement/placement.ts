@@ -17,6 +17,7 @@ import {
   type PlacementGroup,
   type PlacementRequest,
 } from '../../../scheduler/placement.js';
+import { isSummed } from '../../../store/node-tasks.js';
 import { mustNotStartEmpty } from '../../volumes/lost-data.js';
 import { overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
@@ -264,10 +265,17 @@ export function nodePoolOf(context: ReconcileContext, reopened?: ReadonlySet<str
     idsOf(networks.filter(isEncrypted)),
     idsOf(networks.filter(isPerNode)),
   );
-  for (const { node } of pool.candidates) {
-    for (const task of context.view.tasksOfNode(node.ID)) {
-      if (!isNetworkAttachment(task)) pool.account(task, context.plan.willBeDesiredUp(task));
-    }
+  const { view, plan } = context;
+  for (const candidate of pool.candidates) {
+    const allocation = view.allocationOf(candidate.node.ID);
+    candidate.accountSum(allocation);
+    if (allocation.itemized.size === 0) continue;
+    for (const task of allocation.itemized)
+      if (!isNetworkAttachment(task)) pool.account(task, plan.willBeDesiredUp(task));
+  }
+  for (const id of plan.changedTaskIDs) {
+    const task = view.get('Task', id);
+    if (task && isSummed(task) && !plan.willBeDesiredUp(task)) pool.get(task.NodeID)?.accountStop(task);
   }
   return pool;
 }

@@ -124,6 +124,11 @@ export class PlanBuilder {
     this.#volumeLocations = operations;
   }
 
+  /** Of stored tasks that the plan changes or removes. */
+  get changedTaskIDs(): ReadonlySet<string> {
+    return new Set([...this.#changes.keys(), ...this.#removed.keys()]);
+  }
+
   get removedTasks(): Iterable<Task> {
     return this.#removed.values();
   }

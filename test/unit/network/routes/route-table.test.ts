@@ -5,6 +5,7 @@ import type { Service, Task } from '../../../../src/model/types.js';
 import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js';
 import { RouteTable } from '../../../../src/network/routes/route-table.js';
 import type { ObjectKind, ObjectTypes } from '../../../../src/store/kinds.js';
+import { noAllocation } from '../../../../src/store/node-tasks.js';
 import type { Change, Commit, View } from '../../../../src/store/view.js';
 import { publishedRoutes } from '../../../helpers/network/published-routes.js';
 
@@ -29,6 +30,7 @@ class Objects implements View {
   tasksOfService(serviceID: string): Iterable<Task> {
     return [...this.tasks.values()].filter((task) => task.ServiceID === serviceID).reverse();
   }
+  allocationOf = () => noAllocation;
   tasksOfNode(nodeID: string): Iterable<Task> {
     return [...this.tasks.values()].filter((task) => task.NodeID === nodeID);
   }
