@@ -41,6 +41,8 @@ export function sendWarnings(context: RequestContext, Warnings: readonly string[
 
 /** About a millisecond's work. */
 const itemsPerChunk = 100;
+/** For items that cost more: the status of a service reads all its tasks. */
+const chunk_ms_max = 10;
 
 /**
  * Sends a long list in chunks, no faster than the client reads, and yields to the event loop in between: a hundred thousand tasks at once
@@ -51,15 +53,20 @@ export async function sendJSONList<T>(
   items: readonly T[],
   toJSON: (item: T) => object,
 ): Promise<void> {
-  if (items.length <= itemsPerChunk) {
-    sendJSON(context, 200, items.map(toJSON));
-    return;
-  }
+  let at = 0;
+  const nextChunk = () => {
+    const chunk: object[] = [];
+    const until_ms = performance.now() + chunk_ms_max;
+    while (at < items.length && chunk.push(toJSON(items[at++] as T)) < itemsPerChunk)
+      if (performance.now() > until_ms) break;
+    return chunk;
+  };
+  const first = nextChunk();
+  if (at === items.length) return sendJSON(context, 200, first);
   const { response } = context;
   response.writeHead(200, { 'Content-Type': 'application/json' });
-  for (let at = 0; at < items.length && !response.destroyed; at += itemsPerChunk) {
-    const texts = items.slice(at, at + itemsPerChunk).map((item) => stringifyJSON(toJSON(item)));
-    const hasRoom = response.write(`${at === 0 ? '[' : ','}${texts.join(',')}`);
+  for (let chunk = first; chunk.length > 0 && !response.destroyed; chunk = nextChunk()) {
+    const hasRoom = response.write(`${chunk === first ? '[' : ','}${chunk.map((one) => stringifyJSON(one)).join(',')}`);
     await (hasRoom ? yieldToEventLoop() : waitForDrain(response));
   }
   response.end(']\n');

@@ -15,7 +15,9 @@ export interface ManagerAnnouncerOptions {
 const interval_ms = 2_000;
 /** A node that does not answer is called less and less often. */
 const pause_ms_max = 60_000;
-const calls_max = 48;
+/** Each begins with a millisecond or two of TLS. While more are due, the next round comes early. */
+const calls_max = 12;
+const backlogInterval_ms = 500;
 
 /**
  * The leader calls nodes that have no session with any manager: after a restore, and when all managers have new addresses, nodes look for them where they
@@ -40,32 +42,37 @@ export class ManagerAnnouncer {
     this.#cancel();
   }
 
-  #schedule(): void {
-    this.#cancel = this.#options.clock.after(interval_ms, () => {
-      this.#callLostNodes();
-      this.#schedule();
-    });
+  #schedule(delay_ms = interval_ms): void {
+    this.#cancel = this.#options.clock.after(delay_ms, () =>
+      this.#schedule(this.#callLostNodes() < calls_max ? interval_ms : backlogInterval_ms),
+    );
   }
 
-  #callLostNodes(): void {
+  /** Returns how many. */
+  #callLostNodes(): number {
     const { store, raftStatus, announce, clock } = this.#options;
     const { role, id, members } = raftStatus();
     const self = members.find((member) => member.id === id);
     if (role !== 'leader' || self === undefined) {
       this.#calls.clear();
-      return;
+      return 0;
     }
     const managers = new Set(members.map(({ nodeID }) => nodeID));
     const lost = [...store.list('Node')].filter((node) => !managers.has(node.ID) && this.#hasNoManager(node, managers));
     const lostIDs = new Set(lost.map(({ ID }) => ID));
     for (const nodeID of this.#calls.keys()) if (!lostIDs.has(nodeID)) this.#calls.delete(nodeID);
     const now_ms = clock.monotonic();
-    const due = lost.filter(({ ID }) => (this.#calls.get(ID)?.next_ms ?? 0) <= now_ms).slice(0, calls_max);
+    const dueAt_ms = ({ ID }: Node) => this.#calls.get(ID)?.next_ms ?? 0;
+    const due = lost
+      .filter((node) => dueAt_ms(node) <= now_ms)
+      .sort((a, b) => dueAt_ms(a) - dueAt_ms(b))
+      .slice(0, calls_max);
     for (const { ID: nodeID, Status } of due) {
       const pause_ms = Math.min(pause_ms_max, (this.#calls.get(nodeID)?.pause_ms ?? interval_ms / 2) * 2);
       this.#calls.set(nodeID, { next_ms: now_ms + pause_ms, pause_ms });
       announce({ nodeID, address: Status!.ClusterAddr }, self).catch(() => {}); // it is called again
     }
+    return due.length;
   }
 
   /** The node is down, or had its last session with a former manager or at the former address of this one. */

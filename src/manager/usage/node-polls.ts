@@ -1,10 +1,15 @@
 import type { Logger } from 'winston';
+import { Limiter } from '../../model/async/limiter.js';
 import { messageOf } from '../../model/errors.js';
 import type { ContainerUsage, Node, Task, UsageContainer } from '../../model/types.js';
+
+/** Thousands of TLS handshakes at once would block a manager for seconds. */
+const concurrentCalls_max = 64;
 
 /** Asks nodes again and again, each over one connection. */
 export class NodePolls<Source extends { close(): void }> {
   private readonly nodes = new Map<string, { source?: Source | undefined; isBusy: boolean }>();
+  private readonly limiter = new Limiter(concurrentCalls_max);
 
   constructor(private readonly options: { connect: (node: Node) => Source; log: Logger }) {}
 
@@ -33,8 +38,11 @@ export class NodePolls<Source extends { close(): void }> {
     if (polled.isBusy) return true;
     polled.isBusy = true;
     try {
-      polled.source ??= this.options.connect(node);
-      await call(polled.source);
+      await this.limiter.run(async () => {
+        if (this.nodes.get(node.ID) !== polled) return;
+        polled.source ??= this.options.connect(node);
+        await call(polled.source);
+      });
       return true;
     } catch (error) {
       this.options.log.debug('a node did not report its load', { nodeID: node.ID, reason: messageOf(error) });

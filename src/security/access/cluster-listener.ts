@@ -71,9 +71,9 @@ export class ClusterListener implements ServiceHost {
     this.#connections = new PeerConnections({ credentials, clock, warnings: this.#warnings, ...limits });
     this.#authorization = new CallAuthorization(this.#connections, credentials, this.#warnings, clock);
     this.#servers = {
-      manager: this.#server({ ...managerLimits, keepsAlive: true }),
-      worker: this.#server({ ...workerLimits, keepsAlive: true }),
-      anonymous: this.#server({ ...anonymousLimits, keepsAlive: false }),
+      manager: this.#server({ ...managerLimits, pingTimeout_ms: 10_000 }),
+      worker: this.#server({ ...workerLimits, pingTimeout_ms: 30_000 }), // must not end a session before three long heartbeat periods do
+      anonymous: this.#server(anonymousLimits),
     };
     const injector = (caller: CallerRole) =>
       this.#servers[caller].createConnectionInjector(grpc.ServerCredentials.createInsecure());
@@ -112,14 +112,22 @@ export class ClusterListener implements ServiceHost {
     this.#stopWatching = credentials.onSwap(() => this.#tls.setSecureContext(this.#tlsOptions()));
   }
 
-  #server({ bytes, streams, keepsAlive }: { bytes: number; streams: number; keepsAlive: boolean }): grpc.Server {
+  #server({
+    bytes,
+    streams,
+    pingTimeout_ms,
+  }: {
+    bytes: number;
+    streams: number;
+    pingTimeout_ms?: number;
+  }): grpc.Server {
     return new grpc.Server({
       interceptors: [this.#authorization.intercept],
       'grpc.enable_channelz': 0, // statistics of every message, which nothing reads
       'grpc.max_receive_message_length': bytes,
       'grpc.max_send_message_length': managerLimits.bytes,
       'grpc.max_concurrent_streams': streams,
-      ...(keepsAlive && { 'grpc.keepalive_time_ms': 60_000, 'grpc.keepalive_timeout_ms': 10_000 }),
+      ...(pingTimeout_ms && { 'grpc.keepalive_time_ms': 60_000, 'grpc.keepalive_timeout_ms': pingTimeout_ms }),
     });
   }
 

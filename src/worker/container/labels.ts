@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { memoized } from '../../model/collections.js';
 import { httpTargetsOf } from '../../model/service/http-backends.js';
 import { containerName } from '../../model/task/task-names.js';
@@ -54,17 +54,17 @@ function hashOf(spec: TaskSpec | null): string {
     Networks: spec?.Networks,
     EndpointPorts: spec?.EndpointPorts,
   };
-  return createHash('sha256').update(canonical(shaping)).digest('hex');
+  return hash('sha256', canonical(shaping));
 }
 
 function canonical(value: unknown): string {
   if (value instanceof Uint8Array) return JSON.stringify(Buffer.from(value).toString('base64'));
   if (Array.isArray(value)) return `[${value.map(canonical).join(',')}]`;
   if (typeof value !== 'object' || value === null) return JSON.stringify(value ?? null);
-  const fields = Object.entries(value)
-    .filter(([, field]) => !isEmpty(field))
-    .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([name, field]) => `${JSON.stringify(name)}:${canonical(field)}`);
+  const object = value as Record<string, unknown>;
+  const names: string[] = [];
+  for (const name in object) if (!isEmpty(object[name])) names.push(name);
+  const fields = names.sort().map((name) => `${JSON.stringify(name)}:${canonical(object[name])}`);
   return `{${fields.join(',')}}`;
 }
 

@@ -131,6 +131,8 @@ class NodeAgent implements Agent {
     if (this.monitor.error === '') this.notifyListeners(); // else the end of the error follows
   });
   private info: EngineInfo | undefined;
+  /** Made from `info`, once for all tasks. */
+  private described: NodeDescription | undefined;
   /** The engine is available and its containers were listed since it was last lost. */
   private isEngineReady = false;
   private hasFullAssignment = false;
@@ -162,7 +164,10 @@ class NodeAgent implements Agent {
     this.context = {
       engine,
       node,
-      description: () => nodeDescription(node.hostname, this.info),
+      description: () => {
+        this.described ??= nodeDescription(node.hostname, this.info);
+        return this.described;
+      },
       fileAccess: () => this.info ?? defaultFileAccess,
       filtersByNftables: () => this.info?.filtersByNftables === true,
       clock,
@@ -371,6 +376,7 @@ class NodeAgent implements Agent {
     this.concurrency.setMax(Math.max(concurrentChanges_min, info.cpus * concurrentChangesPerCPU));
     const before = JSON.stringify(this.info);
     this.info = info;
+    this.described = undefined;
     if (JSON.stringify(info) !== before) this.notifyListeners();
   }
 

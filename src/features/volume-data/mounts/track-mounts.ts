@@ -37,6 +37,9 @@ export const hasBackupsOrCopies = (view: View, service: Service): boolean =>
 export function trackMounts(planning: MountPlan, service: Service): OperationInit[] {
   const { view } = planning;
   const isStateful = hasBackupsOrCopies(view, service) || managedDirectoriesOf(service.Spec?.Labels).length > 0;
+  // Every service is looked at when a node comes or goes, and most have no data.
+  const mayHaveData = ({ KeptVolumes, Spec }: Task) => KeptVolumes || Spec?.ContainerSpec?.Mounts.length;
+  if (!isStateful && ![...view.tasksOfService(service.ID)].some(mayHaveData)) return [];
   return [...latestTasksOf(view, service).values()].flatMap((task) => {
     const hasData = isStateful || task.KeptVolumes || dataOfTask(view, task).some(({ isLocal }) => isLocal);
     if (!hasData || !supportsAliases(view.get('Node', task.NodeID))) return [];

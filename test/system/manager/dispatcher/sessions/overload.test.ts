@@ -26,6 +26,22 @@ describe('overloaded managers', () => {
     await cluster.until(() => state() === 'down');
   });
 
+  it('get longer to register a node that follows a long heartbeat period', async () => {
+    const manager = cluster.managers[0]!;
+    const Spec = { Dispatcher: { HeartbeatPeriod: 8e9 } };
+    await cluster.commit([{ Action: 'update', Cluster: { ...manager.store.cluster(), Spec } }]);
+    const node = await cluster.connected(manager);
+    let isRegistering = false;
+    cluster.managers[1]!.member.proposer.propose = () => new Promise(() => (isRegistering = true));
+    manager.kill();
+    await cluster.until(() => isRegistering);
+    const states = node.states.length;
+    await cluster.pass(19_000);
+    assert.equal(node.states.length, states);
+    await cluster.pass(3_000);
+    assert.equal(node.states[states]?.reason, 'the manager did not answer the registration');
+  });
+
   it('send large assignments in several batches, until every node has its tasks', async () => {
     const manager = cluster.managers[0]!;
     const nodes = [await cluster.connected(manager), await cluster.connected(manager)];
