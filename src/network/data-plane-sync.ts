@@ -10,6 +10,7 @@ import type { HttpEntrance } from './http-entrance.js';
 import { SentEndpoints } from './reachability/live-endpoints.js';
 import type { PeerWatch } from './reachability/peer-watch.js';
 import type { OwnTasks } from './reachability/task-watch.js';
+import { DeferredRoutes } from './routes/deferred-routes.js';
 import { DesiredRoutes } from './routes/desired-routes.js';
 import type { NetworkTopology } from './routes/network-table.js';
 
@@ -55,6 +56,7 @@ const catchUpTimeout_ms = 5000;
  */
 export class DataPlaneSync {
   private readonly desired = new DesiredRoutes();
+  private readonly deferred: DeferredRoutes;
   private desiredRevision = 0;
   /** Revision of the DNS records. */
   private namesRevision = 0;
@@ -76,6 +78,11 @@ export class DataPlaneSync {
     const holds = <Item extends Route | NetworkService>() =>
       new ClientHolds<Item>(options.clock, () => this.applyAgain());
     this.holds = { routes: holds(), backends: holds(), services: holds() };
+    this.deferred = new DeferredRoutes(
+      options.clock,
+      () => this.liveItems(),
+      (messages) => this.accept(messages),
+    );
     this.stopListening = [options.plane, options.entrance].map((one) => one?.onDrained(() => this.reportApplied()));
     if (options.taskPorts !== undefined) options.taskPorts.onShadowedChange = () => this.applyAgain();
     if (options.peers !== undefined) options.peers.onChange = () => this.reachabilityChanged();
@@ -88,18 +95,24 @@ export class DataPlaneSync {
 
   /** Handles the session's messages, in order. */
   receive(message: Routes): void {
-    if (this.isClosed) return;
-    this.desired.applyMessage(message);
-    this.desiredRevision = message.Revision;
+    if (!this.isClosed) this.deferred.receive(message);
+  }
+
+  private accept(messages: readonly Routes[]): void {
+    for (const message of messages) {
+      this.desired.applyMessage(message);
+      this.desiredRevision = message.Revision;
+    }
     if (!this.hasPendingChanges) this.receivedAt_ms = this.options.clock.monotonic();
     this.hasPendingChanges = true;
     this.updateNames();
-    if (message.Full || !this.isManagerBehind()) this.stopWaiting();
+    if (messages[0]?.Full || !this.isManagerBehind()) this.stopWaiting();
     this.applyPending();
   }
 
   /** Until `followManagers`, the routes follow what nodes report of their own tasks. */
   followTasks(own: OwnTasks): void {
+    this.deferred.discard();
     const { desired } = this;
     const sent = () =>
       new SentEndpoints(
@@ -117,6 +130,7 @@ export class DataPlaneSync {
   /** Applies no further change, and resolves once the current one is done. The data plane keeps its routes. */
   async close(): Promise<void> {
     this.isClosed = true;
+    this.deferred.discard();
     this.stopWaiting();
     for (const stop of this.stopListening) stop?.();
     this.options.peers?.close();
@@ -218,6 +232,14 @@ export class DataPlaneSync {
       if (!this.isClosed) this.cancelWait = this.options.clock.after(retry_ms, () => this.startApplying());
       return false;
     }
+  }
+
+  private liveItems(): (Route | NetworkService)[] {
+    const routes = [...this.desired.routes.values(), ...this.desired.backends.values()];
+    return [
+      ...(this.options.peers?.tasks?.endpoints?.routes(routes) ?? routes),
+      ...this.liveTopology().services.values(),
+    ];
   }
 
   private liveTopology(): NetworkTopology {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import * as features from '../features/claims.js';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
 import { isEnabled } from '../model/feature-level.js';
-import { isUnexplainedLoss } from '../model/node/mass-silence.js';
+import { isUnexplainedLoss, wasSilenced } from '../model/node/mass-silence.js';
 import { withReturn } from '../model/node/probation.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Node, Operation, Service, Transaction } from '../model/types.js';
@@ -231,8 +231,11 @@ function observe(staged: StagedChanges, index: number, time: string, { kind, id,
 /** Records that the node has gone down, or is back. */
 function withOutage(staged: StagedChanges, was: Node, is: Node, time: string): Node {
   const [from, to] = [was.Status?.State, is.Status?.State];
-  if (from === 'down' && to === 'ready' && isEnabled('node-returns', clusterOf(staged)))
-    return { ...is, Returns: withReturn(was.Returns, time) };
+  if (from === 'down' && to === 'ready' && isEnabled('node-returns', clusterOf(staged))) {
+    const cluster = clusterOf(staged);
+    const isBlameless = wasSilenced(cluster, was) && !cluster?.MassSilence?.IsSingleNode;
+    return { ...is, Returns: withReturn(isBlameless ? undefined : was.Returns, time) };
+  }
   if (from === 'down' || to !== 'down' || !isEnabled('mass-silence', clusterOf(staged))) return is;
   return { ...is, SilentAt: isUnexplainedLoss(is, staged.get('Node', is.Status!.SessionManager)) ? time : '' };
 }

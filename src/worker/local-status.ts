@@ -38,7 +38,7 @@ export function localStatus(
 
 function describeAbilities(agent: Agent): string {
   if (agent.tasks === undefined)
-    return 'Its daemon has had no manager since it started, so it does not know its tasks and routes. It starts and restarts nothing until one is back.';
+    return 'Its daemon has had no manager since it started, so it does not know its tasks and routes. Containers that run keep running, but until a manager is back it restarts none, and its published ports, virtual IPs and DNS stop working.';
   if (agent.engineError() !== '') return `Its Docker Engine is unavailable too: ${agent.engineError()}`;
   const restarts = agent.restarter.isEnabled
     ? 'and it restarts those that crash'

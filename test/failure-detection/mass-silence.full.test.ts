@@ -5,6 +5,7 @@ import { docker, formCluster, shoal, shoalOutput } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { argumentsIn } from '../helpers/suggested-commands.js';
+import { startRequests } from '../helpers/upgrades/request-load.js';
 
 describe('a cluster with one manager and two workers', function () {
   this.timeout(240_000);
@@ -38,6 +39,7 @@ describe('a cluster with one manager and two workers', function () {
       await managerRuns(1);
       const shown = await status();
       assert.match(shown, /Most nodes went silent at once: 3 tasks of web/);
+      await assert.rejects(run('swarm update --confirm-outage 2020-01-01T00:00:00.000Z'), /last went silent at/);
       await shoalOutput(manager(), ...argumentsIn(shown, 'swarm update --confirm-outage'));
       await managerRuns(4);
     } finally {
@@ -46,6 +48,20 @@ describe('a cluster with one manager and two workers', function () {
     await managerRuns(0);
     await converged(manager(), 'web', 4);
     assert.deepEqual(await onWorkers(), before);
+  });
+
+  it('loses no request to a pinned task while the manager is partitioned and returns', async () => {
+    await run('service create --name pinned --constraint node.hostname==node2 -p 8081:80 shoal/web:1');
+    const requests = startRequests(lab(), lab().hosts.slice(1), 8081);
+    try {
+      await manager().partition();
+      await managerRuns(1).finally(() => manager().heal());
+      await managerRuns(0);
+      await converged(manager(), 'pinned', 1);
+    } finally {
+      assert.deepEqual((await requests.stop()).errors, {});
+    }
+    await run('service rm pinned');
   });
 
   it('has no single point of failure but its database after the commands that status suggests', async () => {

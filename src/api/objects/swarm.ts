@@ -6,6 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { parseCIDR } from '../../model/network/ip.js';
 import { requestedTunnelSubnet, tunnelSubnetLabel, withTunnelSubnet } from '../../model/network/tunnel-subnet.js';
+import { checkConfirmedOutage } from '../../model/node/mass-silence.js';
 import { withSwarmDefaults } from '../../model/service/spec-defaults.js';
 import type { SwarmSpec } from '../../model/types.js';
 import { validateSwarmSpec } from '../../model/validate/swarm.js';
@@ -183,6 +184,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   if (spec.Labels[tunnelSubnetLabel.name] !== current?.Labels[tunnelSubnetLabel.name]) {
     checkTunnelSubnetFree(spec, (subnet) => tunnelCollision(subnet, view));
   }
+  checkConfirmedOutage(view.cluster(), spec);
   const effects = Object.values(clusterWrites).map((effectsOf) => effectsOf(view, spec, isDryRun(context)));
   const warnings = [...labelWarnings('cluster', spec.Labels), ...effects.flatMap((one) => one.warnings)];
   if (isDryRun(context)) {

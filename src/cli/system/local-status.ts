@@ -8,8 +8,8 @@ import { ago } from '../base/output/units.js';
 
 const peerStates: Record<PeerStatus['State'], string> = {
   reporting: 'goes to the tasks that it reports as serving',
-  unreachable: 'avoids it: it is unreachable',
-  unobserved: 'avoids it: its daemon or engine is down, or its daemon was restarted',
+  unreachable: 'prefers other nodes: it is unreachable',
+  unobserved: 'prefers other nodes: its daemon or engine is down, or its daemon was restarted',
   unknown: 'goes to its last known tasks: it does not report them',
 };
 
@@ -17,14 +17,17 @@ const peerStates: Record<PeerStatus['State'], string> = {
 export async function printStatusWithoutManager(
   { client, out, clock }: CommandContext,
   format: string,
-  separator = '',
+  { isAppended = false } = {},
 ): Promise<boolean> {
   if (format !== '' && format !== 'json') return false;
   const status = await client.get<LocalStatus>('/shoal/status/node').catch((thrown: unknown) => {
     if (!(thrown instanceof DaemonError)) throw thrown;
   });
   if (!status || status.HasManager) return false;
-  out.write(`${separator}${format === 'json' ? JSON.stringify(status) : describeLocalStatus(status, clock.now())}\n`);
+  const shown = isAppended ? { ...status, Problems: [] } : status; // the cluster's status has said that there is no leader
+  out.write(
+    `${isAppended ? '\n' : ''}${format === 'json' ? JSON.stringify(status) : describeLocalStatus(shown, clock.now())}\n`,
+  );
   return true;
 }
 

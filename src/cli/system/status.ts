@@ -38,7 +38,7 @@ export const status: CommandSpec = {
     });
     context.out.write(`${render(report)}\n`);
     if (format === '' && report.Problems.some(({ Code }) => Code === 'no-leader'))
-      await printStatusWithoutManager(context, format, '\n');
+      await printStatusWithoutManager(context, format, { isAppended: true });
     if (query.singlePointsOfFailure && !report.SinglePointsOfFailure)
       throw new CliError('single points of failure are known only to a manager with Shoal 0.4.0 or newer');
     const { length } = report.Problems;

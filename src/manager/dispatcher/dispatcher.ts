@@ -2,6 +2,7 @@ import * as features from '../../features/dispatcher.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
+import { isJustBackFromSilence } from '../../model/node/mass-silence.js';
 import type { Cluster, DispatcherHandlers, FromNode, ManagerPeersHandlers, Node, Task } from '../../model/types.js';
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { Commit } from '../../store/view.js';
@@ -258,6 +259,8 @@ export class Dispatcher {
     this.trust.publishAllTo(session);
     session.send({ NodeRole: { Role: store.get('Node', nodeID)?.Spec?.Role ?? 'worker' } });
     const parts = this.features.map((feature) => feature.routesFor?.(session));
+    if (isJustBackFromSilence(store.cluster(), store.get('Node', nodeID), clock.now()))
+      parts.push({ AwaitsAdoptions: true });
     session.send({ Routes: Object.assign({ Full: true, Revision: store.index }, this.routes.all(), ...parts) });
     session.recordSentRoutes(store.index);
     this.drains.routesChanged(session);

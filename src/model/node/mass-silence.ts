@@ -1,6 +1,7 @@
+import { ShoalError } from '../errors.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { hasReason } from '../reasons/reasons.js';
-import type { Cluster, MassSilence, Node } from '../types.js';
+import type { Cluster, MassSilence, Node, SwarmSpec } from '../types.js';
 import { heartbeat_ms_default } from './heartbeats.js';
 import { massSilenceLabels } from './mass-silence-labels.js';
 
@@ -65,6 +66,27 @@ function isBefore(one: MassSilence, other: MassSilence, now: number): boolean {
 export function isPartOfSilence(cluster: Cluster, silence: MassSilence | undefined, silentAt: number): boolean {
   if (silence === undefined || silentAt < Date.parse(silence.Since)) return false;
   return silentAt <= (Date.parse(silence.ReturnedAt) || endOfSilence(cluster, silence));
+}
+
+/** Whether the node was last marked down in the cluster's recorded silence. */
+export function wasSilenced(cluster: Cluster | undefined, { SilentAt }: Node): boolean {
+  return Boolean(
+    cluster && SilentAt && isPartOfSilence(cluster, cluster.MassSilence ?? undefined, Date.parse(SilentAt)),
+  );
+}
+
+export function isJustBackFromSilence(cluster: Cluster | undefined, node: Node | undefined, now: number): boolean {
+  return (
+    node !== undefined && wasSilenced(cluster, node) && now - Date.parse(node.Returns?.At ?? '') < reconnect_ms_min
+  );
+}
+
+/** Throws `invalid-argument` if the new spec confirms another outage than the last one, which would have no effect. */
+export function checkConfirmedOutage(cluster: Cluster | undefined, { Labels }: SwarmSpec): void {
+  const { name } = massSilenceLabels.confirmed;
+  const since = cluster?.MassSilence?.Since;
+  if (since === undefined || [undefined, since, cluster?.Spec?.Labels[name]].includes(Labels[name])) return;
+  throw new ShoalError('invalid-argument', `${name}: most nodes last went silent at ${since}, not at ${Labels[name]}`);
 }
 
 /** From when on no task waits any more. */

@@ -150,6 +150,15 @@ describe('the routes of a node without a manager', () => {
     assert.deepEqual([node.routes === applied, streams.ever], [true, 16]);
   });
 
+  it('outlast those of a manager that is back from a partition until it has adopted the tasks, or for 10 s', async () => {
+    await node.receive({ ...routes([4]), AwaitsAdoptions: true });
+    await leadsTo('n1,n2,n3', 5_000);
+    await node.receive({ ...routes([1, 2, 3, 4]), Full: false });
+    await leadsTo('n1,n2,n3,n4', 0);
+    await node.receive({ ...routes([4]), AwaitsAdoptions: true });
+    await leadsTo('n4', 10_000);
+  });
+
   it('follow 250 peers in turns, over 128 connections', async () => {
     const all = Array.from({ length: 250 }, (_, at) => at + 1);
     await node.receive({ ...routes(all), Peers: peersUpTo(250) });

@@ -131,6 +131,19 @@ describe('when most nodes go silent at once', () => {
     }
   });
 
+  it('the workers do not count as flapping, however often that happens', () => {
+    deploy();
+    for (let count = 0; count < 4; count++) {
+      lose();
+      pass(20_000);
+      bringBack();
+    }
+    assert.deepEqual(
+      workers.map((id) => cluster.node(id).Returns?.Count),
+      [1, 1],
+    );
+  });
+
   it('a service that still has a replica gets no other at once', () => {
     deploy(5);
     lose(workers.slice(1));

@@ -1,0 +1,69 @@
+import type { Clock } from '../../model/async/clock.js';
+import type { NetworkEndpoint, RouteEndpoint, Routes } from '../../model/types.js';
+
+/** Nodes reconnect within about 6 s of each other, and their tasks are adopted 2 s later. */
+const wait_ms_max = 10_000;
+
+type WithEndpoints = { Endpoints: readonly (RouteEndpoint | NetworkEndpoint)[] };
+
+/**
+ * A manager that is back from a network partition has routes without the tasks that served all along, until it has adopted them. This holds its messages back
+ * meanwhile. They are not acknowledged either, so no task stops that the former routes lead to.
+ */
+export class DeferredRoutes {
+  private messages: Routes[] = [];
+  private awaited = new Set<string>();
+  private cancelTimeout: (() => void) | undefined;
+
+  /** `inUse`: the routes and services that the node has now. */
+  constructor(
+    private readonly clock: Clock,
+    private readonly inUse: () => readonly WithEndpoints[],
+    private readonly deliver: (messages: readonly Routes[]) => void,
+  ) {}
+
+  receive(message: Routes): void {
+    if (message.Full) this.discard();
+    if (message.AwaitsAdoptions) this.awaited = new Set(tasksInRotation(this.inUse()));
+    this.messages.push(message);
+    if (this.awaited.size > 0) for (const id of tasksInRotation(itemsOf(message))) this.awaited.delete(id);
+    if (this.awaited.size === 0) this.release();
+    else this.cancelTimeout ??= this.clock.after(wait_ms_max, () => this.release());
+  }
+
+  discard(): void {
+    this.cancelTimeout?.();
+    this.cancelTimeout = undefined;
+    this.messages = [];
+    this.awaited.clear();
+  }
+
+  private release(): void {
+    const { messages } = this;
+    this.discard();
+    this.deliver(messages);
+  }
+}
+
+function itemsOf({
+  Routes,
+  RouteChanges,
+  NetworkServices,
+  NetworkServiceChanges,
+  HttpBackends,
+}: Routes): WithEndpoints[] {
+  return [
+    Routes,
+    RouteChanges,
+    NetworkServices,
+    NetworkServiceChanges,
+    HttpBackends?.Routes ?? [],
+    HttpBackends?.RouteChanges ?? [],
+  ].flat();
+}
+
+function tasksInRotation(items: readonly WithEndpoints[]): string[] {
+  return items.flatMap(({ Endpoints }) =>
+    Endpoints.filter((one) => !('Serving' in one) || one.Serving).map(({ TaskID }) => TaskID),
+  );
+}
