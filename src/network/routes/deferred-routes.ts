@@ -8,7 +8,7 @@ type WithEndpoints = { Endpoints: readonly (RouteEndpoint | NetworkEndpoint)[] }
 
 /**
  * A manager that is back from a network partition has routes without the tasks that served all along, until it has adopted them. This holds its messages back
- * meanwhile. They are not acknowledged either, so no task stops that the former routes lead to.
+ * meanwhile. They are not acknowledged either, so draining waits; a task that stops all the same leaves by the report of its node (task-watch.ts).
  */
 export class DeferredRoutes {
   private messages: Routes[] = [];
