@@ -62,12 +62,12 @@ export class TaskInterner {
   }
 
   /** For a task of which only the status has changed. */
-  internStatus({ Status }: Task): void {
+  internStatus({ Status, NodeID }: Task): void {
     if (Status === null) return;
     const { texts } = this;
     Status.State = states.get(Status.State) ?? Status.State;
     Status.Message = texts.intern(Status.Message);
-    Status.AppliedBy = texts.intern(Status.AppliedBy);
+    Status.AppliedBy = Status.AppliedBy === NodeID ? NodeID : texts.intern(Status.AppliedBy);
     Status.AppliedAt = texts.intern(Status.AppliedAt);
     Status.RunningAt = texts.intern(Status.RunningAt);
     Status.Timestamp = texts.intern(Status.Timestamp);

@@ -1,5 +1,7 @@
+import assert from 'node:assert/strict';
 import { systemClock } from '../../src/model/async/clock.js';
 import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
+import { eventually } from '../helpers/eventually.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { engineContract } from '../helpers/worker/engine-contract.js';
 
@@ -9,5 +11,20 @@ describe('Docker Engine', () => {
   engineContract(() => {
     engine ??= new DockerEngine(`unix://${lab().hosts[0]?.engineSocket}`, systemClock);
     return { engine, image: 'shoal/web:1', address: lab().hosts[0]?.address as string };
+  });
+
+  it('tells a watcher of images the ID of one that gets a name, and lists that name by then', async () => {
+    const { images } = new DockerEngine(`unix://${lab().hosts[0]?.engineSocket}`, systemClock).access;
+    const { id } = (await images.find('shoal/web:1'))!;
+    const changed: string[] = [];
+    const events = await images.watch((subject) => changed.push(subject));
+    try {
+      await images.tag(id, 'watched:1');
+      await eventually(() => changed.includes(id), 'the event has come');
+      assert.ok((await images.list()).find((image) => image.id === id)?.names.includes('watched:1'));
+    } finally {
+      events.close();
+      await images.remove('watched:1');
+    }
   });
 });

@@ -164,7 +164,11 @@ function fieldsWriter(type: protobuf.Type, level: number): Write {
         'value = exactInteger(message, "%s", value);',
         field.name,
       );
-    lines('if (value !== undefined && value !== null) write%d(to, value);', field.id);
+    lines(
+      'if (value !== undefined && value !== null%s) write%d(to, value);',
+      field.repeated ? ' && value.length !== 0' : '',
+      field.id,
+    );
   }
   return lines({ ...writes, exactInteger: exactFieldValue }) as Write;
 }

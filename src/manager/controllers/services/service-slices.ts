@@ -3,7 +3,7 @@ import { isGlobal } from '../../../model/service/service-mode.js';
 import type { View } from '../../../store/view.js';
 
 /** In tasks that a plan reads: about 20 ms. */
-const sliceCost_max = 4_000;
+const sliceCost_max = 3_000;
 const costOf = { service: 10, newTask: 2 };
 
 /** Divides the services that are due among plans, so that none blocks the event loop for long. A service is never divided. */

@@ -5,6 +5,8 @@ import type { Clock } from '../../../model/async/clock.js';
  * sent; small batches cause no delay.
  */
 const perMessage_ms = 0.5;
+/** At least, after a large batch that left others waiting: their messages then carry more tasks each. */
+const backlogPause_ms = 200;
 const unbatchedMessages_max = 50;
 
 /** A node goes through all of its tables for each change of routes. For the pause after it, that counts as so many messages: 250 ms at most. */
@@ -44,7 +46,8 @@ export class NotificationBatcher {
     this.isScheduled = false;
     if (this.stopped) return;
     const sent = this.notify();
-    if (sent > unbatchedMessages_max) this.next_ms = this.clock.monotonic() + sent * perMessage_ms;
+    const pause_ms = Math.max(sent * perMessage_ms, this.hasBacklog() ? backlogPause_ms : 0);
+    if (sent > unbatchedMessages_max) this.next_ms = this.clock.monotonic() + pause_ms;
     if (this.hasBacklog()) this.schedule();
   }
 }
