@@ -65,7 +65,7 @@ export const refusals: readonly Refusal[] = [
 const differences: readonly (readonly [string, string])[] = [
   [
     'the heartbeat period (`--dispatcher-heartbeat`)',
-    `is ${heartbeat_ms_default / 1000} s by default, and 5 s in Docker. A node is down after ${missedHeartbeats_max} periods of silence, so raise it where the network stalls for longer`,
+    `is ${heartbeat_ms_default / 1000} s by default, and 5 s in Docker. A node is down after ${missedHeartbeats_max} periods of silence, so raise it where the network stalls for longer. Overloaded managers of more than 64 nodes [lengthen it](../guide/sizing.md#overload)`,
   ],
   ['`Raft.ElectionTick`, `HeartbeatTick`', 'have no effect: elections have fixed timeouts'],
   [

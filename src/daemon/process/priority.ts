@@ -12,12 +12,21 @@ const niceness = -10; // about nine times the share of an ordinary process (sche
  */
 export function raisePriority(log: Logger, limitations?: NodeLimitations): void {
   try {
-    // Each thread has its own, and the main one waits for those of the garbage collector and of file writes. Later ones inherit it.
-    for (const thread of readdirSync('/proc/self/task')) setPriority(Number(thread), niceness);
+    setPriority(niceness);
+    raiseThreadPriorities();
     if (isSessionLeader(readFileSync('/proc/self/stat', 'utf8'))) raiseSessionPriority(log);
   } catch (error) {
     log.info("could not raise the daemon's priority", { reason: messageOf(error) });
     limitations?.set('normal-priority', messageOf(error));
+  }
+}
+
+/** Each thread has its own, and the main one waits for those of the garbage collector and of file writes. Later ones inherit it. */
+function raiseThreadPriorities(): void {
+  for (const thread of readdirSync('/proc/self/task')) {
+    try {
+      setPriority(Number(thread), niceness);
+    } catch {} // it has ended
   }
 }
 

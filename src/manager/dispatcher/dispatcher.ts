@@ -80,7 +80,7 @@ export class Dispatcher {
 
   constructor(private readonly options: DispatcherOptions) {
     const { store } = options;
-    const heartbeat_ms = () => this.heartbeat_ms;
+    const heartbeat_ms = (session?: Session) => this.heartbeatOf_ms(session);
     this.heartbeatPeriod = new HeartbeatPeriod({
       ...options,
       onChange: () => {
@@ -130,6 +130,7 @@ export class Dispatcher {
       heartbeat_ms,
       sessions: () => this.sessions(),
       sessionOf,
+      moveWindow_ms: () => this.heartbeatPeriod.moveWindow_ms,
       onSilent: (session) => this.endSession(session, new ShoalError('unavailable', 'no heartbeat')),
       onLost: (node) => this.statusReports.markNodeDown(node),
       areAllIdle: () => this.drains.areAllIdle,
@@ -186,12 +187,23 @@ export class Dispatcher {
       this.hadLeader = true;
     } else if (this.hadLeader && this.cancelLeaderlessEnd === undefined) {
       this.raftLiveness.recordLeaderLost(lostLeaderSilence_ms);
-      const grace_ms = leaderlessGrace_ms * (this.heartbeat_ms / this.heartbeatPeriod.configured_ms);
-      this.cancelLeaderlessEnd = startDeadline(this.options.clock, grace_ms, () => this.endLeaderlessSessions());
+      this.cancelLeaderlessEnd = startDeadline(this.options.clock, leaderlessGrace_ms, () => this.endLeaderlessGrace());
     }
     this.drains.setManagers(managers);
     this.trust.publishManagers();
     this.scheduleFlush(false);
+  }
+
+  /** Under overload elections take longer, and so do sessions without leases. */
+  private endLeaderlessGrace(): void {
+    const extra_ms = leaderlessGrace_ms * (this.heartbeat_ms / this.heartbeatPeriod.configured_ms - 1);
+    if (extra_ms === 0) {
+      this.endLeaderlessSessions();
+      return;
+    }
+    for (const session of [...this.sessions()])
+      if (session.holdsLeases) this.endSession(session, new ShoalError('no-leader', 'this manager knows of no leader'));
+    this.cancelLeaderlessEnd = startDeadline(this.options.clock, extra_ms, () => this.endLeaderlessSessions());
   }
 
   /** No leader was elected in time. Other managers may have one. */
@@ -220,6 +232,10 @@ export class Dispatcher {
 
   private get heartbeat_ms(): number {
     return this.heartbeatPeriod.current_ms;
+  }
+
+  private heartbeatOf_ms(session: Session | undefined): number {
+    return session?.holdsLeases ? this.heartbeatPeriod.configured_ms : this.heartbeat_ms;
   }
 
   /** Whether a manager that is lost would be noticed in time without the heartbeats of its node. Idle followers answer the leader once a second. */
@@ -297,7 +313,8 @@ export class Dispatcher {
     const { Heartbeat, TaskReports, RoutesApplied, RoutesRemoved, NodeReport, VolumeReport } = message;
     if (this.nodeSessions.get(session.nodeID)?.session !== session) return; // a message of a session that has ended
     session.recordActivity();
-    if (Heartbeat && !Heartbeat.Requested) session.acknowledge(this.heartbeat_ms);
+    if (Heartbeat && !Heartbeat.Requested) session.acknowledge(this.heartbeatOf_ms(session));
+    if (message.LeaseRequest) session.recordLeaseRequest(this.heartbeatPeriod.configured_ms);
     if (TaskReports) for (const report of TaskReports.Reports) this.statusReports.addTaskReport(session.nodeID, report);
     if (RoutesApplied) {
       const busy = connectedTasks(this.options.store, session, RoutesApplied.ConnectedTaskIDs);

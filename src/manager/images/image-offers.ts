@@ -126,21 +126,25 @@ export class ImageOffers implements NodeImageNames {
 
   /** The ready nodes, without the workers that their managers rule out. Managers are where users build right before they deploy. */
   private async nodesToAsk(Image: string): Promise<Node[]> {
-    const ready = [...this.options.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
-    if (ready.length <= nodesWithoutReports_max) return ready;
-    const managerIDs = new Set(ready.map(({ Status }) => Status!.SessionManager));
-    const skippable = new Map(
-      await Promise.all(
-        Array.from(managerIDs, async (id) => [id, new Set(await this.skippableAt(id, Image))] as const),
-      ),
-    );
-    return ready.filter(
-      ({ ID, Spec, Status }) => Spec?.Role === 'manager' || !skippable.get(Status!.SessionManager)!.has(ID),
+    const ready = () => [...this.options.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
+    const nodes = ready();
+    if (nodes.length <= nodesWithoutReports_max) return nodes;
+    const managerIDs = new Set(nodes.map(({ Status }) => Status!.SessionManager));
+    const skippable = new Map<string, ReadonlySet<string>>();
+    const askManager = async (id: string) => {
+      const nodeIDs = await this.skippableAt(id, Image);
+      if (nodeIDs !== undefined) skippable.set(id, new Set(nodeIDs));
+    };
+    await Promise.all(Array.from(managerIDs, askManager));
+    // While a lost manager was waited for, its nodes have moved to the others.
+    if (skippable.size < managerIDs.size) await Promise.all(Array.from(skippable.keys(), askManager));
+    return ready().filter(
+      ({ ID, Spec, Status }) => Spec?.Role === 'manager' || !skippable.get(Status!.SessionManager)?.has(ID),
     );
   }
 
-  /** None if the manager does not respond, or is of version 0.3. */
-  private async skippableAt(managerID: string, Image: string): Promise<string[]> {
+  /** Undefined if the manager does not respond, or is of version 0.3. */
+  private async skippableAt(managerID: string, Image: string): Promise<string[] | undefined> {
     const manager = this.options.view.get('Node', managerID);
     if (manager?.Spec?.Role !== 'manager') return [];
     try {
@@ -152,7 +156,7 @@ export class ImageOffers implements NodeImageNames {
         manager: managerID,
         reason: messageOf(error),
       });
-      return [];
+      return undefined;
     }
   }
 

@@ -4,12 +4,12 @@ import { messageOf } from '../../model/errors.js';
 import type { ContainerUsage, Node, Task, UsageContainer } from '../../model/types.js';
 
 /** Thousands of TLS handshakes at once would block a manager for seconds. */
-const concurrentCalls_max = 64;
+const concurrentConnects_max = 64;
 
 /** Asks nodes again and again, each over one connection. */
 export class NodePolls<Source extends { close(): void }> {
   private readonly nodes = new Map<string, { source?: Source | undefined; isBusy: boolean }>();
-  private readonly limiter = new Limiter(concurrentCalls_max);
+  private readonly limiter = new Limiter(concurrentConnects_max);
 
   constructor(private readonly options: { connect: (node: Node) => Source; log: Logger }) {}
 
@@ -31,18 +31,20 @@ export class NodePolls<Source extends { close(): void }> {
     }
   }
 
-  /** Leaves out a node that is still being asked, so one that is slow delays no other. Resolves with false if `call` fails. */
+  /** Leaves out a node that is still being asked, so one that is slow delays no other that is connected. Resolves with false if `call` fails. */
   async ask(node: Node, call: (source: Source) => Promise<void>): Promise<boolean> {
     const polled = this.nodes.get(node.ID) ?? { isBusy: false };
     this.nodes.set(node.ID, polled);
     if (polled.isBusy) return true;
     polled.isBusy = true;
     try {
-      await this.limiter.run(async () => {
-        if (this.nodes.get(node.ID) !== polled) return;
-        polled.source ??= this.options.connect(node);
-        await call(polled.source);
-      });
+      if (polled.source !== undefined) await call(polled.source);
+      else
+        await this.limiter.run(async () => {
+          if (this.nodes.get(node.ID) !== polled) return;
+          polled.source = this.options.connect(node);
+          await call(polled.source);
+        });
       return true;
     } catch (error) {
       this.options.log.debug('a node did not report its load', { nodeID: node.ID, reason: messageOf(error) });

@@ -2,7 +2,7 @@ import { ShoalError } from '../errors.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { hasReason } from '../reasons/reasons.js';
 import type { Cluster, MassSilence, Node, SwarmSpec } from '../types.js';
-import { heartbeat_ms_default } from './heartbeats.js';
+import { heartbeat_ms_default, nodesAtFixedPeriod_max, overloadHeartbeat_ms_max } from './heartbeats.js';
 import { massSilenceLabels } from './mass-silence-labels.js';
 
 // When most nodes go silent at once, the managers' own network is a likelier cause than so many failures. Times are milliseconds since 1970.
@@ -50,7 +50,9 @@ export function nextMassSilence(cluster: Cluster, nodes: Iterable<Node>, now: nu
     (at) => at <= now + simultaneous_ms(cluster) && !isPartOfSilence(cluster, stored, at),
   );
   const latest = Math.max(...fresh);
-  const together = fresh.filter((at) => at >= latest - simultaneous_ms(cluster));
+  const longestPeriod_ms = heard + silentSince.length > nodesAtFixedPeriod_max ? overloadHeartbeat_ms_max : 0;
+  const window_ms = Math.max(simultaneous_ms(cluster), simultaneous_heartbeats * longestPeriod_ms);
+  const together = fresh.filter((at) => at >= latest - window_ms);
   if (!isMost(together.length)) return stored;
   const Since = new Date(Math.min(...together)).toISOString();
   const begun = { Since, ReturnedAt: '', IsSingleNode: together.length === 1 };

@@ -104,10 +104,10 @@ export class ImageReporter {
     ];
     for (const name of names) {
       if (this.isStopped) throw new Error('the node is stopping');
-      const { ImageID, Origin, Digest, IsCopy, TaggedAt } = await this.options.offerOf(name);
+      const { ImageID, Key, Platform, Origin, Digest, IsCopy, TaggedAt } = await this.options.offerOf(name);
       entries.push({
         Reference: normaliseImageName(name),
-        Variant: [ImageID, Origin, Digest, IsCopy].join(),
+        Variant: [ImageID, Key, Platform, Origin, Digest, IsCopy].join(),
         TaggedAt,
       });
     }

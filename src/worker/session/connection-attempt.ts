@@ -22,8 +22,6 @@ export interface ConnectionAttemptOptions extends Pick<HeartbeatsOptions, 'raftS
   clock: Clock;
   /** How long the manager may take to respond at all. A dead host does not refuse connections, so nothing else would end the attempt. */
   responseTimeout_ms: number;
-  /** Multiplies that, and the time for the registration. */
-  timeoutFactor: number;
   /** The manager accepted the node. Its messages follow. */
   onWelcome(welcome: Welcome): void;
   onMessage(message: ToNode): void;
@@ -159,13 +157,9 @@ export class ConnectionAttempt {
         silent_ms_max: missedHeartbeats_max * this.heartbeats.period_ms,
         reason: 'no heartbeat from the manager',
       };
-    const { timeoutFactor, responseTimeout_ms } = this.options;
     if (this.hasResponded)
-      return {
-        silent_ms_max: timeoutFactor * registrationTimeout_ms,
-        reason: 'the manager did not answer the registration',
-      };
-    return { silent_ms_max: timeoutFactor * responseTimeout_ms, reason: 'the manager does not respond' };
+      return { silent_ms_max: registrationTimeout_ms, reason: 'the manager did not answer the registration' };
+    return { silent_ms_max: this.options.responseTimeout_ms, reason: 'the manager does not respond' };
   }
 
   /** Ends the session as soon as the manager was silent for too long: the node's tasks may be waiting at another one. */

@@ -77,12 +77,6 @@ const responseTimeoutRange_ms = { least: 1_000, most: registrationTimeout_ms, mo
 const stableAfter_ms = 3_000;
 /** Interval between attempts to return to the preferred manager: short at first, because it may be restarting. */
 const preferredRetryRange_ms = { least: 1_000, most: 30_000 };
-/**
- * A heartbeat period above this means a large or overloaded cluster, and managers that wait longer. Timeouts and backoff grow with it: a handshake that is
- * given up costs a manager as much as one that succeeds.
- */
-const shortPeriod_ms_max = 2_000;
-const timeoutFactor_max = 4;
 /** A handshake and a commit are six round trips: a second with 80 ms each way. */
 const leaveTimeout_ms = 2_000;
 
@@ -104,7 +98,6 @@ export class ManagerSession {
   private opened_ms: number | undefined;
   /** Managers whose failure was already logged as a warning during this outage. */
   private readonly loggedManagers = new Set<string>();
-  private timeoutFactor = 1;
   private stopped = false;
   private isLeaving = false;
 
@@ -240,7 +233,6 @@ export class ManagerSession {
       clock,
       raftSilence_ms: () => raftSilence_ms?.(nodeID),
       responseTimeout_ms: Math.min(this.responseTimeout.delay_ms, timeout_ms_max),
-      timeoutFactor: this.timeoutFactor,
       ...events,
       onMessage: (message) => this.onMessage(message),
     });
@@ -280,7 +272,7 @@ export class ManagerSession {
     const triedAll = this.selector.haveAllFailed();
     if (wasStable) this.backoff.reset();
     const mustWait = triedAll || (!wasStable && error.code === 'out-of-sequence');
-    const delay_ms = mustWait ? this.timeoutFactor * this.backoff.next_ms() : 0;
+    const delay_ms = mustWait ? this.backoff.next_ms() : 0;
     if (triedAll) this.responseTimeout.next_ms();
     this.cancelRetry = clock.after(delay_ms, () => this.connect());
   }
@@ -288,8 +280,6 @@ export class ManagerSession {
   private onMessage(message: ToNode): void {
     const { Assignments, Routes, NodeRole, Managers, TrustRoots } = message;
     const { handlers } = this.options;
-    const period = (message.Welcome ?? message.HeartbeatAck ?? message.HeartbeatRequest)?.HeartbeatPeriod;
-    if (period) this.timeoutFactor = Math.min(Math.max(1, period / 1e6 / shortPeriod_ms_max), timeoutFactor_max);
     if (Assignments) handlers.onAssignments(Assignments);
     if (Routes) handlers.onRoutes(Routes);
     handlers.onMessage?.(message);

@@ -1,6 +1,7 @@
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ManagerAddress } from '../publishing/managers.js';
+import type { HeartbeatPeriod } from '../sessions/heartbeat-period.js';
 import type { Session } from '../sessions/session.js';
 import { DrainGate, type DrainProgress, type DrainReport, mustDrain } from './drain-gate.js';
 import { Idleness } from './idleness.js';
@@ -8,6 +9,7 @@ import { ManagerPeers, type ManagerPeersOptions } from './manager-peers.js';
 
 export interface DrainCoordinatorOptions extends Omit<ManagerPeersOptions, 'onProgress' | 'onLost'> {
   store: View;
+  heartbeatPeriod: HeartbeatPeriod;
   lost_ms(): number;
   /** The progress of nodes without a session that may come back with the routes that they had. */
   absentNodes(): Iterable<DrainProgress>;
@@ -35,7 +37,7 @@ export class DrainCoordinator {
   private readonly draining = new Set<string>();
 
   constructor(private readonly options: DrainCoordinatorOptions) {
-    this.gate = new DrainGate(options.store, options.lost_ms);
+    this.gate = new DrainGate(options.store, () => Math.max(options.lost_ms(), options.heartbeatPeriod.moveWindow_ms));
     this.idleness = new Idleness(options.clock);
     for (const task of options.store.list('Task')) this.taskChanged(task.ID, task);
     this.peers = new ManagerPeers({

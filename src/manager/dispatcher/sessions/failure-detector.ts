@@ -20,6 +20,8 @@ export interface FailureDetectorOptions {
   clock: Clock;
   log: Logger;
   heartbeat_ms(): number;
+  /** See HeartbeatPeriod. */
+  moveWindow_ms?(): number;
   leadership(): Leadership;
   sessions(): Iterable<Session>;
   sessionOf(nodeID: string): Session | undefined;
@@ -134,6 +136,7 @@ export class FailureDetector {
     const lost = this.sessionExpiry.sweep(options.store, {
       now_ms,
       lost_ms: this.lost_ms,
+      moveWindow_ms: options.moveWindow_ms?.(),
       self: options.self,
       leads,
       currentEpoch: (id) => options.sessionOf(id)?.epoch,

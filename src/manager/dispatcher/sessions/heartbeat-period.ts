@@ -1,15 +1,18 @@
 import { isEnabled } from '../../../model/feature-level.js';
-import { heartbeat_ms_default, missedHeartbeats_max } from '../../../model/node/heartbeats.js';
+import {
+  heartbeat_ms_default,
+  missedHeartbeats_max,
+  nodesAtFixedPeriod_max,
+  overloadHeartbeat_ms_max,
+} from '../../../model/node/heartbeats.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { View } from '../../../store/view.js';
 
-/** So few nodes can all reconnect within one period, and their managers sleep while idle. */
-const nodesAtFixedPeriod_max = 64;
 const probe_ms = 100;
 const lagHalfLife_ms = 1_000;
 /** Reached by one block of that length, or by a steady event loop lag of 30 and 70 ms. */
 const periodsByLag = [
-  { lag_ms: 600, period_ms: 8_000 },
+  { lag_ms: 600, period_ms: overloadHeartbeat_ms_max },
   { lag_ms: 300, period_ms: 4_000 },
 ];
 /** The period is halved after this many without such lag: by then every node follows it. */
@@ -33,8 +36,12 @@ export class HeartbeatPeriod {
   #lag_ms = 0;
   #cancelProbe: (() => void) | undefined;
   readonly #ofPeers = new Map<string, { period_ms: number; until_ms: number }>();
+  /** When each period was last in effect. */
+  readonly #usedAt_ms = new Map<number, number>();
 
-  constructor(private readonly options: HeartbeatPeriodOptions) {}
+  constructor(private readonly options: HeartbeatPeriodOptions) {
+    this.#usedAt_ms.set(overloadHeartbeat_ms_max, options.clock.monotonic()); // perhaps, before a restart
+  }
 
   get configured_ms(): number {
     const period = this.options.store.cluster()?.Spec?.Dispatcher?.HeartbeatPeriod ?? 0;
@@ -50,9 +57,19 @@ export class HeartbeatPeriod {
     return longest_ms;
   }
 
-  /** Another manager's `needed_ms`. If that one is lost, it counts until its nodes have noticed, and have had as long again to move. */
+  /** How long a node of a lost or restarted manager may take to notice that and move, because it still follows a lengthened period; else 0. */
+  get moveWindow_ms(): number {
+    if (!this.#isAdaptive) return 0;
+    const now_ms = this.options.clock.monotonic();
+    const recent = [...this.#usedAt_ms].filter(
+      ([period_ms, at_ms]) => period_ms > this.configured_ms && now_ms - at_ms < 2 * missedHeartbeats_max * period_ms,
+    );
+    return (missedHeartbeats_max + 1) * Math.max(0, ...recent.map(([period_ms]) => period_ms));
+  }
+
+  /** Another manager's `needed_ms`. It counts until that one is lost. */
   recordPeer(nodeID: string, period_ms: number): void {
-    const until_ms = this.options.clock.monotonic() + 2 * missedHeartbeats_max * period_ms;
+    const until_ms = this.options.clock.monotonic() + missedHeartbeats_max * period_ms;
     this.#ofPeers.set(nodeID, { period_ms, until_ms });
   }
 
@@ -77,6 +94,7 @@ export class HeartbeatPeriod {
       const took_ms = clock.monotonic() - began_ms;
       this.#lag_ms = this.#lag_ms * 0.5 ** (took_ms / lagHalfLife_ms) + Math.max(0, took_ms - probe_ms);
       this.#adapt(began_ms + took_ms);
+      this.#usedAt_ms.set(this.current_ms, began_ms + took_ms);
       if (this.#isAdaptive || this.needed_ms > 0) this.#probe();
       else this.#cancelProbe = undefined;
     });

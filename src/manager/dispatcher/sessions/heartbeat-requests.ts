@@ -6,7 +6,8 @@ const sessionsPerRound_max = 100;
 
 export interface HeartbeatRequestsOptions {
   clock: Clock;
-  heartbeat_ms(): number;
+  /** Of that session, or of the rounds. */
+  heartbeat_ms(session?: Session): number;
   sessions(): Iterable<Session>;
 }
 
@@ -47,7 +48,7 @@ export class HeartbeatRequests {
 
   private ask(session: Session): boolean {
     if (session.isPaused) return false;
-    session.requestHeartbeat(this.options.heartbeat_ms());
+    session.requestHeartbeat(this.options.heartbeat_ms(session));
     return true;
   }
 }

@@ -9,6 +9,8 @@ export interface SessionExpiryContext {
   now_ms: number;
   /** Time without a message after which a node or manager counts as lost. */
   lost_ms: number;
+  /** See HeartbeatPeriod. */
+  moveWindow_ms?: number | undefined;
   self: string;
   leads: boolean;
   /** Epoch of the node's session with this manager; undefined: none. */
@@ -48,7 +50,8 @@ export class SessionExpiry {
       seen.add(node.ID);
       const known = this.missing.get(node.ID);
       if (isSilentManager(node, at)) lost.push(node);
-      else if (known?.epoch !== epoch) this.missing.set(node.ID, { epoch, since: at.now_ms });
+      else if (known?.epoch !== epoch)
+        this.missing.set(node.ID, { epoch, since: at.now_ms, return_ms: at.moveWindow_ms ?? 0 });
       else if (this.maySearch(known.silent_ms ?? 0, at)) continue;
       else if (at.now_ms - known.since >= Math.max(at.lost_ms, known.return_ms ?? 0, searchTime_ms(node, at)))
         lost.push(node);

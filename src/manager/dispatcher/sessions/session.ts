@@ -23,6 +23,8 @@ export class Session {
   tasksWithConnections: ReadonlySet<string> = new Set();
   /** Whether the node has said that its routes end with this session. */
   removesRoutes = false;
+  /** Whether the node has asked for a lease in this session. It must leave a lost manager before that ends, so its period is never lengthened. */
+  holdsLeases = false;
   /** See `connectedTasks`. */
   possibleFormerTasks: readonly string[] | undefined;
   readonly answersRequests: boolean;
@@ -68,6 +70,11 @@ export class Session {
   acknowledge(heartbeat_ms: number): void {
     this.followedHeartbeat_ms = heartbeat_ms;
     this.send({ HeartbeatAck: this.announce(heartbeat_ms) });
+  }
+
+  recordLeaseRequest(configured_ms: number): void {
+    if (!this.holdsLeases && this.announcedHeartbeat_ms > configured_ms) this.acknowledge(configured_ms);
+    this.holdsLeases = true;
   }
 
   requestHeartbeat(heartbeat_ms: number): void {

@@ -8,7 +8,7 @@ describe('overloaded managers', () => {
   });
   afterEach(() => cluster.stop());
 
-  it('tell each other, keep the session of a node that is silent for 10 s, and still find a lost one', async () => {
+  async function overload() {
     const manager = cluster.managers[0]!;
     const node = await cluster.connected(manager);
     await cluster.commit(Array.from({ length: 64 }, (_, at) => ({ Action: 'create', Node: { ID: `other${at}` } })));
@@ -18,6 +18,11 @@ describe('overloaded managers', () => {
     }
     await cluster.until(() => manager.reports.at(-1)?.HeartbeatMilliseconds === 8_000);
     await cluster.pass(5_000);
+    return { manager, node };
+  }
+
+  it('keep the session of a node that is silent for 10 s, and still find a lost one', async () => {
+    const { manager, node } = await overload();
     node.isMute = true;
     await cluster.pass(10_000);
     const state = () => manager.store.get('Node', node.id)?.Status?.State;
@@ -26,20 +31,32 @@ describe('overloaded managers', () => {
     await cluster.until(() => state() === 'down');
   });
 
-  it('get longer to register a node that follows a long heartbeat period', async () => {
-    const manager = cluster.managers[0]!;
-    const Spec = { Dispatcher: { HeartbeatPeriod: 8e9 } };
-    await cluster.commit([{ Action: 'update', Cluster: { ...manager.store.cluster(), Spec } }]);
-    const node = await cluster.connected(manager);
-    let isRegistering = false;
-    cluster.managers[1]!.member.proposer.propose = () => new Promise(() => (isRegistering = true));
-    manager.kill();
-    await cluster.until(() => isRegistering);
-    const states = node.states.length;
-    await cluster.pass(19_000);
-    assert.equal(node.states.length, states);
-    await cluster.pass(3_000);
-    assert.equal(node.states[states]?.reason, 'the manager did not answer the registration');
+  for (const fault of ['is silent', 'has no leader']) {
+    it(`are left as soon as ever by a node with leases, when its own ${fault}`, async () => {
+      const { manager, node } = await overload();
+      const answered = node.beatsAnswered;
+      node.session.send({ LeaseRequest: {} });
+      await cluster.until(() => node.beatsAnswered > answered);
+      if (fault === 'is silent') node.isMute = true;
+      else manager.setLeader(false);
+      await cluster.pass(3_200);
+      await cluster.until(() => node.states.some(({ connected }) => !connected));
+    });
+  }
+
+  it('wait for the nodes of a lost manager by the period that those follow, though it has shrunk since', async () => {
+    const lost = cluster.managers[1]!;
+    const node = await cluster.connected(lost);
+    const { manager } = await overload();
+    await cluster.pass(10_000);
+    node.isMute = true;
+    lost.kill();
+    manager.silence_ms.set(lost.nodeID, 60_000);
+    const state = () => manager.store.get('Node', node.id)?.Status?.State;
+    await cluster.pass(30_000);
+    assert.equal(state(), 'ready');
+    await cluster.pass(10_000);
+    await cluster.until(() => state() === 'down');
   });
 
   it('send large assignments in several batches, until every node has its tasks', async () => {

@@ -12,7 +12,7 @@ describe('planning in slices', () => {
   const createLarge = (name: string, Labels = {}) => world.create(name, 5_000, { Labels }).ID;
 
   it('plans a few services at a time, and asks to go on until all have their tasks', () => {
-    for (let at = 0; at < 5; at++) world.create(`web${at}`, 600);
+    for (let at = 0; at < 5; at++) world.create(`web${at}`, 1_000);
     const controller = new ServiceController();
     const sizes: (number | undefined)[] = [];
     for (let isDue = true; isDue; ) {
@@ -22,7 +22,7 @@ describe('planning in slices', () => {
       isDue = wakeAt === world.now;
     }
     assert.deepEqual(sizes, [2, 2, 1]);
-    assert.equal(world.desiredUp().length, 3_000);
+    assert.equal(world.desiredUp().length, 5_000);
   });
 
   it('gets to every service, though all are due again and again', () => {
@@ -46,8 +46,11 @@ describe('planning in slices', () => {
     }
   });
 
-  it('plans no service before one with a higher priority', () => {
-    const ids = [createLarge('a'), createLarge('b'), createLarge('c', { 'shoal.priority': '1' })];
-    assert.deepEqual(new ServiceSlices().take(new Set(ids), world.store).rest, [ids[1]]);
+  it('plans higher priorities first, in slices too, without starving the lower ones', () => {
+    const low = createLarge('low', { 'shoal.priority': '-1' });
+    const due = new Set([low, createLarge('a'), createLarge('b')]);
+    const slices = new ServiceSlices();
+    const planned = Array.from({ length: 16 }, () => [...slices.take(due, world.store).slice]).flat();
+    assert.deepEqual([planned.length, planned.indexOf(low)], [16, 15]);
   });
 });

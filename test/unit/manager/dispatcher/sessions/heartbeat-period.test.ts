@@ -56,12 +56,25 @@ describe('the heartbeat period', () => {
     }
   });
 
-  it('stays that of a lost manager until its nodes have had the time to move', async () => {
+  it('follows another manager until that is lost', async () => {
     const { clock, period } = start();
     period.recordPeer('other', 4_000);
-    await clock.advance(24_000);
+    await clock.advance(12_000);
     assert.deepEqual([period.current_ms, period.needed_ms], [4_000, 0]);
     await clock.advance(1);
     assert.equal(period.current_ms, 1_000);
+  });
+
+  it('is remembered for nodes that may still follow it, after a start and after it has shrunk', async () => {
+    assert.equal(start({ nodes: 64 }).period.moveWindow_ms, 0);
+    const { clock, period } = start();
+    assert.equal(period.moveWindow_ms, 32_000);
+    await clock.advance(48_000);
+    assert.equal(period.moveWindow_ms, 0);
+    period.recordPeer('other', 8_000);
+    await clock.advance(100);
+    period.recordPeer('other', 0);
+    await clock.advance(47_000);
+    assert.deepEqual([period.current_ms, period.moveWindow_ms], [1_000, 32_000]);
   });
 });
