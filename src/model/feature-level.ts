@@ -88,8 +88,6 @@ const features = {
   'canaries-need-share': 5,
   /** The store has what each node cannot do. */
   'node-limitations': 5,
-  /** An overloaded manager lengthens the heartbeat period of all. */
-  'adaptive-heartbeats': 5,
   /** The store remembers when nodes went silent. */
   'mass-silence': 5,
 } as const;

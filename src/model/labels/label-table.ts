@@ -4,6 +4,7 @@ import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
 import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
+import { adaptiveHeartbeatLabel } from '../node/heartbeat-labels.js';
 import { massSilenceLabels } from '../node/mass-silence-labels.js';
 import { holdLabels } from '../service/connection-hold.js';
 import { containerOptions } from '../service/container-options/container-options.js';
@@ -40,6 +41,7 @@ export const labelTable: readonly LabelRow[] = [
   firewallMatchLabel,
   taskPortsLabel,
   localRestartsLabel,
+  adaptiveHeartbeatLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,
   ...networkOptionLabels,

@@ -1,4 +1,5 @@
-import { isEnabled } from '../../../model/feature-level.js';
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
+import { adaptiveHeartbeatLabel } from '../../../model/node/heartbeat-labels.js';
 import {
   heartbeat_ms_default,
   missedHeartbeats_max,
@@ -84,7 +85,9 @@ export class HeartbeatPeriod {
 
   get #isAdaptive(): boolean {
     const { store } = this.options;
-    return store.count('Node') > nodesAtFixedPeriod_max && isEnabled('adaptive-heartbeats', store.cluster());
+    return (
+      store.count('Node') > nodesAtFixedPeriod_max && clusterSetting(adaptiveHeartbeatLabel, store.cluster()) === 'on'
+    );
   }
 
   #probe(): void {
@@ -101,7 +104,7 @@ export class HeartbeatPeriod {
   }
 
   #adapt(now_ms: number): void {
-    const wanted_ms = periodsByLag.find(({ lag_ms }) => this.#lag_ms >= lag_ms)?.period_ms ?? 0;
+    const wanted_ms = periodsByLag.find(({ lag_ms }) => this.#lag_ms >= lag_ms && this.#isAdaptive)?.period_ms ?? 0;
     if (wanted_ms < this.needed_ms && now_ms - this.#neededAt_ms < periodsUntilHalved * this.needed_ms) return;
     this.#neededAt_ms = now_ms;
     const period_ms = Math.max(wanted_ms, this.needed_ms / 2);

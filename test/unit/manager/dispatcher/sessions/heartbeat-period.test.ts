@@ -8,10 +8,10 @@ import { ManualClock } from '../../../../helpers/manual-clock.js';
 import { silentLog } from '../../../../helpers/worker/worker-node.js';
 
 describe('the heartbeat period', () => {
-  function start({ nodes = 65, FeatureLevel = newestLevel as number, configured_s = 1 } = {}) {
+  function start({ nodes = 65, InitialFeatureLevel = newestLevel as number, configured_s = 1 } = {}) {
     const clock = new ManualClock();
     const cluster = complete('Cluster', {
-      FeatureLevel,
+      InitialFeatureLevel,
       Spec: { Dispatcher: { HeartbeatPeriod: configured_s * 1e9 } },
     });
     const limitations = new NodeLimitations(clock);
@@ -48,8 +48,8 @@ describe('the heartbeat period', () => {
     assert.deepEqual(shown(), []);
   });
 
-  it('stays as configured in a small cluster, beside managers of 0.3.0, and where it is long already', async () => {
-    for (const cluster of [{ nodes: 64 }, { FeatureLevel: 4 }, { configured_s: 10 }]) {
+  it('stays as configured in a small cluster, in one that 0.3.0 created, and where it is long already', async () => {
+    for (const cluster of [{ nodes: 64 }, { InitialFeatureLevel: 4 }, { configured_s: 10 }]) {
       const { changes, lag } = start(cluster);
       await lag(500, 5);
       assert.deepEqual(changes, []);

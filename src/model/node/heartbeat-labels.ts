@@ -1,0 +1,12 @@
+import { labelRow } from '../labels/label-row.js';
+import { oneOf } from '../labels/label-values.js';
+
+export const adaptiveHeartbeatLabel = labelRow('shoal.adaptive-heartbeat', oneOf('on', 'off'), {
+  on: 'cluster',
+  flag: 'adaptive-heartbeat',
+  help: 'Whether overloaded managers of more than 64 nodes lengthen the heartbeat period ("on" or "off")',
+  default: 'off',
+  inNewClusters: 'on',
+  guide: 'sizing.md#overload',
+  level: 5,
+});
