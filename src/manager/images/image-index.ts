@@ -1,5 +1,5 @@
 import { getOrAdd } from '../../model/collections.js';
-import { nodesWithoutReports_max, reportedImages_max } from '../../model/node/image-reports.js';
+import { reportedImages_max, usesImageReports } from '../../model/node/image-reports.js';
 import { copyName, normaliseImageName } from '../../model/service/image-name.js';
 import type { FromNode, ReportedImage } from '../../model/types.js';
 import type { DispatcherContext, DispatcherFeature, FeatureSession } from '../dispatcher/dispatcher-feature.js';
@@ -20,7 +20,8 @@ export class ImageIndex implements DispatcherFeature {
   }
 
   recordCommit(): void {
-    if (this.#wantsReports || this.context.store.count('Node') <= nodesWithoutReports_max) return;
+    const { store } = this.context;
+    if (this.#wantsReports || !usesImageReports(store.count('Node'), store.cluster())) return;
     this.#wantsReports = true;
     for (const session of this.#sessions()) this.sessionOpened(session);
   }

@@ -5,7 +5,7 @@ import { Limiter } from '../../model/async/limiter.js';
 import { getOrAdd } from '../../model/collections.js';
 import { serviceClient } from '../../model/encoding/rpc.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
-import { nodesWithoutReports_max } from '../../model/node/image-reports.js';
+import { usesImageReports } from '../../model/node/image-reports.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
 import type { Node, OfferImageRequestInit, OfferImageResponse } from '../../model/types.js';
 import { callThrough } from '../../security/grpc-calls.js';
@@ -128,7 +128,7 @@ export class ImageOffers implements NodeImageNames {
   private async nodesToAsk(Image: string): Promise<Node[]> {
     const ready = () => [...this.options.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
     const nodes = ready();
-    if (nodes.length <= nodesWithoutReports_max) return nodes;
+    if (!usesImageReports(nodes.length, this.options.view.cluster())) return nodes;
     const managerIDs = new Set(nodes.map(({ Status }) => Status!.SessionManager));
     const skippable = new Map<string, ReadonlySet<string>>();
     const askManager = async (id: string) => {

@@ -5,6 +5,7 @@ import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
 import { adaptiveHeartbeatLabel } from '../node/heartbeat-labels.js';
+import { imageLookupLabel } from '../node/image-reports.js';
 import { massSilenceLabels } from '../node/mass-silence-labels.js';
 import { holdLabels } from '../service/connection-hold.js';
 import { containerOptions } from '../service/container-options/container-options.js';
@@ -41,6 +42,7 @@ export const labelTable: readonly LabelRow[] = [
   firewallMatchLabel,
   taskPortsLabel,
   localRestartsLabel,
+  imageLookupLabel,
   adaptiveHeartbeatLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,

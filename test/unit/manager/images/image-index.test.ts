@@ -8,12 +8,17 @@ import { ManualClock } from '../../../helpers/manual-clock.js';
 
 describe('the index of the images of nodes', () => {
   /** Every node has reported the same `web:latest`, which the last one got last. */
-  function indexOf(count: number) {
+  function indexOf(count: number, InitialFeatureLevel = 5) {
     const ids = Array.from({ length: count }, (_, at) => String(at));
     const requested: string[] = [];
     const sessions = ids.map((nodeID): FeatureSession => ({ nodeID, send: () => requested.push(nodeID) }));
     const get = () => ({ Status: { State: 'ready' } });
-    const store = { count: () => count, list: () => ids.map((ID) => ({ ID })), get } as unknown as Store;
+    const store = {
+      cluster: () => ({ InitialFeatureLevel }),
+      count: () => count,
+      list: () => ids.map((ID) => ({ ID })),
+      get,
+    } as unknown as Store;
     const index = new ImageIndex({ store, clock: new ManualClock(), sessionOf: (id) => sessions[Number(id)] });
     const report = (node: number, Images: ReportedImageInit[], fields = {}) =>
       index.receive(sessions[node]!, complete('FromNode', { ImageReport: { IsComplete: true, Images, ...fields } }));
@@ -25,12 +30,13 @@ describe('the index of the images of nodes', () => {
     return { index, sessions, requested, report, asked };
   }
 
-  it('requests reports once from each node, and only in a large cluster', () => {
-    for (const [count, requests] of [
-      [64, 0],
-      [65, 65],
+  it('requests reports once from each node, and only in a large cluster that 0.3.0 has not created', () => {
+    for (const [count, level, requests] of [
+      [64, 5, 0],
+      [65, 4, 0],
+      [65, 5, 65],
     ] as const) {
-      const { index, requested } = indexOf(count);
+      const { index, requested } = indexOf(count, level);
       for (const _ of [1, 2]) index.recordCommit();
       assert.equal(requested.length, requests);
     }
