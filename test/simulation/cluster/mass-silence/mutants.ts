@@ -73,6 +73,7 @@ export const massSilenceMutants: readonly Mutant[] = [
     file: 'manager/dispatcher/sessions/loss-batching.js',
     find: 'mayWait &&',
     replace: 'false &&',
+    unitTest: 'unit/manager/dispatcher/sessions/loss-batching.test.js',
   },
   {
     name: 'a stand-in that goes before the task can take traffic',
