@@ -2,6 +2,7 @@ import type { Clock } from '../model/async/clock.js';
 import { getOrAdd } from '../model/collections.js';
 import type { NetworkService, Route } from '../model/types.js';
 import { startupGrace_ms } from './ingress/transitions/startup-grace.js';
+import { isInRotation } from './routes/rotation.js';
 
 interface History {
   serviceID: string;
@@ -55,7 +56,7 @@ export class ClientHolds<Item extends Route | NetworkService> {
 function nextHistory(known: History | undefined, item: Route | NetworkService, now_ms: number): History | undefined {
   if (item.StartsOnDemand) return undefined; // its clients always wait, and must be noticed
   const { ServiceID: serviceID, HoldMilliseconds: limit_ms = 0 } = item;
-  if (item.Endpoints.some((endpoint) => !('Serving' in endpoint) || endpoint.Serving)) {
+  if (item.Endpoints.some(isInRotation)) {
     if (known && known.emptySince_ms === undefined) return known;
     // The successor may not listen yet, or not accept all held clients at once.
     const wasHeld = known !== undefined && known.heldUntil_ms > now_ms;

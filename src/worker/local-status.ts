@@ -1,7 +1,7 @@
 import { abbreviatedList } from '../model/node/node-names.js';
 import type { LocalStatus, LocalTask, PeerStatus } from '../model/status/local-status.js';
 import type { Problem } from '../model/status/report.js';
-import { describeLocalRestarts, isRestarting } from '../model/task/local-restarts.js';
+import { describeExit, describeLocalRestarts, isRestarting } from '../model/task/local-restarts.js';
 import { explainNotListening } from '../model/task/readiness.js';
 import { slotName } from '../model/task/task-names.js';
 import { isFinal, isStopRequested } from '../model/task/task-states.js';
@@ -52,7 +52,7 @@ function describeTask(agent: Agent, task: Task, isAlone: boolean): LocalTask {
   if (isFinal(State) && isAlone) {
     const obstacle = agent.restarter.obstacle(task);
     const next = obstacle === undefined ? 'will be restarted' : `not restarted: ${obstacle}`;
-    return { ...row, State, Details: `${Err.replace(/^task: /, '') || 'exit code 0'}; ${next}` };
+    return { ...row, State, Details: `${describeExit(Err)}; ${next}` };
   }
   if (agent.engineError() !== '') return { ...row, State: 'unknown', Details: '' };
   if (task.DesiredState === 'ready') return { ...row, State, Details: 'waits for a manager to start it' };

@@ -1,5 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
+import { taskIDInName } from '../../model/task/task-names.js';
 import type { Task } from '../../model/types.js';
 import type { Commit } from '../../store/view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
@@ -212,7 +213,7 @@ export class EngineRouter {
 
   /** The other node that has a task's container, by the container's id (or the beginning of it) or its name. */
   private nodeOfContainer(reference: string): string {
-    const task = this.taskOfContainer(reference) ?? reference.slice(reference.lastIndexOf('.') + 1);
+    const task = this.taskOfContainer(reference) ?? taskIDInName(reference);
     const node = this.nodeOfTask.get(task) ?? '';
     return node === this.backend.local().nodeID ? '' : node;
   }

@@ -24,11 +24,14 @@ export const restartsLocally = (cluster: Cluster | undefined): boolean =>
 export const isRestarting = ({ Status }: Pick<Task, 'Status'>): boolean =>
   Boolean(Status?.LocalRestarts) && hasReason(Status, 'restarting');
 
+/** Why a task has ended, from the error of its final status. */
+export const describeExit = (error: string): string => error.replace(/^task: /, '') || 'exit code 0';
+
 /** Empty if there were none. */
 export function describeLocalRestarts({ Status }: Task): string {
   const last = Status?.LocalRestarts?.Exits.at(-1);
   if (last === undefined) return '';
-  const cause = last.Err.replace(/^task: /, '') || 'exit code 0';
+  const cause = describeExit(last.Err);
   return `restarted ${countOf(Status!.LocalRestarts!.Count, 'time')} without a manager; last cause: ${cause}`;
 }
 

@@ -23,3 +23,8 @@ export function slotName(task: Pick<Task, 'Slot' | 'NodeID'>): string {
 export function containerName(task: Pick<Task, 'ServiceName' | 'Slot' | 'NodeID' | 'ID'>): string {
   return `${task.ServiceName}.${slotName(task)}.${task.ID}`;
 }
+
+/** The task id in a `containerName`. */
+export function taskIDInName(name: string): string {
+  return name.slice(name.lastIndexOf('.') + 1);
+}

@@ -1,5 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import type { NetworkEndpoint, RouteEndpoint, Routes } from '../../model/types.js';
+import { isInRotation } from './rotation.js';
 
 /** Nodes reconnect within about 6 s of each other, and their tasks are adopted 2 s later. */
 const wait_ms_max = 10_000;
@@ -63,7 +64,5 @@ function itemsOf({
 }
 
 function tasksInRotation(items: readonly WithEndpoints[]): string[] {
-  return items.flatMap(({ Endpoints }) =>
-    Endpoints.filter((one) => !('Serving' in one) || one.Serving).map(({ TaskID }) => TaskID),
-  );
+  return items.flatMap(({ Endpoints }) => Endpoints.filter(isInRotation).map(({ TaskID }) => TaskID));
 }

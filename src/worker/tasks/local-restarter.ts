@@ -12,7 +12,7 @@ import {
   sumOfRestarts,
   taskRestartPolicy,
 } from '../../model/task/restart-policy.js';
-import { containerName } from '../../model/task/task-names.js';
+import { containerName, taskIDInName } from '../../model/task/task-names.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task, TaskStatus } from '../../model/types.js';
 import type { TaskController } from './task-controller.js';
@@ -119,7 +119,7 @@ export class LocalRestarter {
   /** Whether the container runs whose namespaces the task shares, if any. */
   #hasNamespaces({ NamespaceContainer: name }: Task): boolean {
     if (name === '') return true;
-    const status = this.options.controllers.get(name.slice(name.lastIndexOf('.') + 1))?.current.Status;
+    const status = this.options.controllers.get(taskIDInName(name))?.current.Status;
     return status?.State === 'running' && Boolean(status.ContainerStatus?.PID);
   }
 

@@ -85,12 +85,6 @@ export class ReconcileQueue {
     return first === undefined ? undefined : new Set([first]);
   }
 
-  /** Puts back services whose plan was not carried out. */
-  putBack(taken: Set<string> | 'all'): void {
-    if (taken === 'all') this.#all = true;
-    else this.add(taken);
-  }
-
   /** Records when the services of a plan are due again. Call it before the plan is committed, so that changes in the meantime are not missed. */
   recordPlan(taken: Set<string> | 'all', plan: Plan): void {
     if (taken === 'all') {

@@ -44,7 +44,7 @@ export class ServiceController implements Controller {
   }
 
   planFailed(isFaulty: boolean): boolean {
-    this.#queue.putBack(this.#planned);
+    this.#queue.add(this.#planned);
     // One faulty service must not block the others.
     if (isFaulty && this.#planned.size > 1) this.#oneByOne = this.#planned.size + this.#leftOver;
     return this.#oneByOne > 0;

@@ -104,7 +104,8 @@ export class HeartbeatPeriod {
   }
 
   #adapt(now_ms: number): void {
-    const wanted_ms = periodsByLag.find(({ lag_ms }) => this.#lag_ms >= lag_ms && this.#isAdaptive)?.period_ms ?? 0;
+    const reached = periodsByLag.find(({ lag_ms }) => this.#lag_ms >= lag_ms);
+    const wanted_ms = reached && this.#isAdaptive ? reached.period_ms : 0;
     if (wanted_ms < this.needed_ms && now_ms - this.#neededAt_ms < periodsUntilHalved * this.needed_ms) return;
     this.#neededAt_ms = now_ms;
     const period_ms = Math.max(wanted_ms, this.needed_ms / 2);

@@ -1,5 +1,6 @@
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
+import { taskIDInName } from '../../../model/task/task-names.js';
 import type { Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
@@ -46,7 +47,7 @@ function startedTaskFor(reconciler: ServiceReconciler, service: Service, slot: S
 /** Whether the task whose namespaces this one shares has ended. */
 export function hasLostNamespaces(view: View, { NamespaceContainer: container }: Task): boolean {
   if (container === '') return false;
-  const other = view.get('Task', container.slice(container.lastIndexOf('.') + 1));
+  const other = view.get('Task', taskIDInName(container));
   return other === undefined || isTaskEnded(other);
 }
 
