@@ -3,6 +3,7 @@ import type { Task } from '../../model/types.js';
 import type { ScaleMetric } from './labels.js';
 import { scaleUpFactor } from './resource-targets.js';
 import type { ScalePolicy } from './scale-policy.js';
+import { usesTraffic } from './scale-policy.js';
 
 /** What the load of one moment says. */
 export interface Assessment {
@@ -35,14 +36,15 @@ const amounts: Readonly<Record<ScaleMetric, (value: number) => string>> = {
  */
 export function assessLoad({ policy, replicas, running, load }: ObservedService, now: number): Assessment {
   const { targets } = policy;
-  const usesTraffic = policy.min === 0 || targets.has('requests') || targets.has('connections');
   const usesResources = targets.has('cpu') || targets.has('memory');
   // A rate that includes any of the warm-up does not count.
   const warm = running.filter(
     ({ Status }) => now - Date.parse(Status?.RunningAt ?? '') >= policy.warmup_ms + rateWindow_ms,
   );
   const unread = usesResources ? warm.filter(({ ID }) => !load.usage.has(ID)) : [];
-  const silentNodes = [...new Set([...(usesTraffic ? load.silentNodes : []), ...unread.map(({ NodeID }) => NodeID)])];
+  const silentNodes = [
+    ...new Set([...(usesTraffic(policy) ? load.silentNodes : []), ...unread.map(({ NodeID }) => NodeID)]),
+  ];
   if (replicas === 0) return { replicas: load.isAwaited ? 1 : 0, reason: 'a client is waiting', silentNodes };
 
   const { needed, reason } = highestNeed(policy, warm, load);

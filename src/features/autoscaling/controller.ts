@@ -6,7 +6,7 @@ import { isAutoscaled } from '../../model/service/autoscaling.js';
 import type { Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { ScaleHistory } from './scale-history.js';
-import { replicasOf, scalePolicyOf } from './scale-policy.js';
+import { replicasOf, scalePolicyOf, usesTraffic } from './scale-policy.js';
 import { type AutoscaledService, scaleService } from './scale-service.js';
 
 /** How often a service is looked at; more often without replicas, as clients then wait for the decision. */
@@ -73,12 +73,13 @@ export class AutoscalingController implements Controller {
   }
 }
 
-function measure(source: LoadSource, { service, policy: { min, targets } }: AutoscaledService): ServiceLoad {
-  const extras: LoadExtra[] = [];
+function measure(source: LoadSource, { service, policy }: AutoscaledService): ServiceLoad {
+  const { min, targets } = policy;
+  const extras: LoadExtra[] = usesTraffic(policy) ? ['traffic'] : [];
   if (replicasOf(service.Spec) === 0) extras.push('waiting');
   if (targets.has('cpu') || targets.has('memory')) extras.push('usage');
   // Listing connections is expensive on a busy node, and requests show as well that a service is in use.
-  if (targets.has('connections') || (min === 0 && source.of(service.ID).requestsPerSecond === 0))
+  if (targets.has('connections') || (min === 0 && source.of(service.ID, extras).requestsPerSecond === 0))
     extras.push('connections');
   return source.of(service.ID, extras);
 }

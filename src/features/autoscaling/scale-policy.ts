@@ -45,3 +45,6 @@ export function scaledTo(spec: ServiceSpec, replicas: number): ServiceSpec {
     Mode: { ...spec.Mode, Replicated: { ...spec.Mode.Replicated, Replicas: withinRange(policy, replicas) } },
   };
 }
+
+export const usesTraffic = ({ min, targets }: ScalePolicy): boolean =>
+  min === 0 || targets.has('requests') || targets.has('connections');

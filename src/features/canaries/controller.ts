@@ -56,7 +56,7 @@ export class CanaryController implements Controller {
     this.#observations.set(service.ID, observation);
     if (this.load !== undefined) {
       const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down').length;
-      observation.count(this.load.of(service.ID), stored.TaskIDs, nodes, now);
+      observation.count(this.load.of(service.ID, ['traffic']), stored.TaskIDs, nodes, now);
     }
     const status =
       this.load === undefined

@@ -1,3 +1,4 @@
+import { groupBy } from '../../model/collections.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { LoadReport, LoadRequest, Node, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -14,6 +15,8 @@ export interface LoadMonitorOptions extends Runtime {
 const interval_ms = { usual: 2_000, waiting: 1_000 };
 /** In a large cluster the interval grows: 200 calls a second at most. */
 const intervalPerNode_ms = 5;
+/** Thousands of calls at once would block the event loop for a second. */
+const batchSize = 100;
 /** A node may be late by this much, as by one call that timed out, before its figures are not used. */
 const late_ms_max = 6_000;
 /** For how long a request for a service counts, and one for an extra. */
@@ -26,10 +29,16 @@ interface MeasuredService {
   extras: Map<LoadExtra, number>;
 }
 
-/** Asks all nodes for the load of the services that controllers ask for. While they ask for none, it has no timer and no connection. */
+/**
+ * Polls nodes for the load of the services that controllers ask for: those with their tasks for CPU time and memory, and all for traffic. While controllers
+ * ask for none, it has no timer and no connection.
+ */
 export class LoadMonitor implements LoadSource {
   private readonly services = new Map<string, MeasuredService>();
   private readonly nodes: NodePolls<NodeLoadSource>;
+  /** The nodes that were not down when the last round began, polled or not. */
+  private nodeIDs: readonly string[] = [];
+  private polledCount = 0;
   private cancelNext: (() => void) | undefined;
 
   constructor(private readonly options: LoadMonitorOptions) {
@@ -47,7 +56,7 @@ export class LoadMonitor implements LoadSource {
     service.askedAt_ms = now_ms;
     for (const extra of extras) service.extras.set(extra, now_ms);
     if (this.cancelNext === undefined) this.poll();
-    return service.measurement.load(this.nodes.nodeIDs, now_ms - this.intervalOf('usual') - late_ms_max);
+    return service.measurement.load(this.nodeIDs, now_ms - this.intervalOf('usual') - late_ms_max);
   }
 
   stop(): void {
@@ -58,7 +67,7 @@ export class LoadMonitor implements LoadSource {
   }
 
   private intervalOf(kind: keyof typeof interval_ms): number {
-    return Math.max(interval_ms[kind], this.nodes.size * intervalPerNode_ms);
+    return Math.max(interval_ms[kind], this.polledCount * intervalPerNode_ms);
   }
 
   private poll(): void {
@@ -75,18 +84,29 @@ export class LoadMonitor implements LoadSource {
       .flatMap((id) => [...view.tasksOfService(id)])
       .filter(({ Status }) => Status?.State === 'running');
     const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down');
-    this.nodes.keepOnly(nodes);
-    const tasksByNode = new Map(nodes.map(({ ID }): [string, Task[]] => [ID, []]));
-    for (const task of tasks) tasksByNode.get(task.NodeID)?.push(task);
-    for (const node of nodes) {
-      const own = tasksByNode.get(node.ID)!;
-      void this.nodes.ask(node, async (source) =>
-        this.record(node.ID, request, own, await source.readLoad({ ...request, Containers: own.map(containerOf) })),
-      );
-    }
-    this.cancelNext = clock.after(this.intervalOf(wanting('waiting').length > 0 ? 'waiting' : 'usual'), () =>
-      this.poll(),
-    );
+    const tasksByNode = groupBy(tasks, ({ NodeID }) => NodeID);
+    const pollsAll = wanting('traffic').length > 0;
+    const polled = nodes.filter(({ ID }) => pollsAll || tasksByNode.has(ID));
+    // All that a node counts until it is polled again would pass for new traffic.
+    for (const { measurement } of pollsAll ? [] : this.services.values())
+      measurement.prune((kind, id) => kind === 'Task' || tasksByNode.has(id));
+    this.nodeIDs = nodes.map(({ ID }) => ID);
+    this.polledCount = polled.length;
+    this.nodes.keepOnly(polled);
+    const round_ms = this.intervalOf(wanting('waiting').length > 0 ? 'waiting' : 'usual');
+    const pollBatch = (from: number) => {
+      for (const node of polled.slice(from, from + batchSize)) {
+        const own = tasksByNode.get(node.ID) ?? [];
+        void this.nodes.ask(node, async (source) =>
+          this.record(node.ID, request, own, await source.readLoad({ ...request, Containers: own.map(containerOf) })),
+        );
+      }
+      this.cancelNext =
+        from + batchSize < polled.length
+          ? clock.after(batchSize * intervalPerNode_ms, () => pollBatch(from + batchSize))
+          : clock.after(round_ms - from * intervalPerNode_ms, () => this.poll());
+    };
+    pollBatch(0);
   }
 
   private forgetUnwanted(now_ms: number): void {

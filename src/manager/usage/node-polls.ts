@@ -13,14 +13,6 @@ export class NodePolls<Source extends { close(): void }> {
 
   constructor(private readonly options: { connect: (node: Node) => Source; log: Logger }) {}
 
-  get nodeIDs(): Iterable<string> {
-    return this.nodes.keys();
-  }
-
-  get size(): number {
-    return this.nodes.size;
-  }
-
   /** Closes the connections to all other nodes. */
   keepOnly(nodes: readonly Node[]): void {
     const kept = new Set(nodes.map(({ ID }) => ID));

@@ -4,8 +4,8 @@ export interface LoadSource {
   of(serviceID: string, extras?: readonly LoadExtra[]): ServiceLoad;
 }
 
-/** What is measured only on request: processor time and memory; open connections; waiting clients, more often than the rest. */
-export type LoadExtra = 'usage' | 'connections' | 'waiting';
+/** What is measured only on request: CPU time and memory; requests, which any node may forward; open connections; waiting clients, more often than the rest. */
+export type LoadExtra = 'usage' | 'traffic' | 'connections' | 'waiting';
 
 /** Rates are averages over this time. */
 export const rateWindow_ms = 10_000;

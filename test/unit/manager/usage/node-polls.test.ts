@@ -9,7 +9,7 @@ describe('polls of nodes', () => {
     const polls = new NodePolls({ connect: () => ({ number: connections++, close() {} }), log: silentLog });
     const nodes = Array.from({ length: 100 }, (_, at) => ({ ID: `node${at}` }) as Node);
     const calls = nodes.map((node) => polls.ask(node, async () => {}));
-    assert.deepEqual([connections, polls.size], [64, 100]);
+    assert.equal(connections, 64);
     polls.keepOnly(nodes.slice(0, 90));
     await Promise.all(calls);
     assert.equal(connections, 90);
