@@ -19,7 +19,7 @@ import {
   requireManager,
   versionParameter,
 } from '../http/request-context.js';
-import { sendJSON, sendWarnings } from '../http/response.js';
+import { sendJSON, sendJSONList, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { copyWarningsOfDrain, copyWarningsOfRemoval, requireNoStandbyToPromote } from '../volumes/copy-warnings.js';
 import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
@@ -39,7 +39,7 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   filters.checkOneOf('role', ['worker', 'manager']);
   filters.checkOneOf('membership', ['accepted', 'pending']);
   const view = await manager.read();
-  const found: Record<string, unknown>[] = [];
+  const found: Node[] = [];
   for (const node of view.list('Node')) {
     const hostname = node.Description?.Hostname ?? '';
     if (!filters.matchesPrefix('name', node.Spec?.Name || hostname) && !filters.matchesPrefix('name', hostname))
@@ -48,9 +48,9 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     if (!filters.matchesLabels('label', node.Description?.Engine?.Labels ?? {})) continue;
     if (!filters.matchesLabels('node.label', node.Spec?.Labels ?? {})) continue;
     if (!filters.matches('membership', 'accepted')) continue; // a node has its certificate or is not in the store
-    found.push(nodeToJSON(manager, node, api.clock.now()));
+    found.push(node);
   }
-  sendJSON(context, 200, found);
+  await sendJSONList(context, found, (node) => nodeToJSON(manager, node, api.clock.now()));
 }
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {

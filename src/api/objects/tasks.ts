@@ -45,12 +45,13 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   const current = new CurrentTasks(view);
   const found: Task[] = [];
   for (const task of candidateTasks(view, services, nodes)) {
+    if (!filters.matches('desired-state', task.DesiredState)) continue;
     if (isNetworkAttachment(task)) continue; // Docker shows tasks of services only
     if (services !== undefined && !services.has(task.ServiceID)) continue;
     if (nodes !== undefined && !nodes.has(nodeOf(task))) continue;
-    if (!filters.matchesPrefix('id', task.ID) || !filters.matchesPrefix('name', fullName(view, task))) continue;
+    if (!filters.matchesPrefix('id', task.ID)) continue;
+    if (filters.has('name') && !filters.matchesPrefix('name', fullName(view, task))) continue;
     if (!filters.matchesLabels('label', task.ServiceLabels) && !filters.matchesLabels('label', task.Labels)) continue;
-    if (!filters.matches('desired-state', task.DesiredState)) continue;
     if (!filters.matches('runtime', task.Spec?.Runtime || 'container')) continue;
     if (upToDate !== undefined && isUpToDate(view, current, task) !== upToDate) continue;
     found.push(

@@ -2,8 +2,8 @@ import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import type { View } from '../../../store/view.js';
 
-/** In tasks that a plan reads: about 20 ms. */
-const sliceCost_max = 3_000;
+/** In tasks that a plan reads: 20 to 50 ms. */
+const sliceCost_max = 2_000;
 const costOf = { service: 10, newTask: 2 };
 /** Higher priorities go first, to get the free room. One slice in so many ignores them, or their changes could starve all others. An even number. */
 const slicesPerUnprioritized = 16;

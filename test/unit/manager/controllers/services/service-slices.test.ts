@@ -12,7 +12,7 @@ describe('planning in slices', () => {
   const createLarge = (name: string, Labels = {}) => world.create(name, 5_000, { Labels }).ID;
 
   it('plans a few services at a time, and asks to go on until all have their tasks', () => {
-    for (let at = 0; at < 5; at++) world.create(`web${at}`, 1_000);
+    for (let at = 0; at < 5; at++) world.create(`web${at}`, 600);
     const controller = new ServiceController();
     const sizes: (number | undefined)[] = [];
     for (let isDue = true; isDue; ) {
@@ -22,7 +22,7 @@ describe('planning in slices', () => {
       isDue = wakeAt === world.now;
     }
     assert.deepEqual(sizes, [2, 2, 1]);
-    assert.equal(world.desiredUp().length, 5_000);
+    assert.equal(world.desiredUp().length, 3_000);
   });
 
   it('gets to every service, though all are due again and again', () => {
