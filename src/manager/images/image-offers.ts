@@ -7,6 +7,7 @@ import { serviceClient } from '../../model/encoding/rpc.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { usesImageReports } from '../../model/node/image-reports.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
+import { imageNameOf } from '../../model/service/image-pin.js';
 import type { Node, OfferImageRequestInit, OfferImageResponse } from '../../model/types.js';
 import { callThrough } from '../../security/grpc-calls.js';
 import type { Dialer } from '../../security/identity.js';
@@ -138,8 +139,10 @@ export class ImageOffers implements NodeImageNames {
     await Promise.all(Array.from(managerIDs, askManager));
     // While a lost manager was waited for, its nodes have moved to the others.
     if (skippable.size < managerIDs.size) await Promise.all(Array.from(skippable.keys(), askManager));
+    const pinned = pinnedNodes(this.options.view, Image);
     return ready().filter(
-      ({ ID, Spec, Status }) => Spec?.Role === 'manager' || !skippable.get(Status!.SessionManager)?.has(ID),
+      ({ ID, Spec, Status }) =>
+        Spec?.Role === 'manager' || pinned.has(ID) || !skippable.get(Status!.SessionManager)?.has(ID),
     );
   }
 
@@ -222,6 +225,15 @@ export class ImageOffers implements NodeImageNames {
     for (const { client } of this.connections.values()) client.close();
     this.connections.clear();
   }
+}
+
+/** The nodes whose image of that name a service is pinned to. Until they say otherwise, `chooseImage` assumes that the name still stands for it there. */
+function pinnedNodes(view: View, image: string): Set<string> {
+  const nodeIDs = new Set<string>();
+  for (const { Spec } of view.list('Service'))
+    for (const { NodeID } of Spec?.TaskTemplate?.ImagePin?.Images ?? [])
+      if (imageNameOf(Spec) === image) nodeIDs.add(NodeID);
+  return nodeIDs;
 }
 
 export function offerAddressOf({ Status, ManagerStatus }: Node): string {

@@ -48,7 +48,11 @@ describe('a manager that asks nodes for an image', () => {
     listener.addService({ Offer: serviceDefinition('ImageSource').Offer! }, { Offer });
     const ClusterAddr = `127.0.0.1:${await listener.listen('127.0.0.1', 0)}`;
     node = complete('Node', { Status: { State: 'ready', ClusterAddr, SessionEpoch: 1 } });
-    const list = () => Array.from({ length: nodeCount }, (_, at) => ({ ...node, ID: `node${at}` }));
+    const pinned = { ContainerSpec: { Image: 'app' }, ImagePin: { Images: [{ NodeID: 'node3' }] } };
+    const list = (kind: string) =>
+      kind === 'Service'
+        ? [{ Spec: { TaskTemplate: pinned } }]
+        : Array.from({ length: nodeCount }, (_, at) => ({ ...node, ID: `node${at}` }));
     const dial = () => {
       connections += 1;
       return manager.credentials({ nodeID: nodeID(2) });
@@ -142,6 +146,7 @@ describe('a manager that asks nodes for an image', () => {
       ['node68', 'node69'],
     );
     assert.equal(questions, 2);
+    assert.equal((await offers.search('app:latest')).holders[0]!.node.ID, 'node3', 'a service is pinned to its image');
   });
 
   it('shares unsent questions between searches, but no answer from before a search began', async function () {
