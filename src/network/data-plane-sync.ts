@@ -147,6 +147,7 @@ export class DataPlaneSync {
   }
 
   private reachabilityChanged(): void {
+    this.deferred.review();
     this.updateNames();
     this.applyAgain();
   }

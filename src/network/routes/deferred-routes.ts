@@ -32,6 +32,13 @@ export class DeferredRoutes {
     else this.cancelTimeout ??= this.clock.after(wait_ms_max, () => this.release());
   }
 
+  /** To be called when tasks may have left the rotation: one that has stopped in favour of its stand-in will never be adopted. */
+  review(): void {
+    if (this.awaited.size === 0) return;
+    this.awaited = new Set(tasksInRotation(this.inUse()).filter((id) => this.awaited.has(id)));
+    if (this.awaited.size === 0) this.release();
+  }
+
   discard(): void {
     this.cancelTimeout?.();
     this.cancelTimeout = undefined;

@@ -159,6 +159,15 @@ describe('the routes of a node without a manager', () => {
     await leadsTo('n4', 10_000);
   });
 
+  it('give way to those of such a manager as soon as the tasks that it does not adopt have stopped', async () => {
+    await loseManager();
+    node.sync.followManagers();
+    await node.receive({ ...routes([1, 2, 4]), Peers: peersUpTo(4), AwaitsAdoptions: true });
+    await leadsTo('n1,n2,n3');
+    responses.set(3, {});
+    await leadsTo('n1,n2,n4');
+  });
+
   it('follow 250 peers in turns, over 128 connections', async () => {
     const all = Array.from({ length: 250 }, (_, at) => at + 1);
     await node.receive({ ...routes(all), Peers: peersUpTo(250) });
