@@ -37,7 +37,7 @@ export const status: CommandSpec = {
       throw new CliError('the daemon has no status: that needs Shoal 0.3.0 or newer there', { cause: thrown });
     });
     context.out.write(`${render(report)}\n`);
-    if (format === '' && report.Problems.some(({ Code }) => Code === 'no-leader'))
+    if (format === '' && lacksLeader(report.Problems))
       await printStatusWithoutManager(context, format, { isAppended: true });
     if (query.singlePointsOfFailure && !report.SinglePointsOfFailure)
       throw new CliError('single points of failure are known only to a manager with Shoal 0.4.0 or newer');
@@ -46,12 +46,15 @@ export const status: CommandSpec = {
   },
 };
 
+const lacksLeader = (problems: StatusReport['Problems']) => problems.some(({ Code }) => Code === 'no-leader');
+
 function describe(
   { Summary, Services, Problems, Notices = [], SinglePointsOfFailure }: StatusReport,
   now_ms: number,
 ): string {
   const others = Services.filter(({ IsUp }) => !IsUp).map(({ Name, State }) => `${Name} (${State})`);
   const summary = [
+    ...(lacksLeader(Problems) ? ['Last known state, which may be outdated:'] : []),
     `Nodes:     ${Summary.NodesActive} of ${Summary.Nodes} take tasks`,
     `Services:  ${Summary.ServicesUp} of ${Summary.Services} are up${others.length === 0 ? '' : `; not ${abbreviatedList(others)}`}`,
     `Tasks:     ${Summary.TasksRunning} running`,

@@ -23,7 +23,9 @@ export function singleReplica(view: View, service: Service, hasSpareNode: boolea
   return serviceProblem('single-replica', service, {
     Severity: 'warning',
     Message: `${Name} runs ${running.length === 1 ? 'one replica,' : `all ${running.length} replicas`} on ${node}`,
-    ...(hasSpareNode ? advise(view, service, task) : { Remedy: 'Add a node: no other takes tasks.' }),
+    ...(hasSpareNode
+      ? advise(view, service, task)
+      : { Remedy: 'No other node takes tasks: add one, or bring one back.' }),
     Facts: { node, nodeID: task.NodeID },
   });
 }

@@ -90,13 +90,14 @@ export class LocalRestarter {
     this.#runs.delete(taskID);
   }
 
-  /** Why the node leaves this ended task to the managers; undefined if it restarts it. */
+  /** Why the node does not restart this ended task at present; undefined if it does. */
   obstacle(task: Task): string | undefined {
     if (task.JobIteration !== null) return 'it is a job';
     if (task.Spec?.LeaseMilliseconds !== undefined) return 'it needs a lease';
     if (!this.isEnabled) return 'local restarts are off';
     if (task.DesiredState !== 'running') return 'a manager has stopped it';
     if (!this.#runs.has(task.ID)) return 'it has not been running';
+    if (!this.#hasNamespaces(task)) return 'the task whose namespaces it shares is not running';
     if (factsOf(task.Status, 'interrupted')?.cause === 'namespace') return undefined; // managers also let it follow, whatever its policy
     const policy = taskRestartPolicy(task.Spec);
     const all = [...task.Restarts, ...(task.Status?.LocalRestarts?.Attempts ?? [])];
@@ -111,7 +112,7 @@ export class LocalRestarter {
       const controller = controllers.get(id);
       if (run.ended_ms === undefined || !controller?.isAtRest) continue;
       const task = controller.current;
-      if (this.obstacle(task) !== undefined || !this.#hasNamespaces(task)) continue;
+      if (this.obstacle(task) !== undefined) continue;
       if (clock.monotonic() >= run.ended_ms + restartDelay_ms(task, run)) this.#restart(task, run);
     }
   }

@@ -82,7 +82,7 @@ export function explainConnectError(error: string, port: string): Pick<NewFindin
     : {
         Code: 'cluster-port-blocked',
         Cause: `the connection fails (${error}): a firewall drops it, there is no route, or the machine is off`,
-        Fix: `Allow ${port} between all nodes, also in your provider's firewall or security group. ${advice}`,
+        Fix: `Check that the machine is on. Allow ${port} between all nodes, also in your provider's firewall or security group. ${advice}`,
       };
 }
 

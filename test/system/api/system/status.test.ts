@@ -269,7 +269,7 @@ describe('what is up, and what needs attention', () => {
       fixture.backend.hasLeader = false;
       const { code, out } = await shoal(['status']);
       assert.equal(code, 1);
-      assert.match(out, /1 of 1 are up.*error: The managers have no leader.*may be outdated/s);
+      assert.match(out, /^Last known state.*1 of 1 are up.*error: The managers have no leader.*may be outdated/s);
     });
 
     it('fails with the reason on a worker, and with a daemon that is locked, older or gone', async () => {

@@ -163,6 +163,8 @@ describe('a node without a manager', () => {
     await clock.advance(1_000);
     await crash();
     assert.deepEqual([container(other).phase, container(other).starts], ['running', 2]);
+    const orphan = { ...node.agent!.tasks!.at(-1)!, NamespaceContainer: 'web.1.gone' };
+    assert.match(node.agent!.restarter.obstacle(orphan)!, /whose namespaces it shares is not running/);
   });
 
   it('reports only once to peers beyond the first 256', async () => {
