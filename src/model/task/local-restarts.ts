@@ -1,4 +1,3 @@
-import { memoized } from '../collections.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
@@ -16,9 +15,8 @@ export const localRestartsLabel = labelRow('shoal.local-restarts', oneOf('on', '
   level: 5,
 });
 
-const settingOf = memoized((cluster: Cluster) => clusterSetting(localRestartsLabel, cluster));
 export const restartsLocally = (cluster: Cluster | undefined): boolean =>
-  cluster !== undefined && settingOf(cluster) === 'on';
+  clusterSetting(localRestartsLabel, cluster) === 'on';
 
 /** Whether its node has restarted it, and it is not healthy yet. Its state stays `running`, since states only move forward. */
 export const isRestarting = ({ Status }: Pick<Task, 'Status'>): boolean =>

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { judgeService } from '../../../src/manager/status/judge-service.js';
 import { seededRandom } from '../../../src/model/random.js';
 import { firstSeed } from '../../helpers/seeds.js';
@@ -76,10 +75,8 @@ class Owner extends ScriptedScenario {
     watch();
   }
 
-  async setLabel(name: string, value: string): Promise<void> {
-    const cluster = this.view.cluster()!;
-    const Spec = { ...cluster.Spec!, Labels: { ...cluster.Spec!.Labels, [name]: value } };
-    await this.propose(() => [updateIfUnchanged('Cluster', { ...cluster, Spec })]);
+  override async setLabel(name: string, value: string): Promise<void> {
+    await super.setLabel(name, value);
     await this.wait(1);
   }
 

@@ -54,6 +54,14 @@ export abstract class ScriptedScenario {
     await this.pass(10_000, () => isApplied);
   }
 
+  setLabel(name: string, value: string): Promise<void> {
+    return this.propose(() => {
+      const cluster = this.cluster.leader!.view!.cluster()!;
+      const Spec = { ...cluster.Spec!, Labels: { ...cluster.Spec!.Labels, [name]: value } };
+      return [updateIfUnchanged('Cluster', { ...cluster, Spec })];
+    });
+  }
+
   /** Creates a service that publishes a port, and is updated one task at a time. */
   protected createService(
     Name: string,

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { featureLevelOf, levelOf, newestLevel } from '../../../../src/model/feature-level.js';
 import { massSilenceLabels } from '../../../../src/model/node/mass-silence-labels.js';
 import { seededRandom } from '../../../../src/model/random.js';
@@ -172,14 +171,6 @@ class MassSilenceScenario extends CopyingScenario {
 
   private separate(workers: readonly Host[]): void {
     for (const worker of workers) this.isolate(worker);
-  }
-
-  private setLabel(name: string, value: string): Promise<void> {
-    return this.propose(() => {
-      const cluster = this.view.cluster()!;
-      const Spec = { ...cluster.Spec!, Labels: { ...cluster.Spec!.Labels, [name]: value } };
-      return [updateIfUnchanged('Cluster', { ...cluster, Spec })];
-    });
   }
 
   private serving(name: string): Task[] {
