@@ -1,3 +1,5 @@
+import { Limiter } from '../../src/model/async/limiter.js';
+import { yieldToEventLoop } from '../../src/model/async/yield-to-event-loop.js';
 import type {
   Container,
   ContainerConfig,
@@ -12,8 +14,14 @@ import { simulatedInfo } from '../../test/helpers/worker/simulated-engine.js';
 import { SimulatedVolumes } from '../../test/helpers/worker/simulated-volumes.js';
 
 /**
- * An engine that costs next to nothing: a thousand of them share a machine with the managers that are measured. Each call takes effect, and
- * returns, at once; containers run until they are stopped. (test/helpers/worker/simulated-engine.ts is the one with faults, and with a timer a call.)
+ * Containers that all engines of the process create in one turn of its event loop. Without a limit, the heartbeats of each node would wait for the tasks of
+ * hundreds of others, for many seconds on a busy machine.
+ */
+const creationsPerTurn = new Limiter(200);
+
+/**
+ * An engine that costs next to nothing: a thousand of them share a machine with the managers that are measured. Each call but `create` takes
+ * effect at once; containers run until they are stopped. (test/helpers/worker/simulated-engine.ts is the one with faults, and with a timer a call.)
  */
 export class HollowEngine implements Engine {
   readonly volumes = new SimulatedVolumes(async (work) => work());
@@ -56,6 +64,7 @@ export class HollowEngine implements Engine {
   }
 
   async create(name: string, config: ContainerConfig): Promise<string> {
+    await creationsPerTurn.run(yieldToEventLoop);
     const number = this.node * 2 ** 24 + this.createdCount++;
     const id = number.toString(16).padStart(64, '0');
     const container: Container = {
