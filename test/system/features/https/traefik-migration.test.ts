@@ -406,6 +406,12 @@ describe("the migration of Traefik's configuration", () => {
     assert.deepEqual([cluster.routes.shop!.Refusal, served('shop.example.com')], ['', ordered.keyPEM]);
   });
 
+  it('reads a usersFile with a comment in Latin-1', async () => {
+    writeFileSync(join(folder, 'edge', 'users'), `# Büro\n${userLine}\n`, 'latin1');
+    await give();
+    assert.deepEqual(cluster.routes.shop!.Steps[0]?.Passwords?.Users, [userLine]);
+  });
+
   it("lets no stack's labels read a file, or make the command fail", async () => {
     await cluster.put(siteAt('other', '.middlewares=own', 'middlewares.own.basicauth.usersfile=/etc/traefik/token'));
     assert.match(await give(), /a usersFile was not read/);

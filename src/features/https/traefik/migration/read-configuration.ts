@@ -2,7 +2,7 @@ import { type KeyPair, readKeyPair } from '../../../../model/certificates/key-pa
 import { getOrAdd } from '../../../../model/collections.js';
 import { messageOf, ShoalError } from '../../../../model/errors.js';
 import { dockerFunctions, Template } from '../../../../template/index.js';
-import { readPasswordLines } from '../../routes/password-lines.js';
+import { readPasswordFile } from '../../routes/password-lines.js';
 import { configurationText, isConfigurationFile, optionsOfFile } from '../file-options.js';
 import type { Options } from '../options.js';
 import { sprigFunctions } from '../sprig.js';
@@ -165,7 +165,7 @@ export async function readUsersFiles(
   const users = new Map<string, string>();
   for (const path of [...new Set(named.map(([, value]) => value))].filter(Boolean).slice(0, files_max)) {
     try {
-      const lines = readPasswordLines(configurationText(await files.read(path)));
+      const lines = readPasswordFile(await files.read(path));
       if ('problem' in lines) throw new ShoalError('invalid-argument', lines.problem);
       users.set(path, lines.users.join('\n'));
     } catch (thrown) {
