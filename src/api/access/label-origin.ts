@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isEnabled } from '../../model/feature-level.js';
+import { imageLabel } from '../../model/service/stack-label.js';
 import type { OperationInit, ServiceInit } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import type { Caller } from './caller.js';
@@ -16,6 +17,6 @@ export function withLabelOrigin(operation: OperationInit, caller: Caller, view: 
 
 /** Without the one that changes with each new image. */
 const labelsOf = ({ Spec }: ServiceInit) => [
-  { ...Spec?.Labels, 'com.docker.stack.image': '' },
+  { ...Spec?.Labels, [imageLabel]: '' },
   { ...Spec?.TaskTemplate?.ContainerSpec?.Labels },
 ];

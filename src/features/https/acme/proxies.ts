@@ -1,9 +1,7 @@
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import type { HttpChallenge, Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { httpRoleOf } from '../routes/node-roles.js';
-
-const isReadyProxy = (node: Node) => node.Status?.State === 'ready' && httpRoleOf(node) === 'proxy';
+import { isReadyProxy } from '../routes/node-roles.js';
 
 /** Why the authority might not get the answer to a challenge from every node; '' if it would. */
 export function unansweredBy(view: View, { Token, Type }: HttpChallenge): string {

@@ -1,4 +1,5 @@
 import type { AcmeChallenge, AcmeSettings, DNSProvider } from '../../../model/certificates/acme-steps.js';
+import { contentID } from '../../../model/encoding/content-id.js';
 import type { LabelMap } from '../../../model/labels/label-row.js';
 import { parseIP } from '../../../model/network/ip.js';
 import { decodeText } from '../../../model/text-files.js';
@@ -89,9 +90,7 @@ function readSettings(source: ResolverSource, choice: AcmeChoice, defaultDirecto
 function fingerprintOf({ labels, secretByName }: ResolverSource): string {
   const settings = Object.entries(labels).filter(([name]) => name.startsWith('shoal.acme.'));
   const secretIDs = [...resolverSecrets(labels, secretByName).keys()].map((name) => secretByName(name)?.ID);
-  // Each certificate stores it, so it is hashed (FNV-1a). A collision would only leave a wait in place.
-  const bytes = Buffer.from(String([settings.sort(), secretIDs.sort()]));
-  return String(bytes.reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193) >>> 0, 0x811c9dc5));
+  return contentID([settings.sort(), secretIDs.sort()]);
 }
 
 /** Only ASCII counts in it, so comments may have any encoding. */

@@ -8,7 +8,7 @@ import { withPendingOperations } from '../../../store/pending-view.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import { bypassedGuards, bypassRemedy } from '../routes/bypassed-guards.js';
-import { httpRoleOf } from '../routes/node-roles.js';
+import { isReadyProxy } from '../routes/node-roles.js';
 import type { TraefikMemory } from '../traefik/translate.js';
 import { breakingChangesLabel } from './labels.js';
 import { describeOutage, outagesBetween, type RouteOutage, routesOfBoth } from './outages.js';
@@ -63,7 +63,6 @@ function routingOf(view: View, serviceID: string) {
 }
 
 function losesLastProxy(before: View, after: View): boolean {
-  const proxiesIn = (view: View) =>
-    [...view.list('Node')].filter((node) => httpRoleOf(node) === 'proxy' && node.Status?.State === 'ready');
+  const proxiesIn = (view: View) => [...view.list('Node')].filter(isReadyProxy);
   return proxiesIn(after).length === 0 && proxiesIn(before).some(({ Description }) => Description?.Http?.Ports.length);
 }

@@ -7,3 +7,5 @@ export type HttpRole = 'proxy' | 'forward' | 'off';
 export function httpRoleOf({ Spec }: Pick<Node, 'Spec'>): HttpRole {
   return httpNodeLabels.role.read(Spec?.Labels) ?? (Spec?.Role === 'manager' ? 'proxy' : 'forward');
 }
+
+export const isReadyProxy = (node: Node) => node.Status?.State === 'ready' && httpRoleOf(node) === 'proxy';

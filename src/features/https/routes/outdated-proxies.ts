@@ -4,7 +4,7 @@ import { abbreviatedNodeList } from '../../../model/node/node-names.js';
 import type { HttpMatch, HttpRoute, HttpStep, Node, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { declaredRoutes } from './declared-routes.js';
-import { httpRoleOf } from './node-roles.js';
+import { isReadyProxy } from './node-roles.js';
 import { routeLabels } from './route-labels.js';
 
 // A proxy of 0.3.0 responds with 503 to a route with a step or match that it does not know, and tells nobody.
@@ -12,12 +12,7 @@ import { routeLabels } from './route-labels.js';
 const middlewaresVersion = versionOfLevel(levelOf('http-proxy-options'));
 
 const outdatedProxies = (view: View): Node[] =>
-  [...view.list('Node')].filter(
-    (node) =>
-      node.Status?.State === 'ready' &&
-      httpRoleOf(node) === 'proxy' &&
-      supportedLevelOf(node) === levelOf('http-routes'),
-  );
+  [...view.list('Node')].filter((node) => isReadyProxy(node) && supportedLevelOf(node) === levelOf('http-routes'));
 
 const isKnownToAll = ({ Passwords, Allowed, Redirect, Headers, Path }: HttpStep) =>
   Path ? !Path.Kind.startsWith('replace') : Boolean(Passwords ?? Allowed ?? Redirect ?? Headers);

@@ -6,7 +6,7 @@ import { abbreviatedList, nodeDisplayName } from '../../../model/node/node-names
 import type { Problem } from '../../../model/status/report.js';
 import type { HttpRoute, Node } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { httpRoleOf } from '../routes/node-roles.js';
+import { isReadyProxy } from '../routes/node-roles.js';
 import { partNeedingNewProxy } from '../routes/outdated-proxies.js';
 import {
   authTargetsOf,
@@ -27,9 +27,7 @@ export class BackendFailures {
   readonly #oldProxy: Node | undefined;
 
   constructor(private readonly view: View) {
-    const proxies = [...wholeView(view).list('Node')].filter(
-      (node) => node.Status?.State === 'ready' && httpRoleOf(node) === 'proxy',
-    );
+    const proxies = [...wholeView(view).list('Node')].filter(isReadyProxy);
     this.#oldProxy = proxies.find((node) => node.Description?.Http && supportedLevelOf(node) < level);
     for (const node of proxies) {
       const reported = node.Description?.Limitations.find(({ Code }) => Code === 'http-upstream-unreachable');

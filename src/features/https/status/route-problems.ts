@@ -8,7 +8,7 @@ import { countOf } from '../../../model/wording.js';
 import { isServing } from '../../../network/routes/published-routes.js';
 import type { View } from '../../../store/view.js';
 import { bypassedGuards, bypassRemedy } from '../routes/bypassed-guards.js';
-import { httpRoleOf } from '../routes/node-roles.js';
+import { isReadyProxy } from '../routes/node-roles.js';
 import { targetServicesOf } from './backend-targets.js';
 
 /** One for each service. */
@@ -45,9 +45,7 @@ export function bypassProblems(routes: readonly HttpRoute[]): Problem[] {
 
 /** The ports of tasks are local-only, so a proxy reaches those of another node only if both have the tunnel. */
 export function unreachableTaskProblems(view: View, routes: readonly HttpRoute[]): Problem[] {
-  const proxies = [...view.list('Node')].filter(
-    (node) => node.Status?.State === 'ready' && httpRoleOf(node) === 'proxy',
-  );
+  const proxies = [...view.list('Node')].filter(isReadyProxy);
   const names: string[] = [];
   const lacking = new Set<Node>();
   let [count, isCutOff] = [0, false];

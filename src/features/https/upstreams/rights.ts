@@ -4,7 +4,7 @@ import { ShoalError } from '../../../model/errors.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { OperationInit, Service, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { traefikHostsOf } from '../routes/claims.js';
+import { hostsOf } from '../routes/claims.js';
 import { declaredRoutes } from '../routes/declared-routes.js';
 import { readsTraefikLabels } from '../routes/http-routes.js';
 import { anOperator, labelledUrlsOf, mayName } from './authors.js';
@@ -38,6 +38,4 @@ export function authorizeUpstreamUrls(
   }
 }
 
-const hasHost = (spec: ServiceSpec, host: string) =>
-  networkNamesOf(spec).has(host) ||
-  [...declaredRoutes(spec.Labels).flatMap(({ hosts }) => hosts), ...traefikHostsOf(spec)].includes(host);
+const hasHost = (spec: ServiceSpec, host: string) => networkNamesOf(spec).has(host) || hostsOf(spec).includes(host);

@@ -66,6 +66,7 @@ export async function transact(
       const entry = recordDeployment(rehearsal, stack, { ...result, RequestID, Author });
       operations = asOneTransaction([...asFound, ...decided.operations, ...entry.operations]);
       checkDeploymentSize(stack, encodeTransaction({ Operations: operations }).length + envelope_bytes);
+      // Proposing checks this again, but a refusal there would be taken for a lost race.
       checkChange(view, decided.operations, api.clock.now());
       result.Number = entry.number;
     }

@@ -49,6 +49,12 @@ describe('forward authentication', () => {
     assert.equal(new Set(asked.map(({ socket }) => socket)).size, 1);
   });
 
+  it('logs the path at which the server responds with 404, and lets nobody in', async () => {
+    await guard((_, response) => response.writeHead(404).end());
+    assert.deepEqual([(await at.ask()).status, reached], [404, 0]);
+    assert.match(JSON.stringify(at.messages), /auth:9091 responds with 404: check the path \/verify/);
+  });
+
   for (const options of [{}, { ResponseHeaders: [], ResponseHeaderPattern: '^Remote-' }]) {
     it(`lets no client set or remove an identity header that is given by ${options.ResponseHeaders ? 'pattern' : 'name'}`, async () => {
       await guard(bySession, options);
