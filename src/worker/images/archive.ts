@@ -4,12 +4,12 @@ import { PassThrough, Readable, Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { finished, pipeline } from 'node:stream/promises';
 import tar from 'tar-stream';
+import { readTar } from '../../model/encoding/read-tar.js';
 import { tarSize } from '../../model/encoding/tar-size.js';
 import { ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { ImageDescription, ImageFile } from '../../model/types.js';
 import { GrowingFile } from './growing-file.js';
-import { readTar } from './read-tar.js';
 
 /** Files up to this size travel with the description: all but layers, and small layers. */
 const inline_bytes_max = 64 * 1024;

@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { posix } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { readTar } from '../../model/encoding/read-tar.js';
 import { ShoalError } from '../../model/errors.js';
-import { readTar } from './read-tar.js';
 
 /** The engine puts its own into each container. */
 const engineFiles = new Set(['/.dockerenv', '/dev/console', '/etc/hostname', '/etc/hosts', '/etc/resolv.conf']);

@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import tar from 'tar-stream';
 import winston from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
+import { readTar } from '../../../src/model/encoding/read-tar.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../src/model/errors.js';
 import { defaultDiskReserve } from '../../../src/model/node/disks.js';
@@ -18,7 +19,6 @@ import { Credentials } from '../../../src/security/credentials.js';
 import { callOnce } from '../../../src/security/grpc-calls.js';
 import type { ImageStore, StoredImage } from '../../../src/worker/images/image-store.js';
 import { NodeImages } from '../../../src/worker/images/node-images.js';
-import { readTar } from '../../../src/worker/images/read-tar.js';
 import { issueKeyPair, nodeID } from '../security/certificates.js';
 
 const sha256 = (data: string | Uint8Array) => `sha256:${createHash('sha256').update(data).digest('hex')}`;

@@ -6,7 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { packBuildContext } from '../../../../src/features/stacks/cli/build/build-context.js';
 import { BuildOutput } from '../../../../src/features/stacks/cli/build/build-output.js';
 import { encode } from '../../../../src/model/encoding/codec.js';
-import { readTar } from '../../../../src/worker/images/read-tar.js';
+import { readTar } from '../../../../src/model/encoding/read-tar.js';
 
 describe('the context of a build', () => {
   const directory = mkdtempSync(join(tmpdir(), 'shoal-context-'));

@@ -9,9 +9,9 @@ import {
   readResponse,
   sendSafeRequest,
 } from '../../../../api/engine/engine-request.js';
+import { readTar } from '../../../../model/encoding/read-tar.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { tryParseJSON } from '../../../../model/text.js';
-import { readTar } from '../../../../worker/images/read-tar.js';
 import type { TraefikContainer } from './container-files.js';
 
 /** For all files together. */
