@@ -3,7 +3,6 @@ import { sessionRoutes } from './access/session.js';
 import { accessTokenRoutes } from './access/tokens.js';
 import { liveRoutes } from './dashboard/live-routes.js';
 import { replicaRoutes } from './dashboard/replica-routes.js';
-import { shellRoutes } from './dashboard/shell.js';
 import { uiRoutes } from './dashboard/ui-routes.js';
 import type { Route } from './http/router.js';
 import { logRoutes } from './logs/logs.js';
@@ -38,7 +37,6 @@ export const routes: readonly Route[] = [
   ...replicaRoutes,
   ...taskRoutes,
   ...logRoutes,
-  ...shellRoutes,
   ...secretOrConfigRoutes('Secret'),
   ...secretOrConfigRoutes('Config'),
   ...networkRoutes,

@@ -130,7 +130,8 @@ export async function runCommandLine(args: readonly string[], contextFor: Contex
     return Number(process.exitCode ?? 0); // set by `lab exec` to the exit code of its command
   } catch (thrown) {
     if (thrown instanceof CommanderError) return thrown.exitCode;
-    fallback.err.write(`${messageOf(thrown)}\n`);
+    // A remote command that fails has said why by itself.
+    if (messageOf(thrown) !== '') fallback.err.write(`${messageOf(thrown)}\n`);
     return thrown instanceof CliError ? thrown.exitCode : 1;
   } finally {
     context?.close();

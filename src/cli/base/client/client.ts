@@ -38,8 +38,8 @@ export interface Client {
   delete<T>(path: string, call?: RequestOptions): Promise<T>;
   /** Returns the response as a stream. */
   stream(path: string, call?: RequestOptions & { method?: string }): Promise<IncomingMessage>;
-  /** Changes the protocol of a new connection to `protocol`, and returns the connection. */
-  upgrade(path: string, protocol: string, headers: OutgoingHttpHeaders): Promise<Duplex>;
+  /** Changes the protocol of a new connection to `protocol`, and returns the connection. Shoal's own endpoints take GET, and allow a half-close. */
+  upgrade(path: string, protocol: string, headers: OutgoingHttpHeaders, method?: 'GET' | 'POST'): Promise<Duplex>;
   /** Opens a connection for requests that the caller writes itself. */
   connect(timeout_ms?: number): Promise<Duplex>;
   close(): void;
@@ -114,8 +114,8 @@ export function createClient(
       if ((response.statusCode ?? 500) >= 400) throw errorFrom(response, await readBody(response, host));
       return response;
     },
-    upgrade(path, protocol, headers) {
-      const message = { method: 'POST', path: `/${apiVersion}${path}` };
+    upgrade(path, protocol, headers, method = 'POST') {
+      const message = { method, path: `/${apiVersion}${path}` };
       return new Promise((resolve, reject) => {
         const outgoing = transport.request({
           ...message,
@@ -123,6 +123,7 @@ export function createClient(
         });
         outgoing.on('upgrade', (_response, socket, head) => {
           if (head.length > 0) socket.unshift(head);
+          if (method === 'GET') socket.allowHalfOpen = true;
           resolve(own(socket));
         });
         outgoing.on('response', (response) => {

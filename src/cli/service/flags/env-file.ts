@@ -1,6 +1,11 @@
 import { readEnvFile } from '../../../compose/raw-env-file.js';
 import type { CommandContext } from '../../base/context.js';
 
+export function checkEnvVariable(text: string): string {
+  if (text === '' || text.startsWith('=')) throw new Error(`invalid environment variable: ${text}`);
+  return text;
+}
+
 /** Completes variables without a value from the client's environment. */
 export function fillFromEnvironment(context: CommandContext, variables: readonly string[]): string[] {
   return variables.map((variable) => {

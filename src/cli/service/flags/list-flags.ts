@@ -7,6 +7,7 @@ import { type Flag, type FlagValues, listFlag, type ValueSource, valueFlag } fro
 import { labelCompletions } from '../../base/command-line/label-flags.js';
 import { parseLabel } from '../../base/output/labels.js';
 import { parseInt64, parseInteger } from '../../base/output/units.js';
+import { checkEnvVariable } from './env-file.js';
 import { parseFileReference } from './file-references.js';
 import { parseMount } from './mounts.js';
 import { parseNetwork } from './networks.js';
@@ -57,11 +58,6 @@ function listFlags<T>(
     add: listFlag(`${name}-add`, usages.add, parse, rest),
     remove: listFlag(`${name}-rm`, usages.remove, (text) => text, { values: removed }),
   };
-}
-
-function checkEnv(text: string): string {
-  if (text === '' || text.startsWith('=')) throw new Error(`invalid environment variable: ${text}`);
-  return text;
 }
 
 /** Converts `host:ip` to the engine's format `ip host`. */
@@ -147,7 +143,7 @@ export const env = listFlags(
     add: 'Add or update an environment variable',
     remove: 'Remove an environment variable',
   },
-  checkEnv,
+  checkEnvVariable,
   { short: 'e' },
 );
 export const envFile = listFlag('env-file', 'Read in a file of environment variables', plain, {

@@ -16,7 +16,8 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /shoal/readyz, HEAD /shoal/readyz, GET /shoal/status/node`,
   operators: `
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
-    POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
+    POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, GET /shoal/tasks/{id}/exec,
+    POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
     POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id},
     POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id},
     POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore,
