@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { SwarmUpdate } from '../manager/ca/update-swarm.js';
 import type { OutsideAccess } from '../manager/controllers/controller.js';
+import type { EventHistory } from '../manager/event-store/event-history.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { NodeConnections } from '../manager/runtime/node-connections.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
@@ -129,6 +130,8 @@ export interface ManagerBackend extends Proposer {
   readonly diskProblem?: string | undefined;
   /** Every commit from now on, in order; the result stops it. */
   watch(call: (commit: Commit) => void): () => void;
+  /** Of all stacks, so a caller's restricted backend does not have it. */
+  readonly events?: EventHistory | undefined;
   /** Raft's view of the managers, by node id. */
   managers(): ReadonlyMap<string, { leader: boolean; reachable: boolean; address: string }>;
   readonly nodes: Pick<NodeConnections, 'connectEngineOf' | 'endpointOf' | 'watchUsage'>;

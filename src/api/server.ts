@@ -7,6 +7,7 @@ import type { Logger } from 'winston';
 import type { EventStore } from '../manager/event-store/event-store.js';
 import { type Clock, systemClock } from '../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../model/errors.js';
+import { parseClaims } from '../model/events/claims.js';
 import { withRawUpgrades } from '../model/network/raw-upgrades.js';
 import { type Random, systemRandom } from '../model/random.js';
 import { AccessControl } from './access/access-control.js';
@@ -44,8 +45,8 @@ export interface ApiServerOptions {
   log: Logger;
   clock?: Clock;
   random?: Random;
-  /** Where the cluster's events are remembered, anew each time this node becomes a manager; in memory when not given. */
-  newHistory?: () => EventStore;
+  /** Where the cluster's events are copied to, opened each time this node becomes a manager. */
+  newHistory?: () => EventStore | undefined;
   limits?: Partial<ApiLimits>;
   /** What the process counts, for GET /shoal/metrics. */
   metrics?: MetricsRegistry;
@@ -82,7 +83,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
     access: new AccessControl({ backend, clock, random, log }),
     engines,
     registries: new RegistryLookups(engines.local.connect, clock),
-    events: new EventLog(() => clock.now(), options.newHistory),
+    events: new EventLog(clock, options.newHistory),
     replicas: new ReplicaHistory(() => clock.now()),
     limits: { ...defaultApiLimits, ...options.limits },
     metrics,
@@ -214,6 +215,7 @@ async function admit(
     if (codeOf(error) === 'unauthorized') response.setHeader('WWW-Authenticate', 'Bearer realm="shoal"');
     throw error;
   }
+  context.caller = { ...context.caller, claims: parseClaims(request.headers) };
   api.access.endWithAccess(context.caller, request.socket, lifetime);
   if (route === undefined && method !== 'GET' && method !== 'HEAD' && context.caller.kind !== 'socket') {
     api.log.info('request to an engine through the API', { by: describeCaller(context.caller), method, path });

@@ -1,15 +1,19 @@
 import { isIP } from 'node:net';
 import type { Logger } from 'winston';
-import { type EventStore, MemoryEventStore } from '../manager/event-store/event-store.js';
+import type { EventStore } from '../manager/event-store/event-store.js';
 
 const isLoopback = (host: string) => host === 'localhost' || (isIP(host) !== 0 && /^(127\.|::1$)/.test(host));
 
 /**
- * Where the cluster's events are kept: in memory, or in the Redis at `url` (redis://, rediss://). Warns of one on another machine that is
+ * Where the cluster's events are copied to: nowhere, or the Redis at `url` (redis://, rediss://). Warns of one on another machine that is
  * asked without TLS: everything else between nodes is encrypted.
  */
-export async function eventStoreFactory(url: string, clusterID: () => string, log: Logger): Promise<() => EventStore> {
-  if (url === '') return () => new MemoryEventStore();
+export async function eventStoreFactory(
+  url: string,
+  clusterID: () => string,
+  log: Logger,
+): Promise<() => EventStore | undefined> {
+  if (url === '') return () => undefined;
   const { protocol, hostname } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');
   if (protocol !== 'rediss:' && !isLoopback(host)) {

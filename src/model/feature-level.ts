@@ -86,6 +86,8 @@ const features = {
   'image-fallbacks': 5,
   /** In a cluster that began at this level, canaries of a busy service wait for a request. */
   'canaries-need-share': 5,
+  /** Snapshots have the events, changes have a person and a message, and receivers can get deployments. */
+  'event-history': 5,
   /** The store has what each node cannot do. */
   'node-limitations': 5,
   /** The store remembers when nodes went silent. */

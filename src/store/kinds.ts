@@ -12,7 +12,7 @@ import type { Service, SnapshotRecord } from '../model/types.js';
 
 // What the store holds. A new kind is a message of `Operation` and `SnapshotRecord` in proto/store.proto, with the feature level that it needs, and a row here.
 
-export type ObjectKind = Exclude<keyof SnapshotRecord, 'AppliedIndex'>;
+export type ObjectKind = Exclude<keyof SnapshotRecord, 'AppliedIndex' | 'Journal'>;
 /** Objects handed out are shared and must never be written to. */
 export type ObjectTypes = { [K in ObjectKind]: NonNullable<SnapshotRecord[K]> };
 /** Kinds whose objects have a name in their spec. */

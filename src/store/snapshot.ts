@@ -11,22 +11,24 @@ const recordsPerTurn = 200; // a few milliseconds of decoding
 const record_bytes_max = 64 * 1024 * 1024; // far above any object; a length beyond it is damage
 
 /**
- * Snapshot: the applied index, then every object, each a SnapshotRecord after its length. The call itself fixes the content: a list of
+ * Snapshot: the applied index, every object, then the journal, each a SnapshotRecord after its length. The call itself fixes the content: a list of
  * references to immutable objects. Between chunks, other work can run.
  */
-export function encodeSnapshot(tables: ObjectTables): AsyncIterable<Uint8Array> {
+export function encodeSnapshot(tables: ObjectTables, journal: Iterable<Uint8Array> = []): AsyncIterable<Uint8Array> {
   return chunksOf(
     tables.index,
     objectKinds.map((kind) => [kind, [...tables.list(kind)]]),
+    journal,
   );
 }
 
 async function* chunksOf(
   AppliedIndex: number,
   objects: readonly [ObjectKind, readonly object[]][],
+  journal: Iterable<Uint8Array>,
 ): AsyncIterable<Uint8Array> {
   let writer = protobuf.Writer.create().bytes(encode('SnapshotRecord', { AppliedIndex }));
-  for (const [kind, list] of objects) {
+  for (const [kind, list] of [...objects, ['Journal', journal] as const]) {
     for (const object of list) {
       writer.bytes(encode('SnapshotRecord', { [kind]: object }));
       if (writer.len < chunk_bytes) continue;
@@ -39,7 +41,10 @@ async function* chunksOf(
 }
 
 /** Tables from a snapshot, whose chunks may be split anywhere. Throws ShoalError `internal` if it is damaged. */
-export async function decodeSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<ObjectTables> {
+export async function decodeSnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+): Promise<{ tables: ObjectTables; journal: Uint8Array[] }> {
+  const journal: Uint8Array[] = [];
   const tables = new ObjectTables();
   let rest: Uint8Array = new Uint8Array(0);
   let records = 0;
@@ -54,13 +59,14 @@ export async function decodeSnapshot(chunks: AsyncIterable<Uint8Array>): Promise
         throw new ShoalError('internal', 'the snapshot of the store is corrupt', { cause: error });
       }
       take(tables, record);
+      if (record.Journal.length > 0) journal.push(record.Journal);
       at = end;
       if (++records % recordsPerTurn === 0) await yieldToEventLoop();
     }
     rest = bytes.subarray(at);
   }
   if (rest.length > 0) throw new ShoalError('internal', 'the snapshot of the store is truncated');
-  return tables;
+  return { tables, journal };
 }
 
 function take(tables: ObjectTables, record: SnapshotRecord): void {

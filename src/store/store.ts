@@ -1,6 +1,6 @@
 import type { Logger } from 'winston';
 import { messageOf } from '../model/errors.js';
-import { featureLevelOf, oldestLevel } from '../model/feature-level.js';
+import { featureLevelOf, isEnabled, oldestLevel } from '../model/feature-level.js';
 import type { Metrics } from '../model/metrics/metrics.js';
 import type { Transaction } from '../model/types.js';
 import type { StateMachine } from '../raft/node.js';
@@ -10,7 +10,7 @@ import { decodeSnapshot, encodeSnapshot } from './snapshot.js';
 import { ObjectTables } from './tables.js';
 import { applyTransaction } from './transaction.js';
 import { decodeTransaction } from './transaction-codec.js';
-import type { ApplyResult, Commit, View } from './view.js';
+import type { ApplyResult, Commit, Journal, View } from './view.js';
 
 /**
  * The replicated state of the cluster, and the entry to this folder: the state machine of Raft.
@@ -29,6 +29,7 @@ export class Store implements View, StateMachine {
   constructor(
     private readonly log?: Logger,
     private readonly metrics?: Metrics,
+    private readonly journal?: Journal,
   ) {}
 
   /** An independent store with the objects that `view` has now. */
@@ -94,8 +95,10 @@ export class Store implements View, StateMachine {
     }
     const { result, changes } = applyTransaction(this.tables, index, transaction);
     this.tables.index = index;
-    const { Origin: origin, Time: time, Actor } = transaction;
-    if (changes.length > 0) this.notifyWatchers({ index, changes, origin, time, actor: Actor ?? undefined });
+    const { Origin: origin, Time: time, Actor, Activity } = transaction;
+    const commit = { index, changes, origin, time, actor: Actor ?? undefined };
+    if (result.ok) this.notifyWatcher(() => this.journal?.record(commit, Activity), commit);
+    if (changes.length > 0) this.notifyWatchers(commit);
     done?.();
     return result;
   }
@@ -108,16 +111,18 @@ export class Store implements View, StateMachine {
 
   /** Chunks of the current state; later writes have no effect on them, however long the reader takes. */
   snapshot(): AsyncIterable<Uint8Array> {
-    return encodeSnapshot(this.tables);
+    return encodeSnapshot(this.tables, isEnabled('event-history', this.cluster()) ? this.journal?.save() : []);
   }
 
   /** Replaces the whole state; watchers get the differences as one commit. Nothing changes when the chunks are corrupt. */
   async restore(index: number, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const next = await decodeSnapshot(chunks);
+    const { tables: next, journal } = await decodeSnapshot(chunks);
     next.index = index;
     const changes = await diffTables(this.tables, next);
     this.tables = next;
-    if (changes.length > 0) this.notifyWatchers({ index, changes, origin: 'snapshot', time: '' });
+    const commit = { index, changes, origin: 'snapshot', time: '' };
+    this.notifyWatcher(() => this.journal?.restore(journal, commit), commit);
+    if (changes.length > 0) this.notifyWatchers(commit);
   }
 
   /** Passes commits to all watchers one after the other, even if a watcher applies the next entry itself (possible without Raft). */

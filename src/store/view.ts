@@ -1,4 +1,4 @@
-import type { Actor, Cluster, Operation, Task, TransactionInit, Volume } from '../model/types.js';
+import type { Activity, Actor, Cluster, Operation, Task, TransactionInit, Volume } from '../model/types.js';
 import type { NamedKind, ObjectKind, ObjectTypes } from './kinds.js';
 import type { NodeAllocation } from './node-tasks.js';
 
@@ -46,6 +46,15 @@ export interface Commit {
   actor?: Actor | undefined;
   /** RFC 3339: Transaction.Time; empty for a snapshot, which has no times of changes. */
   time: string;
+}
+
+/** A record of past commits that is saved in the store's snapshots. No transaction's result depends on it. */
+export interface Journal {
+  record(commit: Commit, activity: Activity | null): void;
+  /** The call fixes the content; the blocks may be encoded later. */
+  save(): Iterable<Uint8Array>;
+  /** `blocks`: none if the snapshot was written without a journal. `commit`: how the snapshot differs from the former state. */
+  restore(blocks: readonly Uint8Array[], commit: Commit): void;
 }
 
 /** The result of applying a transaction; the same on every manager. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import winston from 'winston';
 import type { ClusterEvent } from '../../src/manager/event-store/cluster-events.js';
-import { type EventStore, MemoryEventStore } from '../../src/manager/event-store/event-store.js';
+import type { EventStore } from '../../src/manager/event-store/event-store.js';
 import { RedisEventStore } from '../../src/manager/event-store/redis-event-store.js';
 import { eventually } from '../helpers/eventually.js';
 import { logLines } from '../helpers/log-lines.js';
@@ -48,10 +48,6 @@ function behavesAsHistory(open: () => EventStore): void {
     await history.close();
   });
 }
-
-describe('the history in memory', () => {
-  behavesAsHistory(() => new MemoryEventStore());
-});
 
 describe('the history in Redis', () => {
   const directory = mkdtempSync(join(tmpdir(), 'shoal-redis-'));

@@ -13,6 +13,7 @@ import { connectBufferedEngineSocket } from '../../src/daemon/host/buffered-engi
 import { connectEngineSocket } from '../../src/daemon/host/engine-socket.js';
 import { openBackup } from '../../src/manager/backup/open-backup.js';
 import { updateSwarm } from '../../src/manager/ca/update-swarm.js';
+import { EventHistory } from '../../src/manager/event-store/event-history.js';
 import type { NodeUsageSource } from '../../src/manager/usage/node-usage-client.js';
 import { UsageMonitor } from '../../src/manager/usage/usage-monitor.js';
 import { systemClock } from '../../src/model/async/clock.js';
@@ -23,6 +24,7 @@ import type { NetworkCheckResult } from '../../src/model/network/network-check.j
 import { withSwarmDefaults } from '../../src/model/service/spec-defaults.js';
 import type { Node, NodeInit, TaskInit, TransactionInit } from '../../src/model/types.js';
 import { createAuthority } from '../../src/security/certificates/authority.js';
+import { Store } from '../../src/store/store.js';
 import type { Commit, View } from '../../src/store/view.js';
 import { LocalProposer } from './local-proposer.js';
 
@@ -34,7 +36,8 @@ const { certificatePEM: testRootPEM } = await createAuthority(Date.now());
 export class MemoryBackend implements Backend {
   readonly version = '0.0.0-test';
   readonly build = 'abc';
-  readonly proposer = new LocalProposer();
+  readonly events = new EventHistory(Date.now);
+  readonly proposer = new LocalProposer(new Store(undefined, undefined, this.events));
   readonly calls: unknown[] = [];
   state: LocalNode['state'] = 'inactive';
   /** Why, in the state `error`. */
@@ -190,6 +193,7 @@ export class MemoryBackend implements Backend {
 
   private readonly asManager: ManagerBackend = {
     view: this.view,
+    events: this.events,
     read: async () => {
       if (!this.hasLeader) throw noLeader();
       return this.view;

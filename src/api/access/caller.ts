@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import type { AccessRole } from '../../model/access/roles.js';
+import type { ClientClaims } from '../../model/events/claims.js';
 
 /** Who sent a request, and what they may do. */
 export interface Caller {
@@ -16,6 +17,7 @@ export interface Caller {
   expires: string;
   /** '' without a token. */
   tokenID: string;
+  claims?: ClientClaims;
 }
 
 /** How the address protects itself at which a request came in. */
@@ -33,6 +35,6 @@ export function connectedCaller({ socket }: IncomingMessage, access: AddressAcce
 }
 
 /** For logs. */
-export function describeCaller({ kind, name }: Pick<Caller, 'kind' | 'name'>): string {
-  return name === '' ? kind : `${kind} ${name}`;
+export function describeCaller({ kind, name, claims }: Pick<Caller, 'kind' | 'name' | 'claims'>): string {
+  return [kind, name, claims?.User && `(${claims.User})`].filter(Boolean).join(' ');
 }

@@ -1,4 +1,6 @@
 import type { Logger } from 'winston';
+import { noClaims } from '../../model/events/claims.js';
+import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Actor, OperationInit, UserChange } from '../../model/types.js';
 import { kinds, type NamedKind, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
@@ -31,8 +33,8 @@ export function restrictBackend(backend: Backend, caller: Caller, log: Logger, c
 }
 
 /** Who a change is recorded for. `nodeID`: the node that took the request. */
-export function actorOf({ kind, name }: Caller, view: View, nodeID: string): Actor {
-  return { Kind: kind, Name: kind === 'socket' ? view.get('Node', nodeID)?.Description?.Hostname || nodeID : name };
+export function actorOf({ kind, name, claims = noClaims }: Caller, view: View, nodeID: string): Actor {
+  return { ...claims, Kind: kind, Name: kind === 'socket' ? nodeNameByID(view, nodeID) : name };
 }
 
 function restrictManager(
@@ -69,8 +71,9 @@ function restrictManager(
       check(show(manager.view), Operations, Date.parse(transaction.Time ?? ''));
       const change = describeChange(Operations, manager.view); // before: what is removed has its name only now
       const Actor = actor();
+      const lastChange = { Kind: Actor.Kind, Name: Actor.Name, At: transaction.Time ?? '' };
       const signed = Operations.map((operation) =>
-        withLastChange(withLabelOrigin(operation, caller, manager.view), { ...Actor, At: transaction.Time ?? '' }),
+        withLastChange(withLabelOrigin(operation, caller, manager.view), lastChange),
       );
       const result = await manager.propose({ ...transaction, Operations: signed, Actor }, term);
       record(change);
@@ -104,7 +107,7 @@ function restrictManager(
   };
 }
 
-/** Events say who made a change too, but are soon forgotten. */
+/** Events say who made a change too, but only the newest are kept. */
 function withLastChange(operation: OperationInit, LastChange: UserChange): OperationInit {
   const { Action, Service } = operation;
   const isWritten = Service && (Action === 'create' || Action === 'update');

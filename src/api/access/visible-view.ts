@@ -10,8 +10,11 @@ import type { Change, Commit, View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 
 /** The same for events, by the object that they are about. */
-export function isVisibleEvent({ stack }: Pick<Caller, 'stack'>, event: ClusterEvent): boolean {
-  if (stack === '' || event.Type === 'node') return true;
+export function isVisibleEvent({ role, stack }: Pick<Caller, 'stack'> & Partial<Caller>, event: ClusterEvent): boolean {
+  if (event.Type === 'token' || event.Type === 'receiver') return role === 'admin';
+  if (stack === '') return true;
+  if (event.Type === 'cluster' || event.Action === 'prune') return false;
+  if (event.Type === 'node') return true;
   return (event.Type === 'network' && event.stack === '') || matchesStack(stack, event.stack ?? '');
 }
 

@@ -1,7 +1,7 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import type { IncomingMessage } from 'node:http';
 import { waitAtMost } from '../../model/async/pause.js';
 import { ShoalError } from '../../model/errors.js';
+import { type ClusterEvent, hasDockerType } from '../../model/events/cluster-event.js';
 import { isVisibleEvent } from '../access/visible-view.js';
 import { sendSafeRequest } from '../engine/engine-request.js';
 import { withClusterNetworkEvents } from '../engine/network-events.js';
@@ -10,11 +10,10 @@ import { changeFilter } from '../engine/query-filters.js';
 import { type Filters, parseFilters } from '../http/filters.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import type { Route } from '../http/router.js';
+import { EventStream } from './event-stream.js';
 
 export const eventRoutes: readonly Route[] = [{ method: 'GET', pattern: '/events', access: 'viewers', handle: events }];
 
-/** Bytes that may wait for a client that does not read; beyond it the client is cut off, not the memory filled. */
-const backlogMax_bytes = 4 * 1024 * 1024;
 const lineMax_bytes = 1024 * 1024;
 
 /** The engine's events and the cluster's in one stream, one JSON object a line. Those of the engine, which tell of every container, are for admins. */
@@ -30,31 +29,26 @@ async function events(api: Api, context: RequestContext): Promise<void> {
   const ofEngine = caller.role === 'admin' ? await openEngineEvents(api, context) : undefined;
   response.writeHead(ofEngine?.statusCode ?? 200, { 'Content-Type': 'application/json' });
   response.flushHeaders();
-  let sent: ReadonlySet<string> = new Set();
-  const send = (event: ClusterEvent) => {
-    if (!matchesFilters(filters, event) || sent.has(eventKey(event)) || !isVisibleEvent(caller, event)) return;
-    write(response, `${JSON.stringify({ ...event, stack: undefined })}\n`);
+  const stream = new EventStream(response);
+  const lineOf = (event: ClusterEvent) => {
+    if (!hasDockerType(event) || !matchesFilters(filters, event) || !isVisibleEvent(caller, event)) return '';
+    return `${JSON.stringify({ ...event, stack: undefined, changed: undefined, activityID: undefined })}\n`;
   };
-  // Events that occur while the past is read are buffered, and not sent twice.
-  let buffered: ClusterEvent[] | undefined = [];
-  const stop = api.events.subscribe((event) => (buffered ? buffered.push(event) : send(event)));
   try {
-    if (since !== undefined) {
-      const past = await api.events.read(since, until ?? Number.MAX_VALUE);
-      for (const event of past) send(event);
-      sent = new Set(past.map(eventKey));
-    }
-    for (const event of buffered) send(event);
-    buffered = undefined;
+    await api.events.follow(
+      { since, until },
+      context.closed,
+      (past) => stream.writePast(past.map(lineOf).join('')),
+      (event) => stream.write(lineOf(event)),
+    );
     if (ofEngine === undefined) await waitForEnd(api, context, until);
     else
-      await forwardLines(ofEngine, response, (lines) =>
+      await forwardLines(ofEngine, stream, (lines) =>
         withClusterNetworkEvents(lines, api.engines.local.bridges, filters),
       );
   } catch (thrown) {
     if (!response.destroyed) throw thrown; // else the client has gone, and the engine's stream with it
   } finally {
-    stop();
     response.end();
   }
 }
@@ -74,35 +68,25 @@ async function waitForEnd({ clock }: Api, { closed }: RequestContext, until: num
   if (!closed.aborted) await waitAtMost(clock, left_ms, (end) => closed.addEventListener('abort', end));
 }
 
-function eventKey(event: ClusterEvent): string {
-  return `${event.timeNano}/${event.Type}/${event.Actor.ID}/${event.Action}`;
-}
-
 /** Forwards whole lines only, so that the cluster's events are never inserted in the middle of one. */
 async function forwardLines(
   from: AsyncIterable<Buffer>,
-  response: ServerResponse,
+  stream: EventStream,
   change: (lines: Buffer) => Promise<Buffer | string>,
 ): Promise<void> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of from) {
     const text = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
     const end = text.lastIndexOf(0x0a) + 1;
-    if (end > 0) write(response, await change(text.subarray(0, end)));
+    if (end > 0) stream.write(await change(text.subarray(0, end)));
     rest = text.subarray(end);
     if (rest.length > lineMax_bytes) throw new ShoalError('unavailable', 'the engine sent an event without a line end');
   }
-  if (rest.length > 0) write(response, rest);
-}
-
-function write(response: ServerResponse, data: string | Buffer): void {
-  if (response.destroyed || response.writableEnded) return;
-  response.write(data);
-  if (response.writableLength > backlogMax_bytes) response.destroy();
+  if (rest.length > 0) stream.write(rest);
 }
 
 /** A `since` or `until` parameter (Unix seconds with a fraction) in nanoseconds. */
-function timestampParameter(context: RequestContext, name: string): number | undefined {
+export function timestampParameter(context: RequestContext, name: string): number | undefined {
   const text = context.query.get(name) ?? '';
   if (text === '') return undefined;
   if (!/^\d{1,12}(\.\d{1,9})?$/.test(text)) {

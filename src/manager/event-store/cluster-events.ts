@@ -1,21 +1,12 @@
+import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import { stackLabel } from '../../model/service/stack-label.js';
-import type { Service } from '../../model/types.js';
+import type { Activity, Actor, Service } from '../../model/types.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
 import type { Change, Commit } from '../../store/view.js';
 import { isUnderWay, replacesData } from '../volumes/changes.js';
+import { changedFieldsOf } from './changed-fields.js';
 
-/** A swarm-scope event in the shape of the Engine API's `GET /events`. */
-export interface ClusterEvent {
-  Type: 'service' | 'node' | 'secret' | 'config' | 'network' | 'volume';
-  Action: 'create' | 'update' | 'remove' | 'promote' | 'restore';
-  Actor: { ID: string; Attributes: Record<string, string> };
-  scope: 'swarm';
-  /** Seconds since 1970, and the same in nanoseconds. */
-  time: number;
-  timeNano: number;
-  /** Of the object, '' if it has none; decides who may see the event. Events of former versions, and those of nodes, do not have it. */
-  stack?: string;
-}
+export type { ClusterEvent };
 
 const types: Partial<Record<ObjectKind, ClusterEvent['Type']>> = {
   Service: 'service',
@@ -24,6 +15,8 @@ const types: Partial<Record<ObjectKind, ClusterEvent['Type']>> = {
   Config: 'config',
   Network: 'network',
 };
+/** Only users' changes of these are events. */
+const settingTypes: typeof types = { Cluster: 'cluster', AccessToken: 'token', Receiver: 'receiver' };
 
 /**
  * What happened in a commit, as Docker tells it (daemon/cluster/events of moby: the object's name and, of an update, what changed from
@@ -32,47 +25,93 @@ const types: Partial<Record<ObjectKind, ClusterEvent['Type']>> = {
 export function eventsOfCommit(commit: Commit, now_ms: number): ClusterEvent[] {
   const committed_ms = Date.parse(commit.time);
   const at_ms = Number.isNaN(committed_ms) ? now_ms : committed_ms; // an entry that is applied again after a restart keeps its time
-  const actor = commit.actor && { 'actor.kind': commit.actor.Kind, 'actor.name': commit.actor.Name };
-  return commit.changes
-    .flatMap((change) => (is(change, 'VolumeChange') ? recoveryEvents(change) : objectEvents(change)))
-    .map((event) => ({
-      ...event,
-      Actor: { ...event.Actor, Attributes: { ...event.Actor.Attributes, ...actor } },
-      scope: 'swarm',
-      time: Math.floor(at_ms / 1000),
-      timeNano: at_ms * 1e6,
-    }));
+  const events: ClusterEvent[] = [];
+  for (const change of commit.changes) {
+    if (change.kind === 'Task') continue; // nearly all changes
+    for (const content of contentsOf(change, commit.actor !== undefined)) {
+      // The next deployment's transaction may store an outcome, but its author has not caused it.
+      events.push(completeEvent(content, content.Action === 'outcome' ? undefined : commit.actor, at_ms));
+    }
+  }
+  return events;
 }
 
-type EventContent = Pick<ClusterEvent, 'Type' | 'Action' | 'Actor' | 'stack'>;
+export function eventOfActivity(activity: Activity, actor: Actor | undefined, at_ms: number): ClusterEvent {
+  const { ID: activityID, Type, Action, ObjectID: ID, Attributes, Stack: stack } = activity;
+  return completeEvent({ Type, Action, Actor: { ID, Attributes }, stack, activityID } as EventContent, actor, at_ms);
+}
 
-function objectEvents(change: Change): EventContent[] {
-  const Type = types[change.kind];
+type EventContent = Omit<ClusterEvent, 'scope' | 'time' | 'timeNano'>;
+
+function completeEvent(content: EventContent, actor: Actor | undefined, at_ms: number): ClusterEvent {
+  const Attributes = {
+    ...content.Actor.Attributes,
+    ...(actor && { 'actor.kind': actor.Kind, 'actor.name': actor.Name }),
+    ...(actor?.User && { 'actor.user': actor.User }),
+    ...(actor?.Message && { message: actor.Message }),
+    ...(actor?.Commit && { 'git.commit': actor.Commit }),
+  };
+  const Actor = { ID: content.Actor.ID, Attributes };
+  return { ...content, Actor, scope: 'swarm', time: Math.floor(at_ms / 1000), timeNano: at_ms * 1e6 };
+}
+
+function contentsOf(change: Change, isByUser: boolean): EventContent[] {
+  if (is(change, 'VolumeChange')) return volumeEvents(change);
+  return is(change, 'Deployment') ? deploymentEvents(change) : objectEvents(change, isByUser);
+}
+
+function objectEvents(change: Change, isByUser: boolean): EventContent[] {
+  const Type = types[change.kind] ?? (isByUser ? settingTypes[change.kind] : undefined);
   if (Type === undefined) return [];
   const Action = change.before === undefined ? 'create' : change.after === undefined ? 'remove' : 'update';
   const Attributes = attributesOf(change);
   if (Action === 'update' && !isReported(change, Attributes)) return [];
+  const replacesTasks = is(change, 'Service') && change.before?.SpecVersion !== change.after?.SpecVersion;
+  const changed = Action === 'update' && (isByUser || replacesTasks) ? changedFieldsOf(change) : [];
+  const isSetting = change.kind in settingTypes;
+  if (isSetting && Action === 'update' && changed.length === 0) return [];
   return [
     {
       Type,
       Action,
       Actor: { ID: change.id, Attributes },
-      ...(change.kind !== 'Node' && { stack: stackOfChange(change) }),
+      ...(change.kind !== 'Node' && !isSetting && { stack: stackOfChange(change) }),
+      ...(changed.length > 0 && { changed }),
     },
   ];
 }
 
-/** The start and the end of a promotion or a restore, for each volume. Without the error, which may name objects of other stacks. */
-function recoveryEvents({ before, after }: Change<'VolumeChange'>): EventContent[] {
+/** A new entry in a stack's history, and each outcome that is observed for it. */
+function deploymentEvents(change: Change<'Deployment'>): EventContent[] {
+  const { before, after } = change;
+  if (!after?.Author) return [];
+  const stack = stackOfChange(change);
+  const event = (Action: ClusterEvent['Action'], more = {}): EventContent[] => {
+    const Attributes = { name: stack, deployment: String(after.Number), ...more };
+    return [{ Type: 'stack', Action, Actor: { ID: stack, Attributes }, stack }];
+  };
+  if (before === undefined) {
+    if (after.RolledBackTo > 0) return event('rollback', { target: String(after.RolledBackTo) });
+    return event(after.Author.Kind === 'automatic' ? 'image-update' : 'deploy');
+  }
+  const { State: state = 'pending', Message: reason } = after.Outcome ?? {};
+  if (state === 'pending' || state === before.Outcome?.State) return [];
+  return event('outcome', { state, ...(reason && { reason }) });
+}
+
+/** The start and the end of a move, a promotion or a restore, for each volume. Without the error, which may name objects of other stacks. */
+function volumeEvents({ before, after }: Change<'VolumeChange'>): EventContent[] {
   const [was, state] = [before, after].map((one) => one && (isUnderWay(one) ? 'started' : one.Phase));
-  if (after === undefined || !replacesData(after) || state === was) return [];
+  if (after === undefined || state === was) return [];
   const attributes = {
     state: state!,
     'node.id': after.ToNodeID,
-    'data.time': after.StateAt,
-    ...(after.Restore ? { snapshot: after.Restore.SnapshotID } : { copy: after.CopyID }),
+    ...(replacesData(after) && {
+      'data.time': after.StateAt,
+      ...(after.Restore ? { snapshot: after.Restore.SnapshotID } : { copy: after.CopyID }),
+    }),
   };
-  const Action = after.Kind === 'restore' ? 'restore' : 'promote';
+  const Action = after.Kind === 'restore' ? 'restore' : replacesData(after) ? 'promote' : 'move';
   return after.Volumes.map(({ Name: name }) => ({
     Type: 'volume',
     Action,

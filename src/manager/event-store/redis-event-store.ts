@@ -2,7 +2,8 @@ import { setDefaultAutoSelectFamilyAttemptTimeout } from 'node:net';
 import { Redis } from 'ioredis';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
-import type { ClusterEvent } from './cluster-events.js';
+import { type ClusterEvent, isClusterEvent } from '../../model/events/cluster-event.js';
+import { tryParseJSON } from '../../model/text.js';
 import { type EventStore, storedEvents_max } from './event-store.js';
 
 const answerTimeout_ms = 2_000;
@@ -163,16 +164,5 @@ const idOf = ({ index, at }: Entry) => `${index}-${at}`;
 
 /** Ignores entries of the stream that no manager wrote. */
 function parse(text: string | undefined): ClusterEvent[] {
-  try {
-    const event = JSON.parse(text ?? '') as Partial<ClusterEvent> | null;
-    const whole =
-      typeof event?.Type === 'string' &&
-      typeof event.Action === 'string' &&
-      typeof event.Actor?.ID === 'string' &&
-      typeof event.Actor.Attributes === 'object' &&
-      typeof event.timeNano === 'number';
-    return whole ? [event as ClusterEvent] : [];
-  } catch {
-    return [];
-  }
+  return [tryParseJSON(text)].filter(isClusterEvent);
 }

@@ -21,6 +21,7 @@ import type { OutsideAccess } from '../controllers/controller.js';
 import { createControllers } from '../controllers/leader-controllers.js';
 import { ControllerRunner } from '../controllers/runner.js';
 import { Dispatcher, type ManagerAddress } from '../dispatcher/dispatcher.js';
+import { EventHistory } from '../event-store/event-history.js';
 import { ImageDirectory } from '../images/image-directory.js';
 import { ImageOffers } from '../images/image-offers.js';
 import { LostLeader } from '../images/lost-leader.js';
@@ -108,7 +109,12 @@ export class ManagerRuntime {
   readonly #cleanups: (() => void | Promise<void>)[] = [];
   #stateCopy: StateCopy | undefined;
 
-  private constructor(options: ManagerOptions, store: Store, { node, close, supportsLevel }: OpenedRaft) {
+  private constructor(
+    options: ManagerOptions,
+    store: Store,
+    readonly events: EventHistory,
+    { node, close, supportsLevel }: OpenedRaft,
+  ) {
     this.#options = options;
     this.#canChangeMembers = !options.isForcedNewCluster;
     this.#store = store;
@@ -132,8 +138,9 @@ export class ManagerRuntime {
 
   /** Restores the state from disk and joins the Raft group. Throws `internal`, naming the file, when it is damaged. */
   static async start(options: ManagerOptions): Promise<ManagerRuntime> {
-    const store = new Store(options.log.child({ part: 'store' }), options.metrics);
-    const manager = new ManagerRuntime(options, store, await options.openRaft(store));
+    const events = new EventHistory(() => options.clock.now());
+    const store = new Store(options.log.child({ part: 'store' }), options.metrics, events);
+    const manager = new ManagerRuntime(options, store, events, await options.openRaft(store));
     manager.#startServices();
     return manager;
   }

@@ -42,7 +42,8 @@ export async function transact(
 ): Promise<DeployResult> {
   for (const [field, text] of Object.entries({ RequestID, User })) checkShortText(field, text);
   const manager = requireManager(api);
-  const Author = { ...actorOf(context.caller, manager.view, api.backend.local().nodeID), User };
+  const actor = actorOf(context.caller, manager.view, api.backend.local().nodeID);
+  const Author = { ...actor, User: User || actor.User };
   const rehearsal = new Rehearsal(api, context);
   for (let attempt = 1; ; attempt++) {
     const view = await manager.read();
@@ -96,7 +97,7 @@ function fingerprintOf(steps: readonly DeployStep[]): string {
 }
 
 /** Time and actor of a transaction. */
-const envelope_bytes = 1024;
+const envelope_bytes = 4096;
 
 function checkShortText(field: string, text: string): void {
   if (text.length > 128 || /\p{Cc}/u.test(text)) fail(field, 'must be a line of at most 128 characters');

@@ -5,7 +5,7 @@ import type { Deployment } from '../../../model/types.js';
 const names_max = 8;
 const doneWords = { create: 'created', update: 'updated', replace: 'replaced', remove: 'removed' };
 
-export const automaticAuthor = { Kind: 'automatic', Name: 'image update', User: '' };
+export const automaticAuthor = { Kind: 'automatic', Name: 'image update', User: '', Message: '', Commit: '' };
 
 export const isImageUpdate = ({ Author }: Deployment | ApiType<Deployment>): boolean =>
   Author?.Kind === automaticAuthor.Kind;
