@@ -4,6 +4,7 @@ import type { LabelledPorts } from '../../model/service/http-backends.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { RestartPolicy } from '../../model/task/restart-policy.js';
+import { restartTotalOf } from '../../model/task/restart-total.js';
 import type { Node, Service, Task, TaskSpec } from '../../model/types.js';
 import { constraintMatcher } from '../../scheduler/filters.js';
 import type { ReconcileContext } from './context.js';
@@ -16,7 +17,7 @@ import { historyLimitOf, isUpdating, restartPolicyOf, type UpdatePolicy, updateP
 import { restartsOfNewTask } from './restarts/restart-counts.js';
 import { routedPortsOf } from './routed-ports.js';
 import { groupBySlot, mayStillRun, Slot } from './slots/slot.js';
-import { isOlder } from './slots/task-state.js';
+import { isOlder, isTaskEnded } from './slots/task-state.js';
 import { canariesAwaitedBy } from './updates/canary-slots.js';
 import { ExpectedPorts } from './updates/expected-ports.js';
 import { SpecMatch } from './updates/spec-match.js';
@@ -200,6 +201,8 @@ export class ServiceReconciler {
       IsTrial: this.isTrial,
       ...((canaries && this.#httpPortsOfVersion(SpecVersion)) ?? newHttpPorts(this.httpPorts)),
     };
+    const restartTotal = this.#restartTotalAfter(options.replaces ?? slot.newest, options.replaces !== undefined);
+    if (restartTotal > 0) task.RestartTotal = restartTotal;
     const readiness = this.expectedPorts.ofNewTask(task, slot);
     if (readiness !== undefined) task.Readiness = readiness;
     slot.live.push(task);
@@ -212,6 +215,13 @@ export class ServiceReconciler {
           : undefined,
     });
     return task;
+  }
+
+  /** An update, or another run of a job, starts at zero. A task that is moved has not ended, and only passes its count on. */
+  #restartTotalAfter(previous: Task | undefined, isReplaced: boolean): number {
+    if (previous === undefined || previous.JobIteration?.Index !== this.jobIteration) return 0;
+    const total = restartTotalOf(previous) + Number(isReplaced && isTaskEnded(previous));
+    return total > 0 && this.specMatch.isUpToDate(previous) ? total : 0;
   }
 
   /** Gives the slot's live tasks the ports of the service's HTTP routes. */
