@@ -35,6 +35,8 @@ const retry_ms = 60_000;
 
 /** Finds out whether the disks of the engine and of the state directory are full, or nearly, or read-only. */
 export class DiskWatch {
+  /** At the last look; undefined if it cannot be seen. */
+  engineDisk: DiskUsage | undefined;
   #shortages: DiskShortage[] = [];
   #looking: Promise<void> = Promise.resolve();
   #unfinishedLooks = 0;
@@ -112,8 +114,10 @@ export class DiskWatch {
   async #measure(Use: string, Directory: string, isSuspected: boolean): Promise<DiskShortage[]> {
     const { statfs, isReadOnly, reserve } = this.options;
     const usage = Directory === '' ? undefined : await statfs(Directory).catch(messageOf);
-    if (Use === 'engine')
+    if (Use === 'engine') {
       this.options.limitations?.set('disk-not-monitored', typeof usage === 'string' ? usage : undefined);
+      this.engineDisk = typeof usage === 'object' ? usage : undefined;
+    }
     if (typeof usage !== 'object' || reserve.bytes === 0 || reserve.share === 0) return [];
     const lacked = (Lacks: string) => this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
     if (await isReadOnly?.(Directory, isSuspected || lacked('read-only')).catch(() => false))

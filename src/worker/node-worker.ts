@@ -187,6 +187,10 @@ export class NodeWorker {
     return this.#dataPlaneSync.revision > 0;
   }
 
+  get engineDisk() {
+    return this.#disks?.engineDisk;
+  }
+
   localStatus(): LocalStatus {
     return localStatus(this.#agent, this.#outage, this.#managers, this.#options.peers?.statuses ?? []);
   }

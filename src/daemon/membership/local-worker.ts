@@ -244,7 +244,8 @@ export function startLocalWorker(
       ...runtimeOf(parts, 'images'),
     });
   const traffic = new NodeTraffic([userSpace, httpEntrance ?? [], kernel?.traffic ?? []].flat(), clock);
-  clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic }));
+  const engineDisk = () => worker.engineDisk;
+  clusterPort.addService(serviceDefinition('NodeUsage'), nodeUsageHandlers({ ...parts, traffic, engineDisk }));
   if (images !== undefined) clusterPort.addService(serviceDefinition('ImageSource'), images.handlers());
   for (const feature of parts.startedFeatures ?? []) feature.serve?.(clusterPort, { dialer: credentials, local });
   const worker = new NodeWorker({

@@ -21,6 +21,7 @@ export function parseDiskReserve(text: string): DiskReserve {
 export interface DiskUsage {
   bsize: number;
   blocks: number;
+  bfree?: number;
   bavail: number;
   files: number;
   ffree: number;

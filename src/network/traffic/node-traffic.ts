@@ -1,6 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
-import type { LoadReport, LoadRequest, TaskTraffic } from '../../model/types.js';
+import { ServiceTotals, type TrafficCounts } from '../../model/metrics/service-totals.js';
+import type { LoadReport, LoadRequest, TaskTraffic, TrafficTotals } from '../../model/types.js';
 
 /** What a balancer has seen since it was last asked. */
 export interface RecentTraffic {
@@ -8,6 +9,8 @@ export interface RecentTraffic {
   tasks: TaskTraffic[];
   /** Services for which a client found no task. */
   awaited: string[];
+  /** Of an HTTP proxy: its responses by service. They cover the requests in `tasks`, where every retry counts too. */
+  responses?: ReadonlyMap<string, TrafficCounts>;
 }
 
 export interface TrafficSource {
@@ -23,12 +26,19 @@ export class NodeTraffic {
   /** By task; the sources are added one by one, so that nothing is lost when one of them fails. */
   private readonly totals = new Map<string, TaskTraffic>();
   private readonly awaitedAt_ms = new Map<string, number>();
+  /** Services, and tasks, since the last `read`: `readTotals` must not take them away from it. */
+  private readonly unread = { awaited: new Set<string>(), connectionsOnly: new Set<string>() };
+  private readonly services = new ServiceTotals();
+  private readonly startedAt_ms: number;
   private readonly readings = new SerialQueue();
+  private readingTotals: Promise<TrafficTotals> | undefined;
 
   constructor(
     private readonly sources: readonly TrafficSource[],
     private readonly clock: Clock,
-  ) {}
+  ) {
+    this.startedAt_ms = clock.now();
+  }
 
   /** Throws what a source throws: no report is better than one that shows no traffic. */
   read({
@@ -37,22 +47,40 @@ export class NodeTraffic {
   }: Omit<LoadRequest, 'Containers'>): Promise<Pick<LoadReport, 'Tasks' | 'AwaitedServiceIDs'>> {
     return this.readings.run(async () => {
       await this.collect(new Set(OpenConnectionsOf));
+      const { awaitedAt_ms, unread } = this;
+      const now_ms = this.clock.monotonic();
+      for (const id of unread.awaited) awaitedAt_ms.set(id, now_ms);
+      for (const [id, at_ms] of awaitedAt_ms) if (now_ms - at_ms > waiting_ms) awaitedAt_ms.delete(id);
+      unread.awaited.clear();
+      unread.connectionsOnly.clear();
       const wanted = new Set(ServiceIDs);
       return {
         Tasks: [...this.totals.values()].filter(({ ServiceID }) => wanted.has(ServiceID)),
-        AwaitedServiceIDs: ServiceIDs.filter((id) => this.awaitedAt_ms.has(id)),
+        AwaitedServiceIDs: ServiceIDs.filter((id) => awaitedAt_ms.has(id)),
       };
     });
   }
 
+  /** Throws like `read`. Concurrent calls share one reading. */
+  readTotals(): Promise<TrafficTotals> {
+    this.readingTotals ??= this.readings
+      .run(() => this.collect(new Set()))
+      .then(() => ({ Since: this.startedAt_ms, Services: this.services.list() }))
+      .finally(() => {
+        this.readingTotals = undefined;
+      });
+    return this.readingTotals;
+  }
+
   private async collect(openConnectionsOf: ReadonlySet<string>): Promise<void> {
-    const { totals, awaitedAt_ms } = this;
+    const { totals, services, unread } = this;
     const now_ms = this.clock.monotonic();
     const inRotation = new Set<string>();
-    const connectionsOnly = new Set<string>();
+    const { connectionsOnly } = unread;
     for (const source of this.sources) {
-      const { tasks, awaited } = await source.takeTraffic(openConnectionsOf);
-      for (const id of awaited) awaitedAt_ms.set(id, now_ms);
+      const { tasks, awaited, responses } = await source.takeTraffic(openConnectionsOf);
+      for (const id of awaited) unread.awaited.add(id);
+      for (const [id, counts] of responses ?? tasks.map(countsOfTask)) services.add(id, counts, now_ms);
       for (const { IsConnectionsOnly, ...recent } of tasks) {
         if (IsConnectionsOnly && recent.Requests + recent.OpenConnections > 0) connectionsOnly.add(recent.TaskID);
         const { Requests = 0, Failed = 0, OpenConnections = 0 } = totals.get(recent.TaskID) ?? {};
@@ -67,6 +95,13 @@ export class NodeTraffic {
       }
     }
     for (const id of totals.keys()) if (!inRotation.has(id)) totals.delete(id);
-    for (const [id, at_ms] of awaitedAt_ms) if (now_ms - at_ms > waiting_ms) awaitedAt_ms.delete(id);
+    for (const id of connectionsOnly) if (!inRotation.has(id)) connectionsOnly.delete(id);
+    services.removeIdle(now_ms);
   }
+}
+
+/** A number of connections says nothing about the number of requests. */
+function countsOfTask(task: TaskTraffic): [string, Partial<TrafficCounts>] {
+  const { ServiceID, Requests, Failed, OpenConnections, IsConnectionsOnly } = task;
+  return [ServiceID, IsConnectionsOnly ? { Uncounted: Requests + OpenConnections } : { Requests, Errors: Failed }];
 }

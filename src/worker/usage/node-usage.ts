@@ -1,13 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '../../model/async/clock.js';
+import { waitAtMost } from '../../model/async/pause.js';
+import type { DiskUsage } from '../../model/node/disks.js';
 import type {
   ContainerUsage,
+  EngineDisk,
   LoadReport,
   LoadRequest,
   NodeUsageReport,
   NodeUsageReportInit,
   NodeUsageRequest,
+  TrafficTotals,
   UsageContainer,
 } from '../../model/types.js';
 import type { NodeTraffic } from '../../network/traffic/node-traffic.js';
@@ -36,16 +40,31 @@ export function readNodeUsage(proc = '/proc'): Omit<NodeUsageReport, 'Containers
 }
 
 const containers_max = 1_000;
+/** A proxy that hangs must not hide the rest of the report, for which managers wait twice as long. */
+const trafficTimeout_ms = 2_000;
 
 export interface NodeUsageOptions {
   traffic: NodeTraffic;
+  engineDisk: () => DiskUsage | undefined;
   /** For containers whose control groups this process does not see, as when it runs in a container itself. */
   usageFromEngine?: ((containerID: string) => Promise<TaskUsage | undefined>) | undefined;
   clock: Clock;
 }
 
+/** As `df` counts. File systems without a fixed size report no blocks. */
+function toEngineDisk(usage: DiskUsage | undefined): EngineDisk | undefined {
+  if (!usage?.blocks) return undefined;
+  const { bsize, blocks, bavail, bfree = bavail } = usage;
+  return { UsedBytes: (blocks - bfree) * bsize, TotalBytes: (blocks - bfree + bavail) * bsize };
+}
+
 /** Answers managers how busy this node is, and the containers and services that they name. */
-export function nodeUsageHandlers({ traffic, usageFromEngine = async () => undefined, clock }: NodeUsageOptions) {
+export function nodeUsageHandlers({
+  traffic,
+  engineDisk,
+  usageFromEngine = async () => undefined,
+  clock,
+}: NodeUsageOptions) {
   const readOne = async (container: UsageContainer): Promise<ContainerUsage[]> => {
     const usage = await usageOfContainer(container, usageFromEngine);
     return usage ? [{ ID: container.ID, CPUSeconds: usage.cpu_seconds, MemoryBytes: usage.memory_bytes }] : [];
@@ -54,11 +73,21 @@ export function nodeUsageHandlers({ traffic, usageFromEngine = async () => undef
     const requested = containers.slice(0, containers_max).filter(({ ID, PID }) => ID !== '' && PID > 0);
     return (await Promise.all(requested.map(readOne))).flat();
   };
+  const readTraffic = async () => {
+    let totals: TrafficTotals | undefined;
+    await waitAtMost(clock, trafficTimeout_ms, async (end) => {
+      totals = await traffic.readTotals().catch(() => undefined);
+      end();
+    });
+    return totals;
+  };
   return {
-    Read: unaryHandler<NodeUsageRequest, NodeUsageReportInit>(async ({ Containers }) => ({
-      Containers: await read(Containers),
-      ...readNodeUsage(),
-    })),
+    Read: unaryHandler<NodeUsageRequest, NodeUsageReportInit>(async (request) => {
+      const Traffic = await readTraffic(); // first, so that CPU times are read right before the clock
+      const Containers = await read(request.Containers);
+      const Disk = toEngineDisk(engineDisk());
+      return { Containers, ...readNodeUsage(), ...(Traffic && { Traffic }), ...(Disk && { Disk }) };
+    }),
     ReadLoad: unaryHandler<LoadRequest, LoadReport>(async (request) => ({
       Containers: await read(request.Containers),
       Time: clock.monotonic() / 1000,

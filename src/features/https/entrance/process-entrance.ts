@@ -186,7 +186,9 @@ export class ProcessEntrance implements HostEntrance {
   }
 
   #countHosts(hosts: readonly HostTraffic[]): void {
-    this.#hostMetrics.add(hosts, (this.#desired?.http ?? turnedOff).routes);
+    const { routes } = this.#desired?.http ?? turnedOff;
+    this.#hostMetrics.add(hosts, routes);
+    this.#traffic.addResponses(hosts, routes);
   }
 
   /** Resolves with whether all proxies that still run have responded. */

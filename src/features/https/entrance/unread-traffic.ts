@@ -1,10 +1,14 @@
-import type { TaskTraffic } from '../../../model/types.js';
+import { getOrAdd } from '../../../model/collections.js';
+import { addTraffic, noTraffic, type TrafficCounts } from '../../../model/metrics/service-totals.js';
+import type { HttpRoute, TaskTraffic } from '../../../model/types.js';
 import type { RecentTraffic } from '../../../network/traffic/node-traffic.js';
+import type { HostTraffic } from '../proxy/configuration.js';
 
 /** Keeps what the processes have counted until the managers ask: metrics ask the processes too, and one that ends reports unasked. */
 export class UnreadTraffic {
   readonly #tasks = new Map<string, TaskTraffic>();
   readonly #awaited = new Set<string>();
+  readonly #responses = new Map<string, TrafficCounts>();
 
   /** Before all processes are asked: requests in progress are a level, not a sum over time. Forgets tasks that are no longer counted. */
   beginReading(isCounted: (taskID: string) => boolean): void {
@@ -25,8 +29,24 @@ export class UnreadTraffic {
     }
   }
 
+  /** Only services that have one of the `routes` are counted, whatever a process reports. */
+  addResponses(hosts: readonly HostTraffic[], routes: ReadonlyMap<string, HttpRoute>): void {
+    const routed = new Set([...routes.values()].map(({ ServiceID }) => ServiceID));
+    for (const { serviceID, answers, duration_s } of hosts) {
+      if (!routed.has(serviceID)) continue;
+      const Requests = answers.reduce((sum, count) => sum + count, 0);
+      const counts = { Requests, Errors: answers[4] ?? 0, TimedRequests: Requests, LatencySeconds: duration_s };
+      addTraffic(getOrAdd(this.#responses, serviceID, noTraffic), counts);
+    }
+  }
+
   take(): RecentTraffic {
-    const traffic = { tasks: [...this.#tasks.values()], awaited: [...this.#awaited] };
+    const traffic = {
+      tasks: [...this.#tasks.values()],
+      awaited: [...this.#awaited],
+      responses: new Map(this.#responses),
+    };
+    this.#responses.clear();
     this.#tasks.clear();
     this.#awaited.clear();
     return traffic;
