@@ -25,6 +25,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   takeover: () => import('./takeover.js'),
   updates: () => import('./updates.js'),
   upgrade: () => import('./upgrade.js'),
+  'usage-history': () => import('./usage-history.js'),
 };
 
 process.env.SHOAL_ACME_DIRECTORY = 'off'; // for daemons outside a lab

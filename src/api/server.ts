@@ -92,6 +92,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
   backend.onManagerChange(() => {
     api.events.attachTo(backend.manager());
     api.replicas.attachTo(backend.manager());
+    for (const route of routes) route.attachTo?.(backend.manager(), api);
   });
   const router = new Router(routes);
   const servers: http.Server[] = [];
@@ -143,6 +144,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
     async close() {
       api.events.attachTo(undefined);
       api.replicas.attachTo(undefined);
+      for (const route of routes) route.attachTo?.(undefined, api);
       api.engines.close();
       api.registries.close();
       await Promise.all(

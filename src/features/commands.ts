@@ -9,6 +9,7 @@ export { notifyCommands } from './notifications/commands.js';
 export { scheduleCommands } from './schedules/commands.js';
 export { stackCommands } from './stacks/commands.js';
 export { execCommands } from './task-access/commands.js';
+export { usageCommands } from './usage/commands.js';
 export { backupCommands } from './volume-data/backups/commands.js';
 export { drainCommands, volumeDataCommands } from './volume-data/commands.js';
 export { recoveryCommands } from './volume-data/recovery/commands.js';

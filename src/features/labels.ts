@@ -14,6 +14,7 @@ export { migrationLabels } from './migration/labels.js';
 export { notifyLabels } from './notifications/labels.js';
 export { rebalancingLabels } from './rebalancing/labels.js';
 export { deploymentLabels } from './stacks/labels.js';
+export { usageLabels } from './usage/labels.js';
 export { clusterBackupLabels } from './volume-data/backups/cluster-labels.js';
 export { backupLabels as volumeBackupLabels } from './volume-data/backups/labels.js';
 export { verificationLabels as volumeVerificationLabels } from './volume-data/backups/verification/labels.js';

@@ -9,6 +9,7 @@ export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { execRoutes } from './task-access/routes.js';
+export { usageRoutes } from './usage/routes.js';
 export { volumeBackupRoutes } from './volume-data/backups/routes.js';
 export { backupCheckRoutes } from './volume-data/backups/verification/routes.js';
 export { recoveryRoutes } from './volume-data/recovery/routes.js';

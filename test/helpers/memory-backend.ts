@@ -16,7 +16,7 @@ import { updateSwarm } from '../../src/manager/ca/update-swarm.js';
 import { EventHistory } from '../../src/manager/event-store/event-history.js';
 import type { NodeUsageSource } from '../../src/manager/usage/node-usage-client.js';
 import { UsageMonitor } from '../../src/manager/usage/usage-monitor.js';
-import { systemClock } from '../../src/model/async/clock.js';
+import { type Clock, systemClock } from '../../src/model/async/clock.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { ShoalError } from '../../src/model/errors.js';
 import { newestLevel } from '../../src/model/feature-level.js';
@@ -189,6 +189,9 @@ export class MemoryBackend implements Backend {
     throw new ShoalError('unavailable', 'the node is not there');
   };
 
+  /** Set before `initCluster`, it turns on the polls for the usage history. */
+  usageClock: Clock | undefined;
+
   private usageMonitor: UsageMonitor | undefined;
 
   private readonly asManager: ManagerBackend = {
@@ -209,11 +212,12 @@ export class MemoryBackend implements Backend {
       connectEngineOf: (node: Node) => this.connect(node.ID === localNodeID ? '' : node.ID),
       endpointOf: (node: Node) => this.endpointOf(node),
       watchUsage: (watcher) => {
+        if (watcher.schedule && !this.usageClock) return () => {};
         const log = createLogger({ silent: true });
         this.usageMonitor ??= new UsageMonitor({
           view: this.view,
           connect: ({ ID }) => this.usage(ID),
-          clock: systemClock,
+          clock: this.usageClock ?? systemClock,
           log,
         });
         return this.usageMonitor.watch(watcher);

@@ -1,11 +1,13 @@
+import type { UsageRound } from '../../manager/usage/usage-monitor.js';
 import { getOrAdd } from '../../model/collections.js';
+import type { Task } from '../../model/types.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { waitForDrain } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { EventLog } from '../system/event-log.js';
 import { ClusterFeed } from './cluster-feed.js';
-import type { LoadUpdate } from './live-data.js';
+import type { LoadRow, LoadUpdate } from './live-data.js';
 
 export const liveRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/live', access: 'viewers', handle: live },
@@ -54,9 +56,13 @@ async function load(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const [node, service] = [query.get('node'), query.get('service')];
   startStream(context);
+  const wants = (task: Task | undefined) =>
+    task?.Status?.State === 'running' &&
+    (task.NodeID === node || (task.ServiceID !== '' && task.ServiceID === service));
   const stop = manager.nodes.watchUsage({
-    wants: ({ NodeID, ServiceID }) => NodeID === node || (ServiceID !== '' && ServiceID === service),
-    send(update: LoadUpdate) {
+    wants,
+    send(round) {
+      const update = toLoadUpdate(round, (id) => wants(manager.view.get('Task', id)));
       if (api.backend.manager() !== manager) response.end();
       else if (response.writableNeedDrain)
         return; // the next one makes up for it
@@ -64,4 +70,17 @@ async function load(api: Api, context: RequestContext): Promise<void> {
     },
   });
   closed.addEventListener('abort', stop);
+}
+
+function toLoadUpdate(round: UsageRound, isShown: (taskID: string) => boolean): LoadUpdate {
+  const update: Record<keyof LoadUpdate, Record<string, LoadRow>> = { nodes: {}, tasks: {} };
+  const add = (kind: keyof LoadUpdate, id: string, cpus?: number, memory_bytes?: number) => {
+    if (cpus === undefined || memory_bytes === undefined) return;
+    update[kind][id] = { cpus: Math.round(cpus * 100) / 100, memory_bytes };
+  };
+  for (const [nodeID, { cpus, report, tasks }] of round.nodes) {
+    add('nodes', nodeID, cpus, report?.MemoryBytes);
+    for (const [id, task] of tasks) if (isShown(id)) add('tasks', id, task.cpus, task.memory_bytes);
+  }
+  return update;
 }

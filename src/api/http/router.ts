@@ -1,6 +1,7 @@
 import { ShoalError } from '../../model/errors.js';
 import type { RouteAccess } from '../access/permissions.js';
-import type { Handler } from './request-context.js';
+import type { ManagerBackend } from '../backend.js';
+import type { Api, Handler } from './request-context.js';
 import { decodeSegments } from './request-path.js';
 
 /** One endpoint. `pattern` is a path in which `{name}` stands for one segment. */
@@ -11,6 +12,8 @@ export interface Route {
   handle: Handler;
   /** Supports `?dryRun=true`: see dry-run.ts. */
   supportsDryRun?: true;
+  /** For work between requests. Called when this node becomes a manager, and with undefined when that ends or the server closes. */
+  attachTo?(manager: ManagerBackend | undefined, api: Api): void;
 }
 
 export interface RouteMatch extends Route {

@@ -16,11 +16,12 @@ export class NodePolls<Source extends { close(): void }> {
   /** Closes the connections to all other nodes. */
   keepOnly(nodes: readonly Node[]): void {
     const kept = new Set(nodes.map(({ ID }) => ID));
-    for (const [id, { source }] of this.nodes) {
-      if (kept.has(id)) continue;
-      source?.close();
-      this.nodes.delete(id);
-    }
+    for (const id of this.nodes.keys()) if (!kept.has(id)) this.disconnect(id);
+  }
+
+  disconnect(nodeID: string): void {
+    this.nodes.get(nodeID)?.source?.close();
+    this.nodes.delete(nodeID);
   }
 
   /** Leaves out a node that is still being asked, so one that is slow delays no other that is connected. Resolves with false if `call` fails. */

@@ -1,21 +1,52 @@
-import { Limiter } from '../../model/async/limiter.js';
+import { pause, waitAtMost } from '../../model/async/pause.js';
+import { messageOf } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
-import type { ContainerUsage, Node, NodeUsageReport, Task } from '../../model/types.js';
+import type { Node, NodeUsageReport, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { containerOf, NodePolls, usageByTask } from './node-polls.js';
+import { containerOf, NodePolls } from './node-polls.js';
+import { type NodeReading, toNodeReading, usesResources } from './node-reading.js';
 import type { NodeUsageSource } from './node-usage-client.js';
-import type { ResourceUse } from './service-load.js';
 
-const interval_ms = 5_000;
-/** Each has a connection while it is watched. */
-const nodes_max = 200;
-const requests_max = 16;
+/** How often and how fast nodes are polled. */
+export interface PollSchedule {
+  /** Before the first round. */
+  delay_ms: number;
+  /** From the start of one round to that of the next. */
+  interval_ms(): number;
+  /** Spreads a round over time. */
+  perNode_ms: number;
+  /** Further nodes are not polled. */
+  nodes_max: number;
+  /** Further connections are closed after each poll. */
+  connections_max: number;
+}
+
+export const liveSchedule: PollSchedule = {
+  delay_ms: 0,
+  interval_ms: () => 5_000,
+  perNode_ms: 2,
+  nodes_max: 200,
+  connections_max: 200,
+};
+
+/** A rate takes two rounds. For a new watcher they are this far apart. */
+const warmUp_ms = 1_000;
+const batchSize = 16;
+
+export interface UsageRound {
+  /** The starts of the round before and of this one, in wall time. */
+  from_ms: number;
+  to_ms: number;
+  /** By ID, all nodes. It has the tasks and traffic of all stacks: show only what the caller's view has. */
+  nodes: ReadonlyMap<string, NodeReading>;
+}
 
 export interface UsageWatcher {
+  /** Default: `liveSchedule`. */
+  schedule?: PollSchedule;
   /** Which tasks it wants besides the nodes. */
   wants(task: Task): boolean;
-  /** Gets both by id. What a node does not report is missing. */
-  send(usage: Record<'nodes' | 'tasks', Record<string, ResourceUse>>): void;
+  send(round: UsageRound): void;
 }
 
 export interface UsageMonitorOptions extends Pick<Runtime, 'clock' | 'log'> {
@@ -23,87 +54,108 @@ export interface UsageMonitorOptions extends Pick<Runtime, 'clock' | 'log'> {
   connect: (node: Node) => NodeUsageSource;
 }
 
-interface NodeReading {
-  /** Processor time counts from it. */
-  report: NodeUsageReport;
-  /** Known from the second report on. */
-  use?: { node: ResourceUse; tasks: Map<string, ResourceUse> };
-}
-
-/** How busy nodes and tasks are, read every few seconds while somebody watches, once for all who do. */
+/** Polls how busy nodes and tasks are while somebody watches, once for all watchers with the same schedule. */
 export class UsageMonitor {
-  private readonly watchers = new Set<UsageWatcher>();
-  private readonly polls: NodePolls<NodeUsageSource>;
-  private readonly readings = new Map<string, NodeReading>();
-  /** Counts the rounds that were begun: only the latest one is followed by others. */
-  private round = 0;
-  private cancelNext = () => {};
+  private readonly loops = new Map<PollSchedule, PollLoop>();
 
-  constructor(private readonly options: UsageMonitorOptions) {
-    this.polls = new NodePolls(options);
-  }
+  constructor(private readonly options: UsageMonitorOptions) {}
 
   /** The result stops it. */
   watch(watcher: UsageWatcher): () => void {
-    this.watchers.add(watcher);
-    // Two reports make a load, so the first watcher would have to wait.
-    this.cancelNext();
-    void this.readAll(this.watchers.size === 1 ? 1_000 : interval_ms);
+    const { schedule = liveSchedule } = watcher;
+    const loop = this.loops.get(schedule) ?? new PollLoop(this.options, schedule);
+    this.loops.set(schedule, loop);
+    loop.watchers.set(watcher, 0);
+    loop.wake();
     return () => {
-      this.watchers.delete(watcher);
-      if (this.watchers.size > 0) return;
-      this.cancelNext();
-      this.polls.keepOnly([]);
-      this.readings.clear();
+      if (!loop.watchers.delete(watcher) || loop.watchers.size > 0) return;
+      loop.stop();
+      this.loops.delete(schedule);
     };
-  }
-
-  private async readAll(next_ms = interval_ms): Promise<void> {
-    const round = ++this.round;
-    const { view, clock } = this.options;
-    const ready = [...view.list('Node')].filter(({ Status }) => Status?.State === 'ready').slice(0, nodes_max);
-    this.polls.keepOnly(ready);
-    const limiter = new Limiter(requests_max);
-    await Promise.all(ready.map((node) => limiter.run(() => this.readNode(node))));
-    if (this.watchers.size === 0) return this.readings.clear();
-    if (round === this.round) this.cancelNext = clock.after(next_ms, () => void this.readAll());
-    const known = ready.flatMap(({ ID }) => {
-      const use = this.readings.get(ID)?.use;
-      return use === undefined ? [] : [{ ID, ...use }];
-    });
-    if (known.length === 0) return;
-    const nodes = Object.fromEntries(known.map(({ ID, node }) => [ID, node]));
-    const tasks = known.flatMap((use) => [...use.tasks]);
-    for (const { wants, send } of this.watchers) {
-      const wanted = tasks.filter(([id]) => {
-        const task = view.get('Task', id);
-        return task !== undefined && wants(task);
-      });
-      send({ nodes, tasks: Object.fromEntries(wanted) });
-    }
-  }
-
-  private async readNode(node: Node): Promise<void> {
-    if (this.watchers.size === 0) return;
-    const tasks = [...this.options.view.tasksOfNode(node.ID)].filter(
-      (task) => task.Status?.State === 'running' && [...this.watchers].some(({ wants }) => wants(task)),
-    );
-    const hasAnswered = await this.polls.ask(node, async (source) => {
-      const report = await source.read({ Containers: tasks.map(containerOf) });
-      this.readings.set(node.ID, readingOf(report, this.readings.get(node.ID)?.report, tasks));
-    });
-    if (!hasAnswered) this.readings.delete(node.ID);
   }
 }
 
-function readingOf(report: NodeUsageReport, before: NodeUsageReport | undefined, tasks: readonly Task[]): NodeReading {
-  if (before === undefined || report.Time <= before.Time) return { report };
-  const useOf = (now: Omit<ContainerUsage, 'ID'>, then: Omit<ContainerUsage, 'ID'>): ResourceUse => {
-    const cpus = Math.max(0, now.CPUSeconds - then.CPUSeconds) / (report.Time - before.Time);
-    return { cpus: Math.round(cpus * 100) / 100, memory_bytes: now.MemoryBytes };
-  };
-  const previous = usageByTask(tasks, before.Containers);
-  const measured = [...usageByTask(tasks, report.Containers)].filter(([id]) => previous.has(id));
-  const ofTasks = new Map(measured.map(([id, usage]) => [id, useOf(usage, previous.get(id)!)]));
-  return { report, use: { node: useOf(report, before), tasks: ofTasks } };
+class PollLoop {
+  /** With the number of rounds that each has had. */
+  readonly watchers = new Map<UsageWatcher, number>();
+  wake = () => {};
+  private readonly stopping = new AbortController();
+  private readonly polls: NodePolls<NodeUsageSource>;
+  private last: UsageRound | undefined;
+  private readonly failedNodeIDs = new Set<string>();
+
+  constructor(
+    private readonly options: UsageMonitorOptions,
+    private readonly schedule: PollSchedule,
+  ) {
+    this.polls = new NodePolls(options);
+    void this.run();
+  }
+
+  stop(): void {
+    this.stopping.abort();
+    this.wake();
+    this.polls.keepOnly([]);
+  }
+
+  private async run(): Promise<void> {
+    const { clock, log } = this.options;
+    const { signal } = this.stopping;
+    await pause(clock, this.schedule.delay_ms, signal);
+    while (!signal.aborted) {
+      const next_ms = clock.monotonic() + this.schedule.interval_ms();
+      await this.pollAll().catch((error) => log.error('could not collect usage', { reason: messageOf(error) }));
+      await pause(clock, warmUp_ms, signal);
+      if (signal.aborted || [...this.watchers.values()].some((rounds) => rounds < 2)) continue;
+      await waitAtMost(clock, Math.max(0, next_ms - clock.monotonic()), (end) => {
+        this.wake = end;
+      });
+    }
+  }
+
+  private async pollAll(): Promise<void> {
+    const { view, clock } = this.options;
+    const { nodes_max, connections_max, perNode_ms } = this.schedule;
+    const { signal } = this.stopping;
+    const watchers = new Map(this.watchers);
+    const wants = (task: Task) => [...watchers.keys()].some((watcher) => watcher.wants(task));
+    const to_ms = clock.now();
+    const all = [...view.list('Node')];
+    const up = all.filter(({ Status }) => Status?.State !== 'down').slice(0, nodes_max);
+    // A new watcher waits for a silent node once, not twice.
+    const isWarmUp = [...watchers.values()].includes(1);
+    const polled = up.filter(({ ID }) => !(isWarmUp && this.failedNodeIDs.has(ID)));
+    this.failedNodeIDs.clear();
+    this.polls.keepOnly(polled);
+    const nodes = new Map<string, NodeReading>();
+    const read = async (node: Node, request?: (tasks: Task[]) => Promise<NodeUsageReport | undefined>) => {
+      const time = { at_ms: clock.now(), index: view.index };
+      const tasks = [...view.tasksOfNode(node.ID)].filter(wants);
+      nodes.set(node.ID, toNodeReading(time, tasks, await request?.(tasks), this.last?.nodes.get(node.ID)));
+    };
+    const reads: Promise<void>[] = [];
+    for (const [at, node] of polled.entries()) {
+      if (at > 0 && at % batchSize === 0) await pause(clock, batchSize * perNode_ms, signal);
+      if (signal.aborted) return;
+      reads.push(read(node, (tasks) => this.requestReport(node, tasks, at < connections_max)));
+    }
+    await Promise.all(reads);
+    for (const node of all) if (!nodes.has(node.ID)) await read(node);
+    this.last = { from_ms: this.last?.to_ms ?? to_ms, to_ms, nodes };
+    for (const [watcher, rounds] of watchers) {
+      if (!this.watchers.has(watcher)) continue;
+      this.watchers.set(watcher, rounds + 1);
+      if (rounds > 0) watcher.send(this.last);
+    }
+  }
+
+  private async requestReport(node: Node, tasks: readonly Task[], staysConnected: boolean) {
+    let report: NodeUsageReport | undefined;
+    await this.polls.ask(node, async (source) => {
+      report = await source.read({ Containers: tasks.filter(usesResources).map(containerOf) });
+    });
+    if (report === undefined) this.failedNodeIDs.add(node.ID);
+    if (!staysConnected) this.polls.disconnect(node.ID);
+    return report;
+  }
 }

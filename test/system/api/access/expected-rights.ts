@@ -9,6 +9,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /info, GET /version, GET /events, GET /nodes, GET /nodes/{id}, GET /services, GET /services/{id}, GET /services/{id}/logs,
     GET /shoal/services/{id}/replicas, GET /shoal/stacks/{name}/compose, GET /tasks, GET /tasks/{id}, GET /tasks/{id}/logs, GET /secrets,
     GET /secrets/{id}, GET /configs, GET /configs/{id}, GET /networks, GET /networks/{id}, GET /shoal/volumes, GET /shoal/volumes/{id},
+    GET /shoal/usage, GET /shoal/services/{id}/usage, GET /shoal/nodes/{id}/usage,
     GET /shoal/live, GET /shoal/live/load, GET /shoal/volume-moves, GET /shoal/volume-moves/{id}, GET /shoal/volume-copies,
     GET /shoal/volume-backups, GET /shoal/volume-backups/{id}, GET /shoal/http-routes, GET /shoal/certificates, GET /shoal/certificate-authority`,
   viewersOfAll: `

@@ -1,0 +1,9 @@
+import { type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
+
+export const usageCommands: FeatureCommands = {
+  commands: [
+    shoalEntry('top', 'Show CPU, memory, restarts, requests and errors by service, node or task', () =>
+      import('./top/top-command.js').then((m) => m.topCommand),
+    ),
+  ],
+};
