@@ -6,6 +6,7 @@ export { certificateCommands, routeCommands } from './https/commands.js';
 export { imageUpdateCommands } from './image-updates/commands.js';
 export { migrationCommands } from './migration/commands.js';
 export { notifyCommands } from './notifications/commands.js';
+export { oneOffCommands } from './one-off/commands.js';
 export { scheduleCommands } from './schedules/commands.js';
 export { stackCommands } from './stacks/commands.js';
 export { execCommands } from './task-access/commands.js';

@@ -12,6 +12,7 @@ export { createImageFallbackController } from './image-updates/lookups/controlle
 export { createLeaseController } from './leases/controller.js';
 export { createNotificationController } from './notifications/controller.js';
 export { createReceiverTestController } from './notifications/test-controller.js';
+export { createOneOffController } from './one-off/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';

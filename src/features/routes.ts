@@ -7,6 +7,7 @@ export { httpsRoutes } from './https/routes.js';
 export { imageUpdateRoutes } from './image-updates/routes.js';
 export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
+export { oneOffRoutes } from './one-off/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { execRoutes } from './task-access/routes.js';
 export { usageRoutes } from './usage/routes.js';

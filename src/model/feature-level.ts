@@ -80,6 +80,8 @@ const features = {
   'deployment-outcomes': 5,
   /** Nodes take part in the checks of `shoal doctor`. */
   doctor: 5,
+  /** The store has the tasks of `shoal run`. */
+  'one-off-tasks': 5,
   /** Nodes report the ports on which tasks listen. */
   readiness: 5,
   /** Services remember that their image was pinned without its registry. */

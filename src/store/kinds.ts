@@ -40,8 +40,8 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   Service: { word: 'service', hasUniqueName: true, stackOf, onlyByAdmins: false, conceal: concealService },
   Task: {
     word: 'task',
-    stackOf({ ServiceID, Spec }, findService) {
-      const service = findService(ServiceID); // it may be removed already
+    stackOf({ ServiceID, Spec, OneOff }, findService) {
+      const service = findService(OneOff?.ServiceID ?? ServiceID); // it may be removed already
       return service === undefined ? (Spec?.ContainerSpec?.Labels[stackLabel] ?? '') : stackOf(service);
     },
     onlyByAdmins: 'changed',

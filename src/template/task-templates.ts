@@ -1,4 +1,5 @@
 import { messageOf, ShoalError } from '../model/errors.js';
+import { sourceServiceID } from '../model/task/one-off.js';
 import { containerName, slotName } from '../model/task/task-names.js';
 import type { ContainerSpec, Mount, NodeDescription, Task } from '../model/types.js';
 import type { Functions } from './functions.js';
@@ -22,7 +23,7 @@ function contextOf(task: Task, node: TemplateNode, type: string): object {
     [typeName]: type,
     Service: {
       [typeName]: 'struct { ID string; Name string; Labels map[string]string }',
-      ID: task.ServiceID,
+      ID: sourceServiceID(task),
       Name: task.ServiceName,
       Labels: task.ServiceLabels,
     },

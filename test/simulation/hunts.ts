@@ -11,6 +11,7 @@ import {
   servicesMutants,
   upgradesMutants,
 } from './cluster/mutants.js';
+import { oneOffMutants } from './cluster/one-off/mutants.js';
 import { outageMutants } from './cluster/outages/mutants.js';
 import { ownerMutants } from './cluster/owner/mutants.js';
 import { placementMutants } from './cluster/placement-mutants.js';
@@ -45,6 +46,7 @@ export const hunts: Record<string, Hunt> = {
   rebalancing: { mutants: rebalancingMutants, source: 'src', seeds: 20, scenario: 'moves' },
   outages: { mutants: outageMutants, source: 'src', seeds: 5, scenario: 'outages' },
   'mass-silence': { mutants: massSilenceMutants, source: 'src', seeds: 10, scenario: 'mass-silence' },
+  'one-off': { mutants: oneOffMutants, source: 'src', seeds: 20, scenario: 'one-off' },
   leases: { mutants: leaseMutants, source: 'src', seeds: 20, scenario: 'leases' },
   proxies: { mutants: proxyMutants, source: 'src', seeds: 20, scenario: 'proxies' },
   restarts: { mutants: restartMutants, source: 'src', seeds: 20, scenario: 'restarts' },

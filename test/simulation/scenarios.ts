@@ -6,6 +6,7 @@ import { simulateIdle } from './cluster/idle.js';
 import { simulateLeases } from './cluster/leases/scenario.js';
 import { simulateMassSilence } from './cluster/mass-silence/scenario.js';
 import { simulateMoves } from './cluster/moves.js';
+import { simulateOneOffTasks } from './cluster/one-off/scenario.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
@@ -38,6 +39,7 @@ export const scenarios = {
   leases: simulateLeases,
   'mass-silence': simulateMassSilence,
   moves: simulateMoves,
+  'one-off': simulateOneOffTasks,
   outages: simulateOutages,
   volumes: simulateVolumes,
   'volume-moves': simulateVolumeMoves,

@@ -45,6 +45,10 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
     authorizeVolumeChange(caller, view, operation);
     return;
   }
+  if (operation.Task?.OneOff) {
+    requireStack(caller, view, 'Task', complete('Task', operation.Task));
+    return;
+  }
   const waiting = view.get('Task', operation.Task?.ID ?? '');
   if (waiting?.VolumesWithData && isDeepStrictEqual(operation.Task, { ...waiting, VolumesWithData: undefined })) {
     requireStack(caller, view, 'Task', waiting); // it may start empty

@@ -76,7 +76,7 @@ function restrictManager(
         withLastChange(withLabelOrigin(operation, caller, manager.view), lastChange),
       );
       const result = await manager.propose({ ...transaction, Operations: signed, Actor }, term);
-      record(change);
+      if (!Operations.some(({ Task }) => Task?.OneOff)) record(change); // a run is logged once, not with each renewal
       return result;
     },
     managers: () => manager.managers(),

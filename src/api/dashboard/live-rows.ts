@@ -111,7 +111,7 @@ function taskRow(task: Task): TaskRow {
   const state = Status?.State || 'new';
   return {
     id: task.ID,
-    service: task.ServiceID,
+    service: task.OneOff ? '' : task.ServiceID,
     slot: task.Slot || undefined,
     node: optional(task.NodeID),
     state,

@@ -9,6 +9,7 @@ import { isGlobal } from '../../model/service/service-mode.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { withLocalRestartsShown } from '../../model/task/local-restarts.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
+import { sourceServiceID } from '../../model/task/one-off.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
 import { stateOrder, taskStates } from '../../model/task/task-states.js';
@@ -47,6 +48,7 @@ async function list(api: Api, context: RequestContext): Promise<void> {
   for (const task of candidateTasks(view, services, nodes)) {
     if (!filters.matches('desired-state', task.DesiredState)) continue;
     if (isNetworkAttachment(task)) continue; // Docker shows tasks of services only
+    if (task.OneOff && nodes === undefined) continue; // proxies and monitors that discover tasks must not find it
     if (services !== undefined && !services.has(task.ServiceID)) continue;
     if (nodes !== undefined && !nodes.has(nodeOf(task))) continue;
     if (!filters.matchesPrefix('id', task.ID)) continue;
@@ -77,7 +79,7 @@ const specToJSON = memoized((spec: TaskSpec) => toJSON('TaskSpec', spec));
 /** A task of a global service that waits for room shows the node it is for, as in Docker. */
 function taskToJSON(view: View, stored: Task): Record<string, unknown> {
   const given = serviceRules.reduce((last, rules) => rules.shownTask?.(last, view) ?? last, stored);
-  const task = { ...given, NodeID: nodeOf(given), Status: statusOf(given) };
+  const task = { ...given, ServiceID: sourceServiceID(given), NodeID: nodeOf(given), Status: statusOf(given) };
   if (task.Spec === null) return withGenericResources(toJSON('Task', task));
   return withGenericResources({ ...toJSON('Task', { ...task, Spec: null }), Spec: specToJSON(task.Spec) });
 }

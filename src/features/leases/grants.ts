@@ -104,8 +104,8 @@ function decide(view: View, nodeID: string, wish: LeaseWish): Decision {
 function acquire(view: View, task: Task, held: Lease | undefined): Decision {
   const { ID: TaskID, NodeID, ServiceName, Slot, Spec, Status, Version } = task;
   const Milliseconds = Spec?.LeaseMilliseconds;
-  if (Milliseconds === undefined || task.DesiredState !== 'running' || isFinal(Status?.State ?? ''))
-    return { verdict: {} };
+  const mayStart = task.DesiredState === (task.OneOff ? 'complete' : 'running');
+  if (Milliseconds === undefined || !mayStart || isFinal(Status?.State ?? '')) return { verdict: {} };
   const other = held ?? leaseOfFormerSlot(view, task);
   if (other !== undefined) {
     const node = view.get('Node', other.NodeID);

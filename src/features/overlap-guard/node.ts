@@ -3,6 +3,7 @@ import { pause } from '../../model/async/pause.js';
 import type { Explanation } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
+import { runsBesideService } from '../../model/task/one-off.js';
 import type { Task } from '../../model/types.js';
 import { allowsOverlap, heldBackFor } from '../../model/volume/overlap.js';
 import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
@@ -44,7 +45,7 @@ class OverlapGuard implements NodeFeature {
   }
 
   async admits(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean> {
-    if (!mayShareVolumes(task) || allowsOverlap(task.ServiceLabels)) return true;
+    if (!mayShareVolumes(task) || allowsOverlap(task.ServiceLabels) || runsBesideService(task)) return true;
     const starting = new Set(this.#starting); // of two that ask at once, the second sees the first
     this.#starting.add(task.ID);
     const found = await this.#findUser(task, starting);
@@ -81,9 +82,9 @@ class OverlapGuard implements NodeFeature {
 
   /** Whether the container is another one of the task's slot. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
   #isReplacedBy(task: Task, container: ContainerSummary): boolean {
-    if (taskOf(container) === task.ID) return false;
-    if (container.labels[labelNames.serviceID] !== task.ServiceID) return true;
     const other = this.#tasks.get(taskOf(container));
+    if (taskOf(container) === task.ID || runsBesideService(other)) return false;
+    if (container.labels[labelNames.serviceID] !== task.ServiceID) return true;
     if (other !== undefined && other.JobIteration?.Index !== task.JobIteration?.Index) return true;
     const slot = container.labels[labelNames.taskName]?.split('.').at(-2) ?? '';
     return (/^\d+$/.test(slot) ? Number(slot) : 0) === task.Slot; // slot 0 is named by the node

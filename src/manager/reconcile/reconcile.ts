@@ -9,6 +9,7 @@ import { placeTasks } from './placement/placement.js';
 import { earliestOf, type Plan } from './plan/plan.js';
 import { reconcileEarlierRun, reconcileService } from './reconcile-service.js';
 import type { ServiceReconciler } from './service-reconciler.js';
+import { reconcileOneOffTasks } from './slots/one-off.js';
 import { overlappingRuns } from './slots/scheduled-runs.js';
 
 /**
@@ -19,6 +20,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * |---|---|
  * | how many tasks a service has, and which stop when it is scaled down | slots/ |
  * | which tasks of a scheduled service's earlier runs stay | slots/scheduled-runs.ts |
+ * | what becomes of the tasks of `shoal run`, and who waits for them | slots/one-off.ts |
  * | whether a task is restarted, and after what delay | restarts/restart-attempts.ts, restarts/restart-delay.ts |
  * | why a task with a node does not start yet (desired state `ready`) | restarts/release-tasks.ts |
  * | whether a service waits for others before its first start | placement/dependencies.ts |
@@ -67,8 +69,10 @@ export function reconcile(
     }
     const service = view.get('Service', id);
     if (service === undefined) {
+      const tasks = [...view.tasksOfService(id)];
       if (id === unmanagedServiceID) reconcileAttachedContainers(context);
-      else removeTasks(context, view.tasksOfService(id));
+      else if (tasks[0]?.OneOff) reconcilers.push(...reconcileOneOffTasks(context, tasks));
+      else removeTasks(context, tasks);
       if (plan.truncated) truncated.push(id);
       continue;
     }

@@ -4,6 +4,7 @@ import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
+import { sourceServiceID } from '../../model/task/one-off.js';
 import type { Mount, Node, Service, Task, TaskSpec, Volume } from '../../model/types.js';
 import {
   anonymousVolumeName,
@@ -69,7 +70,7 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
 /** For `Task.KeptVolumes`. `implicit`: the implicit mounts of its service. */
 export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]): Mount[] {
   if (!supportsAliases(view.get('Node', task.NodeID))) return [];
-  const stack = view.get('Service', task.ServiceID)?.Spec?.Labels[stackLabel] ?? '';
+  const stack = view.get('Service', sourceServiceID(task))?.Spec?.Labels[stackLabel] ?? '';
   const VolumeOptions = stack === '' ? null : { Labels: { [stackLabel]: stack } };
   return implicit
     .filter(({ Target }) => Target !== '' && !hasOtherMountAt(task.Spec, Target))

@@ -37,6 +37,8 @@ export interface ReasonFacts {
   'max-replicas': 'limit';
   /** Most nodes went silent at once, so their tasks are replaced gradually: the last at `until`. */
   'mass-silence': 'since' | 'until';
+  /** It waits for that task to end: one of the two is a one-off task that needs the service's volumes or lease for itself. */
+  'exclusive-run': 'task';
 
   // Pending tasks: volumes
   /** Its service has the label `shoal.recovery.hold`. */
@@ -134,7 +136,7 @@ export interface ReasonFacts {
   exited: 'exitCode';
   /** Another process has stopped, removed or replaced the container. */
   'outside-change': never;
-  /** No failure of the task. The cause is `engine`, `removal`, `socket`, `address`, `lease`, `namespace` or `stop`. */
+  /** No failure of the task. The cause is `engine`, `removal`, `socket`, `address`, `lease`, `namespace`, `start` or `stop`. */
   interrupted: 'cause';
   /** Its node has restarted the task while it had no manager. It gets no traffic until it is healthy again. */
   restarting: never;

@@ -66,6 +66,8 @@ interface Owner {
   service: Service | undefined;
   /** Kept after the service is removed. */
   name: string;
+  /** Of one-off tasks, which have no name, but resolve names as their service does. */
+  labels?: Task['ServiceLabels'];
   networkIDs: Set<string>;
 }
 
@@ -162,7 +164,8 @@ export class NetworkTable implements NetworkTopology {
     }
     if (networkIDs.size === 0) return;
     const id = ownerIDOf(task);
-    const owner = this.ownerOf(id, task.ServiceName);
+    const owner = this.ownerOf(id, task.OneOff ? '' : task.ServiceName);
+    if (task.OneOff) owner.labels = task.ServiceLabels;
     for (const networkID of networkIDs) {
       const endpoint = after && endpointOn(after, networkID, this.view);
       if (endpoint !== undefined && !owner.networkIDs.has(networkID)) {
@@ -255,12 +258,16 @@ function ownerIDOf(task: Task): string {
 }
 
 /** The service on a network, without its tasks. For an unmanaged container, the service has no name. */
-function serviceWithoutEndpoints(NetworkID: string, ServiceID: string, { service, name }: Owner): NetworkService {
+function serviceWithoutEndpoints(
+  NetworkID: string,
+  ServiceID: string,
+  { service, name, labels = service?.Spec?.Labels ?? {} }: Owner,
+): NetworkService {
   const virtual = (service?.Endpoint?.VirtualIPs ?? []).filter((one) => one.NetworkID === NetworkID);
   const traffic = trafficOptions(service?.Spec?.Labels ?? {});
   const attachment = networkAttachmentsOf(service?.Spec ?? null).find(({ Target }) => Target === NetworkID);
-  const links = externalLinksOf(service?.Spec?.Labels ?? {});
-  const Stack = service?.Spec?.Labels[stackLabel];
+  const links = externalLinksOf(labels);
+  const Stack = labels[stackLabel];
   return {
     ID: `${NetworkID}/${ServiceID}`,
     NetworkID,

@@ -73,6 +73,7 @@ export function containerConfig(
     Labels: { ...containerLabels(task), ...primaryNetwork?.resolver?.Labels },
     Tty: container.TTY || undefined,
     OpenStdin: container.OpenStdin || undefined,
+    ...(task.OneOff && { StdinOnce: true }), // the end of the client's input ends the command's
     StopSignal: container.StopSignal || undefined,
     StopTimeout: Math.ceil(stopGracePeriod_ms(spec) / 1000),
     Healthcheck: container.Healthcheck ? healthcheck(container.Healthcheck) : undefined,
@@ -84,6 +85,7 @@ export function containerConfig(
       NetworkMode: network,
       ...cpuLimit(spec, node.description, options),
       ...resourceLimits(spec),
+      ...(task.OneOff && { ConsoleSize: nonEmpty(task.OneOff.ConsoleSize) }),
       Init: container.Init,
       ReadonlyRootfs: container.ReadOnly || undefined,
       Dns: nonEmpty(container.DNSConfig?.Nameservers),

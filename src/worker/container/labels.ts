@@ -21,6 +21,9 @@ export const foundImageLabel = 'shoal.image';
 /** Only on containers that were created with ports for HTTP routes: these, with commas between them. */
 export const httpPortsLabel = 'shoal.routed-ports';
 
+/** Only on containers of one-off tasks. */
+export const oneOffLabel = 'shoal.one-off';
+
 /** The user's container labels, overridden by the reserved ones. */
 export function containerLabels(task: Task): Record<string, string> {
   return {
@@ -32,6 +35,7 @@ export function containerLabels(task: Task): Record<string, string> {
     [labelNames.taskName]: containerName(task),
     [labelNames.nodeID]: task.NodeID,
     [labelNames.specHash]: specHash(task.Spec),
+    ...(task.OneOff && { [oneOffLabel]: 'true' }),
     ...(task.Http && { [httpPortsLabel]: httpTargetsOf(task).join() }),
   };
 }

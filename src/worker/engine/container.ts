@@ -22,6 +22,7 @@ export interface ContainerConfig {
   Labels: Record<string, string>;
   Tty?: boolean;
   OpenStdin?: boolean;
+  StdinOnce?: boolean;
   StopSignal?: string;
   /** Seconds. */
   StopTimeout?: number;
@@ -91,6 +92,7 @@ export interface HostConfig extends EngineHostOptions {
   NanoCpus?: number;
   Memory?: number;
   PidsLimit?: number;
+  ConsoleSize?: number[];
   Init?: boolean;
   ReadonlyRootfs?: boolean;
   Dns?: string[];

@@ -30,6 +30,7 @@ export class OutsideChanges {
     private readonly context: Pick<TaskContext, 'engine' | 'clock' | 'log' | 'inspectLimiter'>,
   ) {
     this.mayHaveRun = stateOrder(task.Status?.State ?? '') >= stateOrder('starting');
+    this.mayHaveRun ||= Boolean(task.OneOff) && task.DesiredState !== 'ready'; // an earlier agent may not have reported the start
     this.hasWaited = task.DesiredState === 'ready' || Boolean(task.Status?.ContainerStatus?.ContainerID);
   }
 
@@ -53,6 +54,12 @@ export class OutsideChanges {
     return step;
   }
 
+  /** Whether the step could run a one-off command again, or in another container than the one that its client is attached to. */
+  wouldRepeat(step: TaskStep, state: string): boolean {
+    if (!this.task.OneOff) return false;
+    return step === 'start' ? this.mayHaveRun : step === 'create' && stateOrder(state) >= stateOrder('ready');
+  }
+
   recordCreation(): void {
     this.isInherited = false;
     this.isSpoilt = false;
@@ -67,7 +74,7 @@ export class OutsideChanges {
   /** The engine has refused to create or start the container. Returns whether a new one is worth a try. */
   forgives(step: 'create' | 'start', error: unknown): boolean {
     // A container that has run may have data in anonymous volumes, which would be removed with it.
-    if (step === 'start' && this.task.Status?.LocalRestarts) return false;
+    if (step === 'start' && (this.task.Status?.LocalRestarts || this.task.OneOff)) return false;
     const isOld = this.hasWaited || this.isInherited;
     const mayHelp = removedMeanwhile.test(messageOf(error)) || (step === 'start' && isOld);
     if (!mayHelp || this.renewals === renewals_max) return false;

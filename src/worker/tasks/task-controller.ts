@@ -20,7 +20,7 @@ import { StatusReporter } from './status-reporter.js';
 import { StepFailures } from './step-failures.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
-import { endByError, explainError, explainFailedStart, type TaskEnd } from './task-end.js';
+import { endByError, explainError, explainFailedStart, interruption, type TaskEnd } from './task-end.js';
 import { TaskEvidence } from './task-evidence.js';
 import { buildTaskStatus, hasNewInformation, initialStatus } from './task-status.js';
 import {
@@ -278,6 +278,7 @@ export class TaskController {
   }
 
   private async runStep(step: TaskStep): Promise<void> {
+    if (this.outside.wouldRepeat(step, this.status.State)) return this.interrupt(interruption('start'));
     switch (step) {
       case 'report-accepted':
         return this.reportState('accepted');

@@ -7,7 +7,7 @@ import type { Runtime } from '../../model/runtime.js';
 import type { TaskMount, VolumeDescription, VolumeReport } from '../../model/types.js';
 import { withinReportLimits } from '../../model/volume/report-limits.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
-import { labelNames } from '../container/labels.js';
+import { labelNames, oneOffLabel } from '../container/labels.js';
 import type { EngineVolumes, EventStream, VolumeEvent } from '../engine/engine.js';
 
 /** For the volumes of plugins, which other nodes create and remove without an event here. */
@@ -104,8 +104,10 @@ export class NodeVolumes {
     const all = await engine.list();
     if (all.length === 0) return [];
     const mounts = new Map<string, TaskMount>();
-    for (const { name, target, isReadOnly, labels } of await engine.mounts({ [labelNames.nodeID]: nodeID }))
+    for (const { name, target, isReadOnly, labels } of await engine.mounts({ [labelNames.nodeID]: nodeID })) {
+      if (labels[oneOffLabel]) continue; // it only borrows the anonymous volumes of a replica
       mounts.set(name, { TaskID: labels[labelNames.taskID] ?? '', Target: target, ReadOnly: isReadOnly });
+    }
     const isMounted = ({ Name }: VolumeDescription) => Number(mounts.has(Name));
     return all
       .flatMap((volume) => {

@@ -31,6 +31,13 @@ export abstract class ScriptedScenario {
     await this.pass(10_000);
   }
 
+  protected isolate(host: Host, from: readonly Host[] = this.cluster.hosts): void {
+    for (const other of from.filter((one) => one !== host)) {
+      this.cluster.cut(host, other);
+      this.cluster.cut(other, host);
+    }
+  }
+
   /** Lets time pass, and checks each new state of the leader. */
   protected async pass(time_ms: number, isDone = () => false): Promise<void> {
     await this.world.run(this.world.now_ms + time_ms, () => {

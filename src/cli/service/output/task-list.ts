@@ -91,7 +91,7 @@ export async function printTasks(context: CommandContext, tasks: readonly Task[]
   const { serviceNames, nodeNames } = isQuiet || values.get(noResolveFlag) ? noNames : await fetchNames(context);
   const nameOf = (task: Task) => {
     const service = serviceNames.get(task.ServiceID ?? '') ?? task.ServiceID ?? '';
-    if (service === '') return task.Name || (task.ID ?? '');
+    if (service === '' || task.OneOff) return task.Name || (task.ID ?? '');
     return `${service}.${task.Slot || task.NodeID || ''}`;
   };
   const sorted = [...tasks].sort((a, b) => compareTasks(a, b, nameOf));

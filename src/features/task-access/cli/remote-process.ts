@@ -30,6 +30,7 @@ export async function runRemoteProcess<R extends ProcessRequestBody>(
   command: string,
   path: string,
   request: R,
+  headers: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const json = Buffer.from(JSON.stringify(request));
   if (json.length > processRequest_bytes_max) {
@@ -39,7 +40,7 @@ export async function runRemoteProcess<R extends ProcessRequestBody>(
     });
   }
   const connection = await context.client
-    .upgrade(path, processProtocol, { [processHeader]: json.toString('base64') }, 'GET')
+    .upgrade(path, processProtocol, { ...headers, [processHeader]: json.toString('base64') }, 'GET')
     .catch(explainMissingCommand(command));
   const result = await exchange(context, connection, request);
   if (result === undefined) throw await explainLostDaemon(context);

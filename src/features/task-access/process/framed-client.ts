@@ -41,7 +41,7 @@ export function readProcessRequest({ request }: RequestContext): ProcessRequest 
 }
 
 /** Scripts and keys have line breaks, which `JSONBody.strings` refuses. */
-function readTexts(body: JSONBody, name: string): string[] {
+export function readTexts(body: JSONBody, name: string): string[] {
   const texts = body.raw(name) ?? [];
   if (Array.isArray(texts) && texts.every((text) => typeof text === 'string' && !text.includes('\0'))) return texts;
   throw new ShoalError('invalid-argument', `${name}: must be an array of strings without NUL`);

@@ -211,7 +211,8 @@ function runningTaskID(view: View, subject: BackupSubject): string | undefined {
     names: subject.Volumes,
     uses: [{ ...subject, Sources: [] }],
   }).filter(
-    (task) => task.ServiceName === subject.ServiceName && task.Status?.State === 'running' && isDesiredUp(task),
+    (task) =>
+      task.ServiceName === subject.ServiceName && !task.OneOff && task.Status?.State === 'running' && isDesiredUp(task),
   );
   return (tasks.find((task) => replicaName(task) === replicaName(subject)) ?? tasks[0])?.ID;
 }

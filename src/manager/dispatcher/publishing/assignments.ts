@@ -208,6 +208,7 @@ function difference(of: Iterable<string>, without: ReadonlySet<string>): string[
 
 /** While an update waits for canaries, the stable image may be in another registry: its tasks get the newest login that was given for that one. */
 function registryAuthOf(view: View, task: Task): string {
+  if (task.OneOff) return task.OneOff.RegistryAuth;
   const service = view.get('Service', task.ServiceID);
   if (service === undefined) return '';
   if (task.SpecVersion !== openCanariesOf(service)?.StableSpecVersion) return service.RegistryAuth;

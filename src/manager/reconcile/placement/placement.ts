@@ -26,6 +26,7 @@ import type { NewTask } from '../plan/plan-builder.js';
 import { mustRelocate } from '../restarts/replace-tasks.js';
 import { throttleStandIns } from '../restarts/throttle-stand-ins.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
+import { exclusiveRunHold, outdatedNodeExclusion } from '../slots/one-off.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
@@ -145,6 +146,7 @@ function groupsOf(
 ): Group[] {
   const bySpec = new Map<TaskSpec, PlacementRequest[]>();
   let waitsFor: Explanation | false | undefined; // most services have no unplaced task
+  let isOneOff = false;
   throttleStandIns(reconciler);
   for (const slot of reconciler.slots.values()) {
     for (const task of slot.live) {
@@ -153,9 +155,11 @@ function groupsOf(
       if (newTask === undefined && (!isPending || slot.awaitsAdoption)) continue;
       const { runningTask } = slot;
       const unplacedTask: UnplacedTask = { task, reconciler, isNew: newTask !== undefined, runningTask };
+      isOneOff = Boolean(task.OneOff);
       waitsFor ??= recoveryHold(reconciler) ?? awaitedDependency(reconciler) ?? false;
       // What the new version waits for does not hold up tasks of the stable one.
-      const obstacle = waitsFor && !canariesAwaitedBy(reconciler.service, slot.number) ? waitsFor : slot.throttled;
+      const isHeld = waitsFor && !canariesAwaitedBy(reconciler.service, slot.number);
+      const obstacle = isHeld ? waitsFor : (slot.throttled ?? exclusiveRunHold(reconciler.context, task));
       if (obstacle) {
         leavePending(reconciler.context, unplacedTask, obstacle, false);
         continue;
@@ -209,6 +213,10 @@ function groupsOf(
       isBinpacked: isBinpacked(reconciler.service),
       priority: priorityOf(reconciler.service.Spec),
       ...occupancy,
+      ...(isOneOff && {
+        priority: Number.MIN_SAFE_INTEGER, // it displaces no task
+        exclusions: [outdatedNodeExclusion(reconciler.context.view), ...(group.exclusions ?? [])],
+      }),
     })),
   );
 }

@@ -44,6 +44,8 @@ export class VolumePlacement {
   }
 
   keptVolumes(task: Task, NodeID: string): Mount[] {
+    if (task.OneOff && (task.KeptVolumes || volumePlacementOf(task.ServiceLabels) === 'ignore'))
+      return task.KeptVolumes?.Mounts ?? [];
     const implicit = this.implicitMounts.get(task.ServiceName);
     return implicit ? keptVolumesOf(this.context.view, { ...task, NodeID }, implicit) : [];
   }

@@ -32,7 +32,7 @@ class RecordedResponse extends ServerResponse {
 }
 
 /** What the handlers of the cluster's objects need. There is no engine behind it, and no node is asked for its images. */
-function apiOf(world: World, { manager, nodeID }: Host): Api {
+export function apiOf(world: World, { manager, nodeID }: Host): Api {
   const clock = processClock(world, 1, () => true);
   const withoutImages =
     manager && new Proxy(manager, { get: (all, name) => (name === 'images' ? undefined : bound(all, name)) });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { isEnabled } from '../../../../src/model/feature-level.js';
+import { runsBesideService } from '../../../../src/model/task/one-off.js';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { Node, Task, VolumeChange } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
@@ -115,6 +116,7 @@ export function checkAloneOnVolumes(
   for (const other of running) {
     if (own === undefined || other === own || slotOf(other) !== slotOf(own) || isOfOverlappingRun(other)) continue;
     if (isAllowedSuccessor(other)) continue;
+    if ([task, view?.get('Task', other.labels[labelNames.taskID] ?? '')].some(runsBesideService)) continue;
     const common = namesOf(own).filter((name) => namesOf(other).includes(name));
     assert.ok(common.length === 0, `${own.name} starts while ${other.name} runs on the volume ${common}`);
   }

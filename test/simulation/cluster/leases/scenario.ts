@@ -217,13 +217,6 @@ class LeasesScenario extends ScriptedScenario {
     return this.running()[0]?.host ?? assert.fail('db does not run');
   }
 
-  private isolate(host: Host, from: readonly Host[] = this.cluster.hosts): void {
-    for (const other of from.filter((one) => one !== host)) {
-      this.cluster.cut(host, other);
-      this.cluster.cut(other, host);
-    }
-  }
-
   /** Returns once the others have a leader. */
   private async cutOff(host: Host): Promise<void> {
     this.isolate(host);

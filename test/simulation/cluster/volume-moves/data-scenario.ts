@@ -26,13 +26,6 @@ export abstract class DataScenario extends ScriptedScenario {
     return this.cluster.hosts.find((host) => host.nodeID === nodeID)!;
   }
 
-  protected isolate(host: Host): void {
-    for (const other of this.cluster.hosts.filter((one) => one !== host)) {
-      this.cluster.cut(host, other);
-      this.cluster.cut(other, host);
-    }
-  }
-
   protected async settle(): Promise<void> {
     const deadline_ms = this.world.now_ms + 180_000;
     // Twice in a row: what a node has to tell of its absence may be under way.

@@ -19,6 +19,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, GET /shoal/tasks/{id}/exec,
     POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
+    GET /shoal/services/{id}/run,
     POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id},
     POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id},
     POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore,

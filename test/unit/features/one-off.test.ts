@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { encodeTransaction } from '../../../src/store/transaction-codec.js';
+import { planOneOffTask } from '../../../src/features/one-off/plan-task.js';
+import { AssignmentLedger } from '../../../src/manager/dispatcher/publishing/assignments.js';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { toJSON } from '../../../src/model/encoding/message-json.js';
+import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
+import { Store } from '../../../src/store/store.js';
+
+describe('the registry credentials of a one-off task', () => {
+  const Spec = withStoredDefaults(
+    complete('ServiceSpec', { Name: 'web', TaskTemplate: { ContainerSpec: { Image: 'registry.example.com/web:1' } } }),
+  );
+  const request = {
+    reference: 'web',
+    command: [],
+    entrypoint: [],
+    env: [],
+    user: '',
+    workdir: '',
+    node: '',
+    hasInput: false,
+    size: undefined,
+    volumes: undefined,
+  };
+
+  for (const [title, image, registryAuth, expected] of [
+    ["are the service's", '', '', 'stored'],
+    ["are the service's for another image of its registry", 'registry.example.com/web:2', '', 'stored'],
+    ['never go to another registry', 'other.example.com/web:2', '', ''],
+    ["are the client's if it sends some", 'other.example.com/web:2', 'given', 'given'],
+  ] as const) {
+    it(title, () => {
+      const store = new Store();
+      const apply = (object: object) =>
+        store.apply(store.index + 1, encodeTransaction({ Operations: [{ Action: 'create', ...object }] }));
+      apply({ Service: { ID: 's1', Spec, RegistryAuth: 'stored' } });
+      const { task } = planOneOffTask(store, { ...request, image, registryAuth }, 't1');
+      apply({ Task: { ...task, NodeID: 'n1' } });
+      assert.equal(new AssignmentLedger('n1', () => false).full(store).Tasks![0]!.RegistryAuth, expected);
+      assert.doesNotMatch(JSON.stringify(toJSON('Task', task)), /stored|given/);
+    });
+  }
+});
