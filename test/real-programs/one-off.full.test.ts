@@ -33,9 +33,11 @@ describe('shoal run on real engines', function () {
   const clients = {} as Record<'socket' | 'ssh' | 'token', RemoteClient>;
   const worker = () => lab().hosts[1]!;
   const run = (...args: string[]) => clients.socket.shoal('run', ...args);
-  const containers = async () => (await docker(worker(), 'engine', 'ps', '-aq', '-f', 'label=shoal.one-off')).stdout.trim();
+  const containers = async () =>
+    (await docker(worker(), 'engine', 'ps', '-aq', '-f', 'label=shoal.one-off')).stdout.trim();
   const isCleanedUp = () => eventually(async () => (await containers()) === '', 'no one-off container is left');
-  const deploy = () => output(`shoal stack deploy --detach=false --prune --resolve-image never -c - shop <<'END'${composeFile}END`);
+  const deploy = () =>
+    output(`shoal stack deploy --detach=false --prune --resolve-image never -c - shop <<'END'${composeFile}END`);
 
   async function output(script: string): Promise<string> {
     const { code, stdout, stderr } = await clients.socket.sh(script);
@@ -64,11 +66,14 @@ describe('shoal run on real engines', function () {
   for (const way of ['socket', 'ssh', 'token'] as const) {
     it(`passes input, both outputs and the exit code, with the service's settings, by ${way}`, async () => {
       const script = 'cat - /run/secrets/password /settings; echo $MODE $EXTRA >&2; exit 7';
-      assert.deepEqual(await clients[way].sh(`echo input | shoal run --volumes none -e EXTRA=1 shop_web sh -c '${script}'`), {
-        code: 7,
-        stdout: 'input\nsecret\nconfig\n',
-        stderr: 'production 1\n',
-      });
+      assert.deepEqual(
+        await clients[way].sh(`echo input | shoal run --volumes none -e EXTRA=1 shop_web sh -c '${script}'`),
+        {
+          code: 7,
+          stdout: 'input\nsecret\nconfig\n',
+          stderr: 'production 1\n',
+        },
+      );
     });
   }
 
@@ -83,7 +88,10 @@ describe('shoal run on real engines', function () {
 
   it('gives all output of a very short command in another image, at 0 replicas and under a lease', async () => {
     await output(`docker -H unix://${worker().engineSocket} tag shoal/web:1 other:2`);
-    assert.equal(await output(`shoal run --image other:2 --node ${lab().hosts[0]!.name} --entrypoint echo shop_idle short`), 'short\n');
+    assert.equal(
+      await output(`shoal run --image other:2 --node ${lab().hosts[0]!.name} --entrypoint echo shop_idle short`),
+      'short\n',
+    );
     assert.equal(await output('head -c 20000000 /dev/zero | shoal run shop_idle cat | wc -c'), '20000000\n');
   });
 
@@ -100,7 +108,9 @@ describe('shoal run on real engines', function () {
     const state = () => output('shoal stack ps -q shop; shoal service ls; shoal stack export shop');
     const before = await state();
     const { child, ended, address } = await start('wget -qO /dev/null web && cat');
-    const names = await output(`shoal exec shop_web sh -c 'for n in web tasks.web tasks.shop_web site; do nslookup -type=a $n.; done; hostname -i'`);
+    const names = await output(
+      `shoal exec shop_web sh -c 'for n in web tasks.web tasks.shop_web site; do nslookup -type=a $n.; done; hostname -i'`,
+    );
     const words = names.trim().split(/\s+/);
     assert.ok(words.filter((word) => word === words.at(-1)).length > 1 && !words.includes(address), names);
     await deploy();

@@ -5,7 +5,7 @@ export const oneOffCommands: FeatureCommands = {
     {
       name: 'run',
       summary: 'Run a one-off command in a temporary task of a service',
-      load: () => import('./run-command.js').then((m) => m.runCommand),
+      load: () => import('./run-command.js').then((m) => m.oneOffCommand),
     },
   ],
 };

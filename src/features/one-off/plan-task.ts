@@ -103,9 +103,9 @@ function chooseReplica(view: View, { ID, Spec }: Service, slot: number | undefin
     .filter((one) => one.VolumeChangeID === undefined || one.DesiredState !== 'ready')
     .sort(
       (a, b) =>
-        Number(hasRun(b)) - Number(hasRun(a)) ||
         rank(a) - rank(b) ||
         a.Slot - b.Slot ||
+        Number(hasRun(b)) - Number(hasRun(a)) ||
         b.CreatedIndex - a.CreatedIndex,
     );
   if (task !== undefined) return task;

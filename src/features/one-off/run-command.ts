@@ -34,7 +34,7 @@ const withRegistryAuth = booleanFlag(
 /** For those who are used to `docker compose run --rm`. */
 const remove = booleanFlag('rm', 'Has no effect: the task is always removed');
 
-export const runCommand: CommandSpec = {
+export const oneOffCommand: CommandSpec = {
   usage: '[OPTIONS] SERVICE[.SLOT] [COMMAND] [ARG...]',
   flags: [...processFlags, entrypoint, image, node, remove, volumes, withRegistryAuth],
   optionsFirst: true,

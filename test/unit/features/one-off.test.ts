@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { encodeTransaction } from '../../../src/store/transaction-codec.js';
 import { planOneOffTask } from '../../../src/features/one-off/plan-task.js';
 import { AssignmentLedger } from '../../../src/manager/dispatcher/publishing/assignments.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { toJSON } from '../../../src/model/encoding/message-json.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import { Store } from '../../../src/store/store.js';
+import { encodeTransaction } from '../../../src/store/transaction-codec.js';
 
 describe('the registry credentials of a one-off task', () => {
   const Spec = withStoredDefaults(

@@ -4,7 +4,6 @@ import type { RunRequest } from '../../../../src/features/one-off/plan-task.js';
 import { createTask } from '../../../../src/features/one-off/routes.js';
 import { superviseRun } from '../../../../src/features/one-off/session.js';
 import type { ProcessResult } from '../../../../src/features/task-access/process/protocol.js';
-import type { Host } from '../hosts/host.js';
 import { retryOnConflict } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { messageOf, ShoalError } from '../../../../src/model/errors.js';
 import { newID } from '../../../../src/model/ids.js';
@@ -12,6 +11,7 @@ import { processClock } from '../../world.js';
 import { apiOf } from '../features/api-calls.js';
 import { SimulatedCommand } from '../features/command-line.js';
 import { taskOf } from '../hosts/engine.js';
+import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
 
 export interface SimulatedRun {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import type { Host } from '../hosts/host.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { World } from '../../world.js';
+import type { Host } from '../hosts/host.js';
 import { runSeed } from '../turns.js';
 import { Operator, type SimulatedRun } from './operator.js';
 
