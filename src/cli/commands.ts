@@ -1,3 +1,4 @@
+import { withMessageFlag } from './base/change-message.js';
 import { type CommandEntry, entry, shoalEntry } from './base/command-line/command.js';
 
 // The commands that use the API, by group, as listed in help. The module of a command is loaded when it runs and exports a `CommandSpec`: its flags, operands and action.
@@ -31,7 +32,7 @@ export const nodeCommands: readonly CommandEntry[] = [
   entry(['rm', 'remove'], 'Remove one or more nodes from the swarm', () =>
     import('./node/rm.js').then((m) => m.nodeRm),
   ),
-  entry('update', 'Update a node', () => import('./node/update.js').then((m) => m.nodeUpdate)),
+  entry('update', 'Update a node', () => import('./node/update.js').then((m) => withMessageFlag(m.nodeUpdate))),
 ];
 
 export const swarmCommands: readonly CommandEntry[] = [
@@ -59,7 +60,9 @@ export const networkCommands: readonly CommandEntry[] = [
 ];
 
 export const serviceCommands: readonly CommandEntry[] = [
-  entry('create', 'Create a new service', () => import('./service/create.js').then((m) => m.serviceCreate)),
+  entry('create', 'Create a new service', () =>
+    import('./service/create.js').then((m) => withMessageFlag(m.serviceCreate)),
+  ),
   shoalEntry('diff', 'Show the changes that an update would make to a service', () =>
     import('./service/diff.js').then((m) => m.serviceDiff),
   ),
@@ -70,16 +73,20 @@ export const serviceCommands: readonly CommandEntry[] = [
   entry(['ls', 'list'], 'List services', () => import('./service/ls.js').then((m) => m.serviceLs)),
   entry('ps', 'List the tasks of one or more services', () => import('./service/ps.js').then((m) => m.servicePs)),
   shoalEntry('restart', 'Restart the tasks of one or more services, one after the other', () =>
-    import('./service/restart.js').then((m) => m.serviceRestart),
+    import('./service/restart.js').then((m) => withMessageFlag(m.serviceRestart)),
   ),
-  entry(['rm', 'remove'], 'Remove one or more services', () => import('./service/rm.js').then((m) => m.serviceRm)),
+  entry(['rm', 'remove'], 'Remove one or more services', () =>
+    import('./service/rm.js').then((m) => withMessageFlag(m.serviceRm)),
+  ),
   entry('rollback', "Revert changes to a service's configuration", () =>
-    import('./service/rollback.js').then((m) => m.serviceRollback),
+    import('./service/rollback.js').then((m) => withMessageFlag(m.serviceRollback)),
   ),
   entry('scale', 'Scale one or multiple replicated services', () =>
-    import('./service/scale.js').then((m) => m.serviceScale),
+    import('./service/scale.js').then((m) => withMessageFlag(m.serviceScale)),
   ),
-  entry('update', 'Update a service', () => import('./service/update.js').then((m) => m.serviceUpdate)),
+  entry('update', 'Update a service', () =>
+    import('./service/update.js').then((m) => withMessageFlag(m.serviceUpdate)),
+  ),
 ];
 
 export const secretCommands: readonly CommandEntry[] = [

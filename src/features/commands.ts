@@ -2,6 +2,7 @@
 export { canaryCommands } from './canaries/commands.js';
 export { upgradeCommands } from './cluster-upgrade/commands.js';
 export { doctorCommands } from './doctor/commands.js';
+export { eventCommands } from './events/commands.js';
 export { certificateCommands, routeCommands } from './https/commands.js';
 export { imageUpdateCommands } from './image-updates/commands.js';
 export { migrationCommands } from './migration/commands.js';

@@ -3,6 +3,7 @@ export { canaryRoutes } from './canaries/routes.js';
 export { upgradeRunRoutes } from './cluster-upgrade/run-routes.js';
 export { upgradeTransferRoutes } from './cluster-upgrade/transfer/routes.js';
 export { doctorRoutes } from './doctor/routes.js';
+export { eventHistoryRoutes } from './events/routes.js';
 export { httpsRoutes } from './https/routes.js';
 export { imageUpdateRoutes } from './image-updates/routes.js';
 export { migrationRoutes } from './migration/routes.js';

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { createClient } from '../../src/cli/base/client/client.js';
 import type { ClientTLS } from '../../src/cli/base/client/client-tls.js';
+import { localUser } from '../../src/cli/base/client/local-user.js';
 import type { CommandContext, OutputStream } from '../../src/cli/base/context.js';
 import { runCommandLine } from '../../src/cli/program.js';
 import type { FakeDaemon } from './fake-daemon.js';
@@ -57,6 +58,7 @@ export async function cli(
   const context = (host: string | undefined): CommandContext => {
     const client = createClient(host ?? daemon.host, environment.tls, {
       accessToken: environment.env?.SHOAL_TOKEN,
+      user: localUser(environment.env ?? {}),
     });
     return {
       out,

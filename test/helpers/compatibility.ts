@@ -77,7 +77,7 @@ const differences: readonly (readonly [string, string])[] = [
     'service logs',
     'come from at most 500 containers at a time; the others follow as those end. Following a task ends with the task',
   ],
-  ['events', 'a manager keeps the last 10,000, and shares them with `shoal daemon --event-store`'],
+  ['events', 'survive restarts, also record shells, and are copied to Redis with `shoal daemon --event-store`'],
   ['`network ls --filter name=PART`', 'matches a part of an overlay network’s name too'],
   ['`network rm`, `stack rm`', 'wait up to a minute for the last tasks of removed services'],
   ['`Mounts[].TmpfsOptions.Options` (API 1.46)', 'is ignored, since older engines have no such option'],

@@ -92,7 +92,7 @@ export function timestampParameter(context: RequestContext, name: string): numbe
   if (!/^\d{1,12}(\.\d{1,9})?$/.test(text)) {
     throw new ShoalError('invalid-argument', `${name}: ${JSON.stringify(text.slice(0, 100))} must be a Unix timestamp`);
   }
-  return Number(text) * 1e9;
+  return (Math.round(Number(text) * 1e6) / 1e3) * 1e6; // rounded as the times of events are, so that an event's own time includes it
 }
 
 const objectFilters = [

@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { type Clock, systemClock } from '../../model/async/clock.js';
 import { chooseEndpoint } from './client/choose-endpoint.js';
 import { type Client, createClient } from './client/client.js';
+import { localUser } from './client/local-user.js';
 import { FlagValues, textFlag } from './command-line/flag.js';
 
 export interface OutputStream extends Writable {
@@ -48,7 +49,7 @@ export function createContext(host: string | undefined, globalFlags: FlagValues 
     get client() {
       if (client !== undefined) return client;
       const endpoint = chooseEndpoint(host, globalFlags, env);
-      client = createClient(endpoint.host, endpoint.tls, { accessToken: env.SHOAL_TOKEN });
+      client = createClient(endpoint.host, endpoint.tls, { accessToken: env.SHOAL_TOKEN, user: localUser(env) });
       return client;
     },
     readFile,

@@ -2,6 +2,7 @@ import { hostname, userInfo } from 'node:os';
 import type { Node } from '../../model/api-types.js';
 import { type Client, createClient } from '../base/client/client.js';
 import { defaultPorts, parseHost } from '../base/client/host-address.js';
+import { localUser } from '../base/client/local-user.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, integerFlag, listFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
@@ -22,7 +23,8 @@ export const dashboard: CommandSpec = {
   flags: [managerFlag, noOpenFlag, portFlag],
   async run(context, values) {
     const { client, env, out } = context;
-    const clientOf = (host: string) => createClient(host, client.tls, { accessToken: env.SHOAL_TOKEN });
+    const clientOf = (host: string) =>
+      createClient(host, client.tls, { accessToken: env.SHOAL_TOKEN, user: localUser(env) });
     const others = (values.get(managerFlag) ?? []).map(clientOf);
     await client.get('/shoal/session'); // fails with the reason if there is no daemon
     others.push(...(await otherManagers(client)).map(clientOf));

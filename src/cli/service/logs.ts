@@ -131,7 +131,7 @@ async function findLogSource(context: CommandContext, reference: string): Promis
 }
 
 /** Converts `--since` to Unix seconds, as the API expects. Throws for invalid values. */
-export function sinceSeconds(since: string | undefined, now_ms: number): string | undefined {
+export function sinceSeconds(since: string | undefined, now_ms: number, flag = 'since'): string | undefined {
   if (since === undefined || since === '') return undefined;
   if (/^\d+(\.\d{1,9})?$/.test(since)) return since;
   try {
@@ -140,7 +140,7 @@ export function sinceSeconds(since: string | undefined, now_ms: number): string 
     const time = /^\d{4}-\d\d-\d\d/.test(since) ? Date.parse(since) : Number.NaN;
     if (Number.isNaN(time)) {
       throw new CliError(
-        `invalid value for "since": ${JSON.stringify(since)}: use a time such as 2013-01-02T13:23:37Z, or 42m`,
+        `invalid value for "${flag}": ${JSON.stringify(since)}: use a time such as 2013-01-02T13:23:37Z, or 42m`,
       );
     }
     return String(time / 1000);

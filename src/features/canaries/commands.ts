@@ -1,10 +1,11 @@
+import { withMessageFlag } from '../../cli/base/change-message.js';
 import { type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
 
 export const canaryCommands: FeatureCommands = {
   group: 'service',
   commands: [
     shoalEntry('promote', 'Let an update that waits for its canaries replace all tasks', () =>
-      import('./promote-command.js').then((m) => m.servicePromote),
+      import('./promote-command.js').then((m) => withMessageFlag(m.servicePromote)),
     ),
   ],
 };

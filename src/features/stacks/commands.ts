@@ -1,3 +1,4 @@
+import { withMessageFlag } from '../../cli/base/change-message.js';
 import { entry, type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
 
 export const stackCommands: FeatureCommands = {
@@ -7,9 +8,9 @@ export const stackCommands: FeatureCommands = {
       import('./cli/config.js').then((m) => m.stackConfig),
     ),
     entry(['deploy', 'up'], 'Deploy a new stack or update an existing stack', () =>
-      import('./cli/deploy.js').then((m) => m.stackDeploy),
+      import('./cli/deploy.js').then((m) => withMessageFlag(m.stackDeploy)),
     ),
-    shoalEntry('diff', 'Show what deploying a stack would change', () =>
+    shoalEntry('diff', 'Show what deploying a stack would change, or compare two deployments', () =>
       import('./cli/diff.js').then((m) => m.stackDiff),
     ),
     shoalEntry('export', 'Print a compose file that deploys a stack as it is now', () =>
@@ -23,9 +24,11 @@ export const stackCommands: FeatureCommands = {
     ),
     entry(['ls', 'list'], 'List stacks', () => import('./cli/ls.js').then((m) => m.stackLs)),
     entry('ps', 'List the tasks in the stack', () => import('./cli/ps.js').then((m) => m.stackPs)),
-    entry(['rm', 'remove', 'down'], 'Remove one or more stacks', () => import('./cli/rm.js').then((m) => m.stackRm)),
+    entry(['rm', 'remove', 'down'], 'Remove one or more stacks', () =>
+      import('./cli/rm.js').then((m) => withMessageFlag(m.stackRm)),
+    ),
     shoalEntry('rollback', 'Return a stack to an earlier deployment', () =>
-      import('./cli/rollback.js').then((m) => m.stackRollback),
+      import('./cli/rollback.js').then((m) => withMessageFlag(m.stackRollback)),
     ),
     entry('services', 'List the services in the stack', () => import('./cli/services.js').then((m) => m.stackServices)),
   ],

@@ -4,9 +4,12 @@ import { sendJSON } from '../../api/http/response.js';
 import type { Route } from '../../api/http/router.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
+import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
+import { fail } from '../../model/validate/check.js';
 import { deployStack } from './deploy/deploy-stack.js';
 import { checkDeploymentSize } from './deploy/transaction.js';
 import { composeFileOf } from './export/compose-file.js';
+import { compareDeployments } from './history/compare.js';
 import { shownHistory } from './history/deployments.js';
 import { rollBackStack } from './history/roll-back.js';
 import { deployment_bytes_max } from './limits.js';
@@ -18,6 +21,7 @@ export const stackRoutes: readonly Route[] = [
   { method: 'GET', pattern: `${path}/compose`, access: 'viewers', handle: sendComposeFile },
   { method: 'POST', pattern: `${path}/compose`, access: 'operators', handle: deployText, supportsDryRun: true },
   { method: 'GET', pattern: `${path}/history`, access: 'viewers', handle: sendHistory },
+  { method: 'GET', pattern: `${path}/history/diff`, access: 'viewers', handle: sendComparison },
   { method: 'POST', pattern: `${path}/deploy`, access: 'operators', handle: deploy, supportsDryRun: true },
   { method: 'POST', pattern: `${path}/rollback`, access: 'operators', handle: rollBack, supportsDryRun: true },
 ];
@@ -33,6 +37,15 @@ async function sendComposeFile(api: Api, context: RequestContext): Promise<void>
 async function sendHistory(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
   sendJSON(context, 200, toJSON('StackHistory', shownHistory(view, context.params.name!)));
+}
+
+async function sendComparison(api: Api, context: RequestContext): Promise<void> {
+  const { query, params } = context;
+  const number = (name: string) =>
+    parseUnsignedInteger(query.get(name) ?? '') ?? fail(name, 'must be the number of a deployment');
+  const view = await requireManager(api).read();
+  const result = compareDeployments(view, params.name!, number('from'), query.has('to') ? number('to') : undefined);
+  sendJSON(context, 200, toJSON('DeployResult', result));
 }
 
 async function deploy(api: Api, context: RequestContext): Promise<void> {

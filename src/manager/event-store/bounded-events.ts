@@ -19,6 +19,7 @@ export class BoundedEvents {
   missingUntil_ms = 0;
   readonly #entries: { indexed: IndexedEvent; source: Source; weight: number }[] = [];
   readonly #sources = new Map<string, Source>();
+  readonly #activityIDs = new Set<string>();
   #weight = 0;
   /** The last source that had more than half. */
   #largest: Source | undefined;
@@ -27,6 +28,7 @@ export class BoundedEvents {
     const [key, weight] = [sourceKeyOf(indexed[2]), weightOf(indexed[2])];
     const source = getOrAdd(this.#sources, key, () => ({ key, weight: 0 }));
     this.#entries.push({ indexed, source, weight });
+    if (indexed[2].activityID) this.#activityIDs.add(indexed[2].activityID);
     this.#weight += weight;
     source.weight += weight;
     if (source.weight > storedEvents_max / 2) this.#largest = source;
@@ -38,6 +40,10 @@ export class BoundedEvents {
     return this.#entries.map(({ indexed }) => indexed);
   }
 
+  hasActivity(id: string): boolean {
+    return this.#activityIDs.has(id);
+  }
+
   markMissing(until_ms: number): void {
     this.missingUntil_ms = Math.max(this.missingUntil_ms, until_ms);
   }
@@ -47,6 +53,7 @@ export class BoundedEvents {
     const isFlooding = largest !== undefined && largest.weight > storedEvents_max / 2;
     const at = isFlooding ? this.#entries.findIndex(({ source }) => source === largest) : 0;
     const { indexed, source, weight } = this.#entries.splice(at, 1)[0]!;
+    this.#activityIDs.delete(indexed[2].activityID ?? '');
     this.#weight -= weight;
     source.weight -= weight;
     if (source.weight === 0) this.#sources.delete(source.key);

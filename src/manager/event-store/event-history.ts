@@ -41,12 +41,13 @@ export class EventHistory implements Journal {
 
   record(commit: Commit, activity: Activity | null): void {
     this.#index = commit.index;
-    if (this.#isGapOpen) {
+    // An activity may have waited, and so be older than the gap.
+    if (this.#isGapOpen && !activity) {
       for (const list of Object.values(this.#lists)) list.markMissing(this.#timeOf(commit));
       this.#isGapOpen = false;
     }
     const events = eventsOfCommit(commit, this.now());
-    if (activity && !this.#lists.activity.list().some((one) => one[2].activityID === activity.ID))
+    if (activity && !this.#lists.activity.hasActivity(activity.ID))
       events.push(eventOfActivity(activity, commit.actor, this.#timeOf(commit)));
     if (events.length === 0) return;
     for (const [position, event] of events.entries()) this.#add([commit.index, position, event]);

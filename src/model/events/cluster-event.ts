@@ -43,3 +43,14 @@ export function isClusterEvent(value: unknown): value is ClusterEvent {
   const texts = [Type, Action, Actor.ID, stack, ...changed, ...Object.values(Actor.Attributes)];
   return typeof timeNano === 'number' && Math.abs(timeNano) < 1e21 && texts.every((text) => typeof text === 'string');
 }
+
+/** A line of `GET /shoal/events`. The first has the past; more follow only with `follow`. */
+export interface EventPage {
+  Events: ClusterEvent[];
+  /** Why events may be missing. */
+  Warnings: string[];
+  /** In the first line: how many older events `tail` leaves out. */
+  Omitted?: number;
+  /** In the first line: whether all managers are new enough to store events and messages. */
+  IsDurable?: boolean;
+}

@@ -3,6 +3,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { parseJSON, stringifyJSON } from '../../../model/encoding/exact-json.js';
 import { withExactIntegers, withRoundedIntegers } from '../../../model/encoding/int64.js';
 import type { ErrorCode } from '../../../model/errors.js';
+import { type ClientClaims, claimHeaders } from '../../../model/events/claims.js';
 import { tryParseJSON } from '../../../model/text.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../errors.js';
 import type { ClientTLS } from './client-tls.js';
@@ -31,8 +32,10 @@ export interface Client {
   /** As given by the user: unix:///path, tcp://host:port or ssh://user@host. */
   readonly host: string;
   readonly tls?: ClientTLS | undefined;
-  /** The header with the access token; none without a token or TLS. */
+  /** The headers that say who is calling: the claims, and over TLS the access token. */
   readonly authorization?: Readonly<Record<string, string>>;
+  /** Sends these with all further requests. */
+  claim?(claims: Partial<ClientClaims>): void;
   get<T>(path: string, call?: RequestOptions): Promise<T>;
   post<T>(path: string, call?: RequestOptions): Promise<T>;
   delete<T>(path: string, call?: RequestOptions): Promise<T>;
@@ -50,6 +53,8 @@ const apiVersion = 'v1.47';
 interface ClientOptions {
   /** Sent over TLS only. '': none. */
   accessToken?: string | undefined;
+  /** The person to record with changes. */
+  user?: string;
   /** What an ssh:// address leads to; Shoal by default. */
   remoteProgram?: RemoteProgram;
 }
@@ -58,13 +63,15 @@ interface ClientOptions {
 export function createClient(
   host: string,
   tls?: ClientTLS,
-  { accessToken = '', remoteProgram = 'Shoal daemon' }: ClientOptions = {},
+  { accessToken = '', user = '', remoteProgram = 'Shoal daemon' }: ClientOptions = {},
 ): Client {
   const target = parseHost(host, tls === undefined ? defaultPorts.plain : defaultPorts.tls);
   const sockets = new Set<Duplex>();
   const transport = 'ssh' in target ? sshTransport(host, remoteProgram) : socketTransport(target, tls);
   const authorization: Readonly<Record<string, string>> =
     accessToken !== '' && tls !== undefined && 'host' in target ? { Authorization: `Bearer ${accessToken}` } : {};
+  const claim = (claims: Partial<ClientClaims>) => Object.assign(authorization, claimHeaders(claims));
+  claim({ User: user });
 
   /** Closes the connection together with the client. */
   function own<T extends Duplex>(socket: T): T {
@@ -106,6 +113,7 @@ export function createClient(
     host,
     tls,
     authorization,
+    claim,
     get: (path, call) => requestJSON('GET', path, call),
     post: (path, call) => requestJSON('POST', path, call),
     delete: (path, call) => requestJSON('DELETE', path, call),

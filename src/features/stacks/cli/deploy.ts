@@ -14,8 +14,9 @@ import { sendDeployment } from './apply/send.js';
 import { buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
 import { printObjects } from './diff.js';
+import { gitCommitOf } from './git-commit.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
-import { loadSelectedProject, projectFlags } from './project-flags.js';
+import { composeFilesOf, loadSelectedProject, projectFlags } from './project-flags.js';
 import { checkReading, newReadingFlag } from './readings/guard.js';
 
 // src/compose/ reads, validates and merges the compose files, and converts them into specifications; build/ builds images; apply/ sends it all to the
@@ -68,6 +69,7 @@ export const stackDeploy: CommandSpec = {
     const dryRun = values.get(dryRunFlag);
     if (dryRun !== undefined)
       return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
+    context.client.claim?.({ Commit: await gitCommitOf(composeFilesOf(context, values), context.env) });
     const images = await buildImages(context, stack, project, values.get(noProgressFlag) ?? false);
     const built = new Map(present);
     for (const [name, image] of images) built.set(stackServiceName(stack, name), image);

@@ -1,32 +1,46 @@
 import { PassThrough } from 'node:stream';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
-import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
+import { booleanFlag, type FlagValues, integerFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { CliError } from '../../../cli/base/errors.js';
+import { CliError, type DaemonError, isUnknownToDaemon } from '../../../cli/base/errors.js';
 import { formatChanges, formatSummary, printPreview } from '../../../cli/base/output/dry-run.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { withoutBuildSecrets } from '../../../compose/convert/files.js';
 import { planStack } from '../../../compose/convert/plan.js';
 import { checkStackName } from '../../../compose/names.js';
+import type { DeployResult } from '../../../model/api-types.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { checkCluster } from './apply/check-cluster.js';
-import { type ObjectPreview, previewStack } from './apply/preview.js';
+import { type ObjectPreview, previewStack, previewsOf } from './apply/preview.js';
+import { stackPath } from './apply/send.js';
 import { chooseImages } from './build/choose-images.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
 
 const formatFlag = textFlag('format', 'Format the output ("text", "json")', { defaultText: '"text"' });
 const pruneFlag = booleanFlag('prune', 'Show the services too that --prune would remove');
+const fileFlags = [...projectFlags, pruneFlag, resolveImageFlag, stackAuthFlag];
+const fromFlag = integerFlag('from', 'Compare two deployments: number of the first in "shoal stack history"', {
+  kind: 'uint',
+  min: 1,
+});
+const toFlag = integerFlag('to', 'Number of the deployment to compare --from with', {
+  kind: 'uint',
+  min: 1,
+  defaultText: 'the latest',
+});
 
 /** Prints the changes to the objects of a stack, and the number of affected tasks. */
 export const stackDiff: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  flags: [...projectFlags, formatFlag, pruneFlag, resolveImageFlag, stackAuthFlag],
+  flags: [...fileFlags, formatFlag, fromFlag, toFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);
     const form = values.get(formatFlag) ?? 'text';
     if (form !== 'text' && form !== 'json')
       throw new CliError(`invalid format ${JSON.stringify(form)}: use text, json`);
+    if (values.has(fromFlag) || values.has(toFlag))
+      return printObjects(context, previewsOf(await getComparison(context, values, stack)), form, false);
     const { project: selected, names } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, 'missing');
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
@@ -38,6 +52,17 @@ export const stackDiff: CommandSpec = {
     printObjects(context, previews, form, false);
   },
 };
+
+function getComparison({ client }: CommandContext, values: FlagValues, stack: string): Promise<DeployResult> {
+  if (!values.has(fromFlag)) throw new CliError('--to needs --from');
+  const other = fileFlags.find((flag) => values.has(flag));
+  if (other) throw new CliError(`--from compares recorded deployments, and cannot be combined with --${other.name}`);
+  const query = { from: values.get(fromFlag), to: values.get(toFlag) };
+  return client.get<DeployResult>(stackPath(stack, 'history/diff'), { query }).catch((thrown) => {
+    if (!isUnknownToDaemon(thrown) || (thrown as DaemonError).code === 'not-found') throw thrown;
+    throw new CliError(`the daemon at ${client.host} is too old for --from: upgrade it to shoal 0.4.0 or newer`);
+  });
+}
 
 const signs = { create: '+', update: '~', replace: '±', remove: '-', affect: '~', build: '*', none: ' ' } as const;
 const explanations: Partial<Record<ObjectPreview['action'], string>> = {

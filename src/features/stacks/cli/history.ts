@@ -4,31 +4,40 @@ import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/o
 import { oneLine } from '../../../cli/base/output/table.js';
 import { checkStackName } from '../../../compose/names.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
+import { describeAuthor, shortCommit } from '../../../model/events/describe.js';
 import type { Deployment } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import { describeOutcome, isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
 import { getHistory } from './apply/send.js';
 
-const listingOf = (stack: string): ListFormat<ApiType<Deployment>> => ({
-  table: ['Number', 'Time', 'By', 'Changes', 'Outcome'],
+const optionalColumns = ['Commit', 'Message'] as const;
+
+const listingOf = (stack: string, all: readonly ApiType<Deployment>[]): ListFormat<ApiType<Deployment>> => ({
+  table: [
+    'Number',
+    'Time',
+    'By',
+    'Changes',
+    'Outcome',
+    ...optionalColumns.filter((name) => all.some(({ Author }) => Author?.[name])),
+  ],
   id: (deployment) => String(deployment.Number),
   columns: [
     { name: 'Number', header: 'NUMBER', value: (deployment) => String(deployment.Number) },
     { name: 'Time', header: 'TIME', value: ({ CreatedAt }) => shortTime(CreatedAt) },
-    { name: 'By', header: 'BY', value: authorOf },
+    { name: 'By', header: 'BY', value: ({ Author }) => (Author ? describeAuthor(Author) : '') },
     { name: 'Changes', header: 'CHANGES', value: (deployment) => summaryOf(stack, deployment) },
     { name: 'Outcome', header: 'OUTCOME', value: (deployment) => oneLine(describeOutcome(deployment)) },
     { name: 'State', header: 'STATE', value: outcomeStateOf },
+    {
+      name: 'Commit',
+      header: 'COMMIT',
+      value: ({ Author }) => Author?.Commit ?? '',
+      cell: ({ Author }) => shortCommit(Author?.Commit),
+    },
+    { name: 'Message', header: 'MESSAGE', value: ({ Author }) => Author?.Message ?? '' },
   ],
 });
-
-/** The user is the client's word, so it never stands in place of what the daemon knows. */
-function authorOf({ Author }: ApiType<Deployment>): string {
-  if (!Author) return '';
-  const { Kind, Name = '', User } = Author;
-  if (Kind === 'socket') return User ? `${User}@${Name}` : Name;
-  return `${Kind} ${Name}${User ? ` (${User})` : ''}`;
-}
 
 export const stackHistory: CommandSpec = {
   usage: '[OPTIONS] STACK',
@@ -41,7 +50,7 @@ export const stackHistory: CommandSpec = {
         `no deployment of a stack ${stack} is recorded. Those by "docker stack deploy" are not, nor any before all managers run shoal 0.3.0 or newer`,
       );
     }
-    context.out.write(await formatList(listingOf(stack), Deployments, values));
+    context.out.write(await formatList(listingOf(stack, Deployments), Deployments, values));
     const last = Deployments.findLast((one) => !isImageUpdate(one));
     if (last === undefined || ChangedServices.length === 0) return;
     context.err.write(

@@ -100,7 +100,8 @@ function fingerprintOf(steps: readonly DeployStep[]): string {
 const envelope_bytes = 4096;
 
 function checkShortText(field: string, text: string): void {
-  if (text.length > 128 || /\p{Cc}/u.test(text)) fail(field, 'must be a line of at most 128 characters');
+  if (text.length > 128 || /[\p{Cc}\p{Bidi_Control}]/u.test(text))
+    fail(field, 'must be a line of at most 128 characters');
 }
 
 export function checkDeploymentSize(stack: string, size_bytes: number): void {

@@ -40,8 +40,12 @@ export function recordDeployment(
   };
   const last = userDeploymentsOf(before, stack).at(-1);
   // In this transaction, since the services that tell the outcome change with it.
-  if (last?.Outcome)
-    write(updateIfUnchanged('Deployment', { ...last, Outcome: finalOutcome(before, last, api.clock.now()) }));
+  if (last?.Outcome) {
+    const Outcome = finalOutcome(before, last, api.clock.now());
+    const check = { Action: 'check', Kind: 'Deployment', ID: last.ID, ExpectedVersion: last.Version!.Index };
+    // Notifications rely on an entry being written only with a new outcome.
+    write(Outcome === last.Outcome ? check : updateIfUnchanged('Deployment', { ...last, Outcome }));
+  }
   const steps = Steps.map((step) => ({ ...step, Changes: [] }));
   const previous = userDeploymentsOf(store, stack).at(-1); // with the outcome just written
   const AlreadyBroken = previous?.Author ? findAlreadyBroken(before, previous, Steps, api.clock.now()) : [];

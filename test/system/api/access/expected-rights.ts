@@ -6,6 +6,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /_ping, HEAD /_ping, GET /shoal/ui, HEAD /shoal/ui, GET /shoal/ui/, HEAD /shoal/ui/, GET /shoal/ui/{file}, HEAD /shoal/ui/{file},
     GET /shoal/session, POST /shoal/session, DELETE /shoal/session`,
   viewers: `
+    GET /shoal/events, GET /shoal/stacks/{name}/history/diff,
     GET /info, GET /version, GET /events, GET /nodes, GET /nodes/{id}, GET /services, GET /services/{id}, GET /services/{id}/logs,
     GET /shoal/services/{id}/replicas, GET /shoal/stacks/{name}/compose, GET /tasks, GET /tasks/{id}, GET /tasks/{id}/logs, GET /secrets,
     GET /secrets/{id}, GET /configs, GET /configs/{id}, GET /networks, GET /networks/{id}, GET /shoal/volumes, GET /shoal/volumes/{id},

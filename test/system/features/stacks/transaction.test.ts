@@ -67,7 +67,7 @@ describe('the deployment of a stack', () => {
     assert.deepEqual([api.backend.view.index, api.logged.length], [index + 1, 1]);
     assert.deepEqual(
       events.map(({ Action, Actor: { Attributes } }) => `${Attributes['actor.name']} ${Action} ${Attributes.name}`),
-      ['net', 'key', 'a', 'b'].map((name) => `node1 create shop_${name}`),
+      [...['net', 'key', 'a', 'b'].map((name) => `node1 create shop_${name}`), 'node1 deploy shop'],
     );
   });
 

@@ -1,4 +1,5 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
+import { localUser } from '../../../../cli/base/client/local-user.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../../../../cli/base/errors.js';
 import { dryRunQuery } from '../../../../cli/base/output/dry-run.js';
@@ -14,11 +15,11 @@ type Change = 'deploy' | 'rollback';
 const patience_ms = 60_000;
 const pause_ms = 1_000;
 
-const pathOf = (stack: string, part: string) => `/shoal${objectPath('stacks', stack, part)}`;
+export const stackPath = (stack: string, part: string) => `/shoal${objectPath('stacks', stack, part)}`;
 
 /** Throws if the daemon is too old for deployments. It passes what it does not know to its engine, which is for admins only. */
 export function getHistory({ client }: CommandContext, stack: string): Promise<StackHistory> {
-  return client.get<StackHistory>(pathOf(stack, 'history')).catch((thrown: unknown) => {
+  return client.get<StackHistory>(stackPath(stack, 'history')).catch((thrown: unknown) => {
     const isUnknown = thrown instanceof DaemonError && [403, 404].includes(thrown.status);
     if (!isUnknown) throw thrown;
     throw new CliError(
@@ -35,7 +36,7 @@ export function tryDeployment(
 ): Promise<DeployResult> {
   checkSize(stack, body);
   return context.client
-    .post(pathOf(stack, change), { query: dryRunQuery, body })
+    .post(stackPath(stack, change), { query: dryRunQuery, body })
     .catch(explainProxyLimit) as Promise<DeployResult>;
 }
 
@@ -47,13 +48,12 @@ export async function sendDeployment(
   request: object,
 ): Promise<DeployResult> {
   const { env, clock } = context;
-  const User = (env.SUDO_USER || env.USER || env.LOGNAME || '').replace(/\p{Cc}/gu, '').slice(0, 64);
-  const body = { ...request, RequestID: newID(systemRandom), User };
+  const body = { ...request, RequestID: newID(systemRandom), User: localUser(env) };
   checkSize(stack, body);
   let deadline_ms: number | undefined;
   for (;;) {
     try {
-      return await context.client.post<DeployResult>(pathOf(stack, change), { body });
+      return await context.client.post<DeployResult>(stackPath(stack, change), { body });
     } catch (thrown) {
       const wasSent = deadline_ms !== undefined || !(thrown instanceof DaemonUnreachableError);
       if (!wasSent || !leavesOutcomeOpen(thrown)) explainProxyLimit(thrown);

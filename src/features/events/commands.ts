@@ -1,0 +1,9 @@
+import { type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
+
+export const eventCommands: FeatureCommands = {
+  commands: [
+    shoalEntry('events', 'Show who changed what in the cluster', () =>
+      import('./events-command.js').then((m) => m.eventsCommand),
+    ),
+  ],
+};

@@ -1,0 +1,82 @@
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
+import type { Query } from '../../cli/base/client/client.js';
+import type { CommandSpec } from '../../cli/base/command-line/command.js';
+import { booleanFlag, choiceFlag, type FlagValues, listFlag, textFlag } from '../../cli/base/command-line/flag.js';
+import { CliError, type DaemonError, isUnknownToDaemon } from '../../cli/base/errors.js';
+import { formatList, listFormatFlag } from '../../cli/base/output/list-format.js';
+import { sinceSeconds } from '../../cli/service/logs.js';
+import { type ClusterEvent, type EventPage, eventTypes } from '../../model/events/cluster-event.js';
+import { countOf } from '../../model/wording.js';
+import { eventList } from './event-list.js';
+
+const tail_default = 50;
+
+const followFlag = booleanFlag('follow', 'Keep printing new events', { short: 'f' });
+const sinceFlag = textFlag('since', 'Show events after a time ("2026-01-02T13:23:37Z") or a duration ago ("42m")');
+const untilFlag = textFlag('until', 'Show events before a time ("2026-01-02T13:23:37Z") or a duration ago ("42m")');
+const tailFlag = textFlag('tail', 'Number of recent events to show, or "all"', {
+  short: 'n',
+  defaultText: `${tail_default}, or all with --since`,
+});
+const parseType = (word: string) => choiceFlag('type', '', eventTypes, 'service').parse(word, undefined);
+const filterFlags = [
+  listFlag('service', 'Show only events of a service, by name or ID', String, { values: 'service' }),
+  listFlag('stack', 'Show only events of a stack and its objects', String, { values: 'stack' }),
+  listFlag('node', 'Show only events of a node, by name or ID', String, { values: 'node' }),
+  listFlag('user', 'Show only what a person, token or client certificate did', String, { values: 'token' }),
+  listFlag<string>('type', `Show only events of a type: ${eventTypes.join(', ')}`, parseType, { values: eventTypes }),
+];
+
+export const eventsCommand: CommandSpec = {
+  usage: '[OPTIONS]',
+  flags: [followFlag, listFormatFlag, sinceFlag, tailFlag, untilFlag, ...filterFlags],
+  async run({ client, clock, out, err }, values) {
+    const response = await client.stream('/shoal/events', { query: queryOf(values, clock.now()) }).catch((thrown) => {
+      if (!isUnknownToDaemon(thrown) || (thrown as DaemonError).code === 'invalid-argument') throw thrown;
+      throw new CliError(
+        `the daemon at ${client.host} is too old for this command: upgrade it to shoal 0.4.0 or newer`,
+      );
+    });
+    const format = newFormatter(values);
+    let isComplete = false;
+    for await (const { Events, Warnings, Omitted } of pagesOf(response)) {
+      out.write(await format(Events));
+      for (const warning of Warnings) err.write(`Warning: ${warning}\n`);
+      isComplete = !values.get(followFlag);
+      if (Omitted && isComplete && !values.has(tailFlag))
+        err.write(`${countOf(Omitted, 'older event')} not shown: add --tail all, or --since.\n`);
+    }
+    if (!isComplete) throw new CliError(`the connection to the manager at ${client.host} has ended`);
+  },
+};
+
+function queryOf(values: FlagValues, now_ms: number): Query {
+  const [since, until] = [sinceFlag, untilFlag].map((flag) => {
+    const seconds = sinceSeconds(values.get(flag), now_ms, flag.name);
+    return seconds && Math.max(0, Number(seconds)).toFixed(3);
+  });
+  const filters = JSON.stringify(Object.fromEntries(filterFlags.map((flag) => [flag.name, values.get(flag)])));
+  const tail = values.get(tailFlag) ?? (since ? 'all' : tail_default);
+  return { since, until, tail, filters, follow: values.get(followFlag) };
+}
+
+async function* pagesOf(response: Readable): AsyncIterable<EventPage> {
+  try {
+    for await (const line of createInterface({ input: response })) yield JSON.parse(line);
+  } catch {
+    // The connection broke, perhaps within a line. The caller reports that.
+  }
+}
+
+/** Later rows of a table have no header, and are aligned with the rows before them. */
+function newFormatter(values: FlagValues): (events: readonly ClusterEvent[]) => Promise<string> {
+  let earlier: ClusterEvent[] | undefined;
+  return async (events) => {
+    const printed = earlier ? await formatList(eventList, earlier, values) : '';
+    const rows = [...(earlier ?? []), ...events];
+    earlier = rows.slice(-tail_default);
+    const lines = (await formatList(eventList, rows, values)).split('\n');
+    return lines.slice(printed.split('\n').length - 1).join('\n');
+  };
+}
