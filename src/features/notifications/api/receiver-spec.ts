@@ -23,7 +23,7 @@ export function receiverSpecOf(
   random: Random,
   cluster: Cluster | undefined,
 ): ReceiverSpec {
-  const text = (field: Exclude<keyof ReceiverSettings, 'Interval' | 'IncludesLogs'>) =>
+  const text = (field: Exclude<keyof ReceiverSettings, 'Interval' | `Includes${string}`>) =>
     given[field] ?? before?.[field] ?? '';
   const [Name, Format, Token] = [text('Name'), text('Format'), text('Token')];
   for (const field of ['Name', 'Format'] as const) {
@@ -35,6 +35,12 @@ export function receiverSpecOf(
   checkToken(Token, address);
   if (before?.Token && typeof given.Token !== 'string' && address.origin !== new URL(before.URL).origin)
     fail('Token', `the present one is not sent to another server: give one for ${address.origin}, or remove it`);
+  const subscription = (field: 'IncludesDeployments' | 'IncludesImageUpdates') => {
+    if (given[field] && Format === 'heartbeat') fail(field, 'a heartbeat gets no messages');
+    if (given[field] && !isEnabled('event-history', cluster))
+      fail(field, `needs managers of shoal ${versionOfLevel(levelOf('event-history'))} or newer: upgrade all`);
+    return given[field] ?? before?.[field] ?? false;
+  };
   return {
     Name,
     Format,
@@ -45,6 +51,8 @@ export function receiverSpecOf(
     Interval: intervalOf(given.Interval ?? before?.Interval ?? 0, Format),
     RootsPEM: rootsOf(text('RootsPEM'), address),
     IncludesLogs: includesLogs(given.IncludesLogs ?? before?.IncludesLogs, Format, cluster),
+    IncludesDeployments: subscription('IncludesDeployments'),
+    IncludesImageUpdates: subscription('IncludesImageUpdates'),
   };
 }
 

@@ -24,6 +24,8 @@ export function receiverInfo(view: View, receiver: Pick<Receiver, 'ID' | 'Create
     Severity,
     Interval,
     IncludesLogs,
+    IncludesDeployments: receiver.Spec!.IncludesDeployments,
+    IncludesImageUpdates: receiver.Spec!.IncludesImageUpdates,
     State: FailingSince ? 'failing' : Pending ? 'sending' : DeliveredAt ? 'ok' : 'new',
     DeliveredAt,
     FailingSince,

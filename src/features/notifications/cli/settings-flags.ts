@@ -1,3 +1,4 @@
+import { lacksEventHistory } from '../../../cli/base/change-message.js';
 import {
   booleanFlag,
   choiceFlag,
@@ -43,12 +44,16 @@ const logsFlag = booleanFlag(
   'logs',
   'Include log lines and health check output of failed tasks (default in new clusters); --logs=false omits them',
 );
+const deploymentsFlag = booleanFlag('deployments', 'Send the outcome of each stack deployment and rollback');
+const imageUpdatesFlag = booleanFlag('image-updates', 'Send the outcome of each automatic image update');
 const tokenRmFlag = booleanFlag('token-rm', 'Send no token');
 const newKeyFlag = booleanFlag('new-signing-key', "Replace a webhook's key with a generated one, and print that");
 const caRmFlag = booleanFlag('ca-rm', 'Trust the public roots');
 
 export const receiverSettingsFlags = [
   caFileFlag,
+  deploymentsFlag,
+  imageUpdatesFlag,
   intervalFlag,
   logsFlag,
   severityFlag,
@@ -64,6 +69,10 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
   const fromInput = [urlFileFlag, tokenFileFlag, keyFileFlag, caFileFlag].filter((flag) => values.get(flag) === '-');
   if (fromInput.length > 1)
     throw new CliError(`--${fromInput[0]!.name} and --${fromInput[1]!.name} cannot both read standard input`);
+  // An older daemon would ignore them.
+  const subscription = [deploymentsFlag, imageUpdatesFlag].find((flag) => values.get(flag));
+  if (subscription && (await lacksEventHistory(context)))
+    throw new CliError(`--${subscription.name} needs managers of shoal 0.4.0 or newer: upgrade all`);
   /** `other`: a flag that gives the value without a file, or empties it. */
   const read = async (file: Flag<string>, other: Flag<string | boolean>) => {
     const [path, value] = [values.get(file), values.get(other)];
@@ -82,6 +91,8 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
     Severity: values.get(severityFlag),
     Interval: values.get(intervalFlag),
     IncludesLogs: values.get(logsFlag),
+    IncludesDeployments: values.get(deploymentsFlag),
+    IncludesImageUpdates: values.get(imageUpdatesFlag),
   } satisfies { [Field in keyof ReceiverSettings]?: unknown };
 }
 

@@ -5,6 +5,7 @@ import type { Delivery, Receiver } from '../../../model/types.js';
 import type { AskWeb } from '../../../model/web-request.js';
 import type { View } from '../../../store/view.js';
 import { isHeartbeat, ReceiverAttempts } from './attempts.js';
+import { advanceFeed, withDeploymentMessage } from './deployment-feed.js';
 import { hasNews, newMessageHeader, withNextMessage } from './next-message.js';
 import { type Outlook, settle_ms } from './sightings.js';
 import { trackProblems } from './tracking.js';
@@ -36,6 +37,7 @@ export class Courier {
     const attempts = this.#attempts;
     let delivery = attempts.withOutcome(stored, now_ms);
     if (outlook && !isHeartbeat(receiver)) delivery = this.#withNews(receiver, delivery, outlook, round);
+    if (outlook) delivery = withDeployments(receiver, delivery, round);
     if (!isDeepStrictEqual(delivery, stored)) return { changed: delivery };
 
     if (!attempts.isRunning) {
@@ -53,8 +55,19 @@ export class Courier {
     this.#newsSince_ms = hasNews(delivery) ? (this.#newsSince_ms ?? now_ms) : undefined;
     if (this.#newsSince_ms === undefined || delivery.Pending) return delivery;
     if (isMoreComing && now_ms - this.#newsSince_ms < settle_ms) return delivery;
-    if (Math.abs(now_ms - Date.parse(delivery.DeliveredAt)) < spacing_ms) return delivery;
+    if (isTooSoon(delivery, now_ms)) return delivery;
     this.#newsSince_ms = undefined;
     return withNextMessage(delivery, outlook, newMessageHeader(view, now_ms, random), receiver.Spec!.IncludesLogs);
   }
+}
+
+const isTooSoon = ({ DeliveredAt }: Delivery, now_ms: number) =>
+  Math.abs(now_ms - Date.parse(DeliveredAt)) < spacing_ms;
+
+/** Problems go first. */
+function withDeployments(receiver: Receiver, before: Delivery, { view, now_ms, random }: DeliveryRound): Delivery {
+  const delivery = { ...before, Feed: advanceFeed(view, receiver, before.Feed, now_ms) };
+  if (!delivery.Feed?.Queued.length || delivery.Pending || hasNews(delivery) || isTooSoon(delivery, now_ms))
+    return delivery;
+  return withDeploymentMessage(delivery, newMessageHeader(view, now_ms, random));
 }

@@ -49,6 +49,8 @@ export function withNextMessage(
     MoreOver: over.length - Over.length + delivery.MoreOver,
     Open: Problems.filter(({ Problem }) => !Problem?.Until).length,
     IsTest: false,
+    Deployments: [],
+    MoreDeployments: 0,
   };
   return { ...delivery, Problems, MoreOver: 0, Pending };
 }

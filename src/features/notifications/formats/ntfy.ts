@@ -1,16 +1,18 @@
 import type { Notification } from '../../../model/types.js';
 import type { MessageContent } from './content.js';
-import { clusterTitle, notificationSummary, problemsText } from './plain-text.js';
+import { clusterTitle, notificationSummary, notificationText } from './plain-text.js';
 
 /** ntfy makes an attachment of 4,096 bytes or more, and the push services of phones cut off sooner. */
 const message_bytes_max = 3_000;
 
 /** The address names the topic. The message is plain text, since it does not ask for Markdown. */
 export function ntfyContent(notification: Notification): MessageContent {
-  const { ID, IsTest, Begun } = notification;
+  const { ID, IsTest, Begun, Deployments } = notification;
   const title = `Shoal ${clusterTitle(notification)}: ${notificationSummary(notification)}`;
-  const hasError = Begun.some(({ Severity }) => Severity === 'error');
-  const emoji = hasError ? 'rotating_light' : Begun.length > 0 ? 'warning' : IsTest ? 'bell' : 'white_check_mark';
+  const hasError =
+    Begun.some(({ Severity }) => Severity === 'error') || Deployments.some(({ State }) => State === 'failed');
+  const hasWarning = Begun.length > 0 || Deployments.some(({ State }) => State !== 'succeeded');
+  const emoji = hasError ? 'rotating_light' : hasWarning ? 'warning' : IsTest ? 'bell' : 'white_check_mark';
   return {
     method: 'POST',
     headers: {
@@ -20,7 +22,7 @@ export function ntfyContent(notification: Notification): MessageContent {
       'x-tags': emoji,
       'x-sequence-id': ID, // a message that is repeated replaces its first copy
     },
-    body: problemsText(notification, message_bytes_max),
+    body: notificationText(notification, message_bytes_max),
   };
 }
 

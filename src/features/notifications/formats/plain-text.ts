@@ -3,6 +3,7 @@ import { outputLines_max } from '../../../model/task/task-output.js';
 import type { Excerpt, Notification, NotifiedProblem } from '../../../model/types.js';
 import { formatSpan } from '../../../model/units.js';
 import { countOf } from '../../../model/wording.js';
+import { deploymentsSummary, deploymentsText } from './deployment-text.js';
 
 /** Three such lines and the counts fit the smallest message. */
 const line_bytes_max = 400;
@@ -25,7 +26,9 @@ export function clusterTitle({ ClusterName, ClusterID }: Notification): string {
 }
 
 /** `2 new problems, 1 over, 3 open`. It has no text of users. */
-export function notificationSummary({ IsTest, Begun, MoreBegun, Over, MoreOver, Open }: Notification): string {
+export function notificationSummary(notification: Notification): string {
+  const { IsTest, Begun, MoreBegun, Over, MoreOver, Open, Deployments } = notification;
+  if (Deployments.length > 0) return deploymentsSummary(notification);
   if (IsTest) return 'test message';
   const [begun, over] = [Begun.length + MoreBegun, Over.length + MoreOver];
   const parts = begun > 0 ? [countOf(begun, 'new problem')] : [];
@@ -35,13 +38,18 @@ export function notificationSummary({ IsTest, Begun, MoreBegun, Over, MoreOver, 
 }
 
 /**
- * The problems for people, in `bytes_max` of UTF-8 at most. Log lines give way first, then explanations, then problems, which are counted instead. `asText` makes a
+ * The message for people, in `bytes_max` of UTF-8 at most. Log lines give way first, then explanations, then problems, which are counted instead. `asText` makes a
  * line harmless in the receiver's markup.
  */
-export function problemsText(notification: Notification, bytes_max: number, asText = (line: string) => line): string {
+export function notificationText(
+  notification: Notification,
+  bytes_max: number,
+  asText = (line: string) => line,
+): string {
   const { IsTest, Begun, Over, MoreBegun, MoreOver } = notification;
   if (IsTest) return 'Problems of this cluster will be told here.';
   const line = (text: string) => cutToBytes(asText(flattened(text)), line_bytes_max);
+  if (notification.Deployments.length > 0) return deploymentsText(notification, bytes_max, line);
   let outputLines = outputLines_max;
   const excerpt = ({ Title, Lines }: Excerpt) =>
     outputLines === 0 ? [] : excerptLines({ Title, Lines: Lines.slice(-outputLines) });

@@ -66,7 +66,9 @@ function shortened(notification: Notification): Notification {
     Facts: {},
     Excerpts: [],
   });
-  return { ...notification, Begun: notification.Begun.map(bare), Over: notification.Over.map(bare) };
+  const refused = { Reason: '(the full message was refused)', Changes: '', By: '', Message: '' };
+  const Deployments = notification.Deployments.map((one) => ({ ...one, ...refused }));
+  return { ...notification, Deployments, Begun: notification.Begun.map(bare), Over: notification.Over.map(bare) };
 }
 
 function connectionFailure(message: string): string {

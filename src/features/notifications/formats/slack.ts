@@ -1,6 +1,6 @@
 import type { Notification } from '../../../model/types.js';
 import type { MessageContent } from './content.js';
-import { clusterTitle, notificationSummary, problemsText } from './plain-text.js';
+import { clusterTitle, notificationSummary, notificationText } from './plain-text.js';
 
 /** With the headline it stays below Discord's 2,000 characters, the lowest limit of these chats. */
 const problems_bytes_max = 1_700;
@@ -12,7 +12,7 @@ const zeroWidthSpace = '\u200b';
  */
 export function slackContent(notification: Notification): MessageContent {
   const headline = `Shoal \`${asCode(clusterTitle(notification)) || '?'}\`: ${notificationSummary(notification)}`;
-  const text = `${headline}\n\`\`\`\n${problemsText(notification, problems_bytes_max, asCode)}\n\`\`\``;
+  const text = `${headline}\n\`\`\`\n${notificationText(notification, problems_bytes_max, asCode)}\n\`\`\``;
   return {
     method: 'POST',
     headers: { 'content-type': 'application/json' },

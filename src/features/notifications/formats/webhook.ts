@@ -8,7 +8,9 @@ export const signingKeyPrefix = 'whsec_';
 
 /** Body and signature follow Standard Webhooks 1.0.0. The timestamp is the attempt's, since receivers refuse old ones as replays. */
 export function webhookContent(notification: Notification, signingKey: string, now_ms: number): MessageContent {
-  const body = JSON.stringify(webhookBody(notification));
+  const body = JSON.stringify(
+    notification.Deployments.length > 0 ? deploymentsBody(notification) : webhookBody(notification),
+  );
   const seconds = String(Math.floor(now_ms / 1000));
   const key = Buffer.from(signingKey.slice(signingKeyPrefix.length), 'base64');
   return {
@@ -46,6 +48,16 @@ function webhookBody(notification: Notification) {
       Open,
     },
   };
+}
+
+function deploymentsBody(notification: Notification) {
+  const { Time, ClusterID, ClusterName, MoreDeployments } = notification;
+  const Deployments = notification.Deployments.map((one) => {
+    const { Kind, Stack, Service, StartedAt, State, Reason, Changes, By, Message, Commit } = one;
+    return { Kind, Stack, Service, Number: one.Number, StartedAt, State, Reason, Changes, By, Message, Commit };
+  });
+  const data = { ClusterID, ClusterName, Summary: notificationSummary(notification), Deployments, MoreDeployments };
+  return { type: 'deployments.finished', timestamp: Time, data };
 }
 
 function common({ ID, Code, Severity, Message, Facts, Since }: NotifiedProblem) {
