@@ -2,6 +2,7 @@ import type { ActivityAction } from '../../model/events/cluster-event.js';
 import { newID } from '../../model/ids.js';
 import { nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
 import { stackOf } from '../../model/service/stack-label.js';
+import { sourceServiceID } from '../../model/task/one-off.js';
 import type { Activity, Node, Service, Task } from '../../model/types.js';
 import { kinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
@@ -41,8 +42,8 @@ export function recordActivity(api: Api, caller: Caller, activity: UserActivity)
 }
 
 function subjectOf(view: View, activity: UserActivity): Omit<Activity, 'ID' | 'Action'> {
-  const { task, node, service = task && view.get('Service', task.ServiceID) } = activity;
-  const ObjectID = service?.ID ?? task?.ServiceID;
+  const { task, node, service = task && view.get('Service', sourceServiceID(task)) } = activity;
+  const ObjectID = service?.ID ?? (task && sourceServiceID(task));
   if (ObjectID === undefined) {
     const name = node ? nodeDisplayName(node) : 'all nodes';
     return { Type: 'node', ObjectID: node?.ID ?? '', Stack: '', Attributes: { name } };
@@ -51,7 +52,7 @@ function subjectOf(view: View, activity: UserActivity): Omit<Activity, 'ID' | 'A
   const nodeID = task?.NodeID || node?.ID;
   const Attributes = {
     name,
-    ...(task && { 'task.id': task.ID, 'task.name': `${name}.${task.Slot || task.ID}` }),
+    ...(task && { 'task.id': task.ID, 'task.name': `${name}.${(!task.OneOff && task.Slot) || task.ID}` }),
     ...(nodeID && { 'node.id': nodeID, 'node.name': nodeNameByID(view, nodeID) }),
   };
   const Stack = service ? stackOf(service) : kinds.Task.stackOf!(task!, () => undefined)!;
