@@ -7,6 +7,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   dashboard: () => import('./dashboard.js'),
   dns: () => import('./dns.js'),
   events: () => import('./events.js'),
+  exec: () => import('./exec.js'),
   far: () => import('./converge/far-apart.js'),
   fleet: () => import('./fleet/run.js'),
   https: () => import('./https/run.js'),

@@ -53,6 +53,10 @@ export class Terminal {
     this.tmux('send-keys', key);
   }
 
+  resize(columns: number, rows: number): void {
+    this.tmux('resize-window', '-x', String(columns), '-y', String(rows));
+  }
+
   /** Resolves with the lines that are not empty once they contain a text. Rejects with them if that takes too long. */
   async shows(wanted: string | RegExp): Promise<string[]> {
     for (let looks = 0; ; looks++) {

@@ -4,6 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import { readBuffered } from '../../model/async/read-buffered.js';
 import { ShoalError } from '../../model/errors.js';
 import { authorizeEngineRequest } from '../access/permissions.js';
+import { readBody } from '../http/request-body.js';
 import { type Api, booleanParameter, type RequestContext } from '../http/request-context.js';
 import { setEngineHeaders, waitForDrain } from '../http/response.js';
 import { showsContainers, withBridgeFilter, withClusterNetworks } from './container-answers.js';
@@ -19,6 +20,7 @@ import type { EngineConnections } from './engine-router.js';
 import type { EngineVersion } from './engine-version.js';
 import { lookup_ms_max, patience_ms } from './engine-watch.js';
 import { copyResponseHead, forwardedHeaders } from './forwarded-headers.js';
+import { recordDockerExec } from './record-exec.js';
 
 /** Clients request an image's digest from the registry before they create a service, and continue without it after an error. So they get one soon. */
 const registryTimeout_ms = 5_000;
@@ -39,17 +41,18 @@ export async function engineRequestTarget(context: RequestContext, version: Engi
 }
 
 /**
- * Forwards a request to an engine and streams the response to the client, with back-pressure. When one side disconnects, so does the other. `body`
+ * Forwards a request to an engine and streams the response to the client, with back-pressure. When one side disconnects, so does the other. `bodyRead`
  * replaces the request's body if that was already read. Throws `unavailable` if the engine hangs before it responds; a response that has begun is never cut.
  */
 export async function proxyRequest(
   api: Api,
   context: RequestContext,
   engine: EngineConnections,
-  body?: Buffer,
+  bodyRead?: Buffer,
 ): Promise<void> {
   const { request, response, closed: over } = context;
   authorizeEngineRequest(context.caller, request.method ?? 'GET', context.path);
+  const body = bodyRead ?? (createsExec(context) ? await readBody(api, context) : undefined);
   const target = await engineRequestTarget(context, engine.version);
   const path = showsContainers(context) ? await withBridgeFilter(target, engine.bridges) : target;
   setEngineHeaders(response, api.engines.local.version.lastPing); // of the first request, they are known only now
@@ -68,8 +71,11 @@ export async function proxyRequest(
   }
   copyResponseHead(response, answer);
   try {
-    if (createdExec(context, answer)) response.end(recordExec(api, engine, await readResponse(answer)));
-    else if (answer.complete) response.end(readBuffered(answer));
+    if (createsExec(context) && answer.statusCode === 201) {
+      const created = rememberExec(api, engine, await readResponse(answer));
+      await recordDockerExec(api, context, engine, body!);
+      response.end(created);
+    } else if (answer.complete) response.end(readBuffered(answer));
     else await forwardStream(answer, response);
   } catch (thrown) {
     api.log.debug('a proxied engine stream ended early', { path: context.path, error: String(thrown) });
@@ -127,12 +133,12 @@ async function forwardStream(answer: IncomingMessage, response: http.ServerRespo
   response.end();
 }
 
-function createdExec({ request, path }: RequestContext, answer: IncomingMessage): boolean {
-  return request.method === 'POST' && /^\/containers\/[^/]+\/exec$/.test(path) && answer.statusCode === 201;
+function createsExec({ request, path }: RequestContext): boolean {
+  return request.method === 'POST' && /^\/containers\/[^/]+\/exec$/.test(path);
 }
 
 /** Reads the id of a new exec from the response, since later requests contain nothing else to find its engine by. */
-function recordExec(api: Api, engine: EngineConnections, body: Buffer): Buffer {
+function rememberExec(api: Api, engine: EngineConnections, body: Buffer): Buffer {
   const id = /"Id":"([0-9a-f]{64})"/.exec(body.toString('latin1'))?.[1];
   if (id !== undefined) api.engines.rememberExec(id, engine);
   return body;

@@ -63,9 +63,10 @@ _shoal_values() {
       @file) compopt -o default ;;
       @directory) compopt -o dirnames ;;
       @*)
+        [[ $source == *: ]] && compopt -o default
         while IFS= read -r name; do
-          candidates+=("$name\${source//[!=]/}")
-        done < <("\${words[0]/#\\~\\//$HOME/}" "\${globals[@]}" __names "\${source//[@=]/}" 2>/dev/null)
+          candidates+=("$name\${source//[!=:]/}")
+        done < <("\${words[0]/#\\~\\//$HOME/}" "\${globals[@]}" __names "\${source//[@=:]/}" 2>/dev/null)
         ;;
       *) candidates+=("$source") ;;
     esac
@@ -137,9 +138,13 @@ _shoal() {
   COMPREPLY=()
   for candidate in "\${candidates[@]}"; do
     [[ $lead$candidate == "$current"* ]] || continue
-    [[ $candidate == *[=.] ]] && compopt -o nospace # the word goes on
+    [[ $candidate == *[=.:] ]] && compopt -o nospace # the word goes on
     printf -v word %q "$candidate"
     word=$lead$word
     COMPREPLY+=("\${word#"\${current%"$part"}"}")
   done
+  # Bash offers files by itself only where nothing else fits.
+  if [[ \${COMPREPLY[0]-} == *: ]]; then
+    while IFS= read -r word; do COMPREPLY+=("$word"); done < <(compgen -f -- "$current")
+  fi
 }`;

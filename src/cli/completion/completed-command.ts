@@ -7,8 +7,8 @@ export interface CompletedValue {
   readonly title: string;
   readonly words: readonly string[];
   readonly source?: 'file' | 'directory' | NamedObject | undefined;
-  /** The word goes on after this: `web=6`. */
-  readonly suffix: '' | '=';
+  /** The word goes on after this: `web=6`, `web:/etc`. In place of a word with a colon, a local file may be given. */
+  readonly suffix: '' | '=' | ':';
 }
 
 export interface CompletedOption {
@@ -73,6 +73,8 @@ const sources: Readonly<Record<string, CompletedValue['source']>> = {
   RECEIVER: 'receiver',
   SECRET: 'secret',
   SERVICE: 'service',
+  'SERVICE.SLOT': 'replica',
+  'SERVICE.SLOT:PATH': 'replica',
   STACK: 'stack',
   TOKEN: 'token',
   VOLUME: 'volume',
@@ -100,6 +102,6 @@ function operandValue(title: string, isNew: boolean): CompletedValue {
     title,
     words: alternatives.filter((each) => /^[a-z]+$/.test(each) && sources[each] === undefined),
     source: isNew ? undefined : alternatives.map((each) => sources[each]).find((each) => each !== undefined),
-    suffix: title.includes('=') ? '=' : '',
+    suffix: title.includes('=') ? '=' : title.includes(':PATH') ? ':' : '',
   };
 }

@@ -51,7 +51,7 @@ function valueArguments({ words, source, suffix }: CompletedValue): string {
   if (source === 'file') return '-F';
   const names = source === 'directory' ? '(__fish_complete_directories)' : `(__shoal_names ${source} ${suffix})`;
   const candidates = [...words, ...(source === undefined ? [] : [names])];
-  return candidates.length === 0 ? '' : `-a ${quoted(candidates.join(' '))}`;
+  return candidates.length === 0 ? '' : `${suffix === ':' ? '-F ' : ''}-a ${quoted(candidates.join(' '))}`;
 }
 
 const functions = `# Finds the command before the cursor, the number of its operands, and the program with its own options.

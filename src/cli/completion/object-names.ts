@@ -1,4 +1,4 @@
-import type { Network, Node, Service } from '../../model/api-types.js';
+import type { Network, Node, Service, Task } from '../../model/api-types.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { VolumeList } from '../../model/types.js';
 import type { Client } from '../base/client/client.js';
@@ -11,12 +11,28 @@ const limits = { timeout_ms: 1000, isUnattended: true }; // somebody waits at a 
 const specNames = (path: string) => async (client: Client) =>
   (await client.get<Pick<Service, 'Spec'>[]>(path, limits)).map(({ Spec }) => Spec?.Name);
 
+/** Services, and `web.2` or `agent.node2` where a service runs several tasks. */
+async function replicaNames(client: Client): Promise<(string | undefined)[]> {
+  const query = { filters: JSON.stringify({ 'desired-state': { running: true } }) };
+  const services = await client.get<Service[]>('/services', limits);
+  const tasks = await client.get<Task[]>('/tasks', { ...limits, query }).catch(() => []);
+  const nodes = tasks.some(({ Slot }) => !Slot) ? await client.get<Node[]>('/nodes', limits) : [];
+  const hostnames = new Map(nodes.map(({ ID, Description }) => [ID, Description?.Hostname]));
+  return services.flatMap(({ ID, Spec }) => {
+    const slots = tasks.flatMap(
+      ({ ServiceID, Slot, NodeID = '' }) => (ServiceID === ID && (Slot || hostnames.get(NodeID))) || [],
+    );
+    return [Spec?.Name, ...(slots.length > 1 ? slots.map((slot) => `${Spec?.Name}.${slot}`) : [])];
+  });
+}
+
 const readers: Readonly<Record<NamedObject, (client: Client) => Promise<(string | undefined)[]>>> = {
   config: specNames('/configs'),
   network: async (client) => (await client.get<Network[]>('/networks', limits)).map(({ Name }) => Name),
   node: async (client) => (await client.get<Node[]>('/nodes', limits)).map(({ Description }) => Description?.Hostname),
   receiver: async (client) =>
     (await client.get<{ Name: string }[]>('/shoal/receivers', limits)).map(({ Name }) => Name),
+  replica: replicaNames,
   secret: specNames('/secrets'),
   service: specNames('/services'),
   stack: async (client) =>

@@ -83,6 +83,7 @@ function valueSpec({ title, words, source, suffix }: CompletedValue): string {
   if (source === 'directory') return `${message}:_files -/`;
   if (words.some((word) => /[=.]$/.test(word))) return `${message}: _shoal_beginnings ${words.join(' ')}`;
   if (source === undefined) return words.length === 0 ? `${message}: ` : `${message}:(${words.join(' ')})`;
+  if (suffix === ':') return `${message}: _shoal_names_or_files ${source}`;
   // With a space before it, the function gets no other arguments.
   return `${message}: _shoal_names ${[source, `"${suffix}"`, ...words].join(' ')}`;
 }
@@ -94,6 +95,14 @@ _shoal_names() {
     $@[3,-1]
   )
   _wanted $1s expl $1 compadd -q -S "\${2:- }" -a found
+}
+
+# Offers local files, and the names of KIND with a colon.
+_shoal_names_or_files() {
+  local result=1
+  _shoal_names $1 : && result=0
+  _files && result=0
+  return result
 }
 
 # Offers words, of which those that end in "=" or "." go on.

@@ -5,7 +5,7 @@ import type { Task } from '../../model/types.js';
 import { whileNodeResponds } from '../task-access/node-watch.js';
 import type { ProcessClient, ProcessRequest } from '../task-access/process/process-client.js';
 import { brokenConnection, relayProcess } from '../task-access/process/relay.js';
-import { targetOf } from '../task-access/task-target.js';
+import { targetOfTask } from '../task-access/task-target.js';
 import type { Attachment } from './session.js';
 
 /** Attaches the client to the task's container, which is created but not started. */
@@ -15,7 +15,7 @@ export async function attachToTask(
   { size, hasInput }: ProcessRequest,
   client: ProcessClient,
 ): Promise<Attachment> {
-  const target = { ...targetOf(api, task), name: task.Name };
+  const target = { ...targetOfTask(api, task), name: task.Name };
   const path = `/containers/${target.container}`;
   const query = `stream=1&stdout=1&stderr=1&stdin=${Number(hasInput)}&detachKeys=${unusedKeys}`;
   const stream = await whileNodeResponds(api, target, openUpgraded(target.connect, `${path}/attach?${query}`));

@@ -21,7 +21,13 @@ export function selectTask(view: View, reference: string): { task: Task; isOneOf
   const started = tasks.filter(hasStartedContainer).sort(byFitness);
   const [task, other] = started.filter((one) => isOnLiveNode(view, one));
   if (task !== undefined) return { task, isOneOfSeveral: other !== undefined };
-  const [lost] = started;
+  // A lost task stays `running` for a day, but is not the reason once its successor has a node.
+  const lost = started.find(
+    (one) =>
+      !tasks.some(
+        (next) => slotKey(next) === slotKey(one) && next.CreatedIndex > one.CreatedIndex && isOnLiveNode(view, next),
+      ),
+  );
   if (lost !== undefined) {
     const where = `node ${nodeNameByID(view, lost.NodeID)}`;
     throw new ShoalError('unavailable', `${replicaName(view, lost)} is on ${where}, which is down`);

@@ -24,7 +24,7 @@ export interface TaskTarget {
 export async function reachTask(api: Api, reference: string): Promise<TaskTarget> {
   const view = await readLastKnown(api);
   const { task, isOneOfSeveral } = selectTask(view, reference);
-  return { ...targetOf(api, task, view), isOneOfSeveral };
+  return { ...targetOfTask(api, task, view), isOneOfSeveral };
 }
 
 /** Tasks run on without a quorum, and an admin may need to reach them most then. Others wait: their rights may have changed. */
@@ -38,7 +38,7 @@ async function readLastKnown(api: Api): Promise<View> {
 }
 
 /** For a task in any state. Throws `not-found` if it has no node. */
-export function targetOf(api: Api, task: Task, view = requireManager(api).view): TaskTarget {
+export function targetOfTask(api: Api, task: Task, view = requireManager(api).view): TaskTarget {
   const { nodes } = requireManager(api);
   const node = view.get('Node', task.NodeID);
   if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);

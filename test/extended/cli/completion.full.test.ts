@@ -114,6 +114,9 @@ for (const [name, start] of Object.entries(shells)) {
       ['a network whose name has a space', 'shoal network rm two', 'shoal network rm two\\\\ words'],
       ['a secret', 'shoal secret rm k', 'shoal secret rm key'],
       ['a config', 'shoal config inspect se', 'shoal config inspect settings'],
+      ['a service for a shell', 'shoal exec -it -u root we', 'shoal exec -it -u root web'],
+      ['a service to copy from', 'shoal cp we', 'shoal cp web:'],
+      ['a file to copy to', 'shoal cp web:/a com', 'shoal cp web:/a compose.yml'],
       ['a stack', 'shoal stack rm sh', 'shoal stack rm shop'],
     ];
     for (const [what, typed, completed] of completions) {

@@ -8,6 +8,7 @@ export type NamedObject =
   | 'network'
   | 'node'
   | 'receiver'
+  | 'replica'
   | 'secret'
   | 'service'
   | 'stack'

@@ -20,7 +20,7 @@ const ping_ms = 20_000;
 export async function openBrowserShell(api: Api, context: RequestContext): Promise<void> {
   const { request, response, upgrade, query } = context;
   if (upgrade === undefined || request.headers.upgrade?.toLowerCase() !== 'websocket') {
-    throw new ShoalError('invalid-argument', 'a shell needs a WebSocket: use `docker exec` on a command line');
+    throw new ShoalError('invalid-argument', 'a shell needs a WebSocket: use "shoal exec" on a command line');
   }
   rejectOtherOrigins(request);
   const size = requireTerminalSize({

@@ -1,7 +1,8 @@
-import { type Caller, describeCaller } from '../../../api/access/caller.js';
+import type { Caller } from '../../../api/access/caller.js';
 import { EngineRefusal, openUpgraded, postJSON } from '../../../api/engine/engine-calls.js';
 import { EngineWatch } from '../../../api/engine/engine-watch.js';
 import type { Api } from '../../../api/http/request-context.js';
+import { recordActivity } from '../../../api/system/record-activity.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import { whileNodeResponds } from '../node-watch.js';
@@ -54,7 +55,7 @@ async function startExec(
 ): Promise<StartedExec> {
   const { connect, container, task, name, nodeName } = target;
   const { size, user } = request;
-  const command = request.command.length > 0 ? [...request.command] : defaultShell;
+  const command = request.command.length > 0 ? request.command : defaultShell;
   const mark = `SHOAL_SHELL=${newID(api.random)}`;
   const hasTerm = request.env.some((variable) => variable.startsWith('TERM='));
   const Tty = size !== undefined;
@@ -77,7 +78,7 @@ async function startExec(
   });
   const { Id } = (await new EngineWatch(connect, api.clock, nodeName).waitFor(creating)) as { Id: string };
   gone.throwIfAborted();
-  api.log.info('a shell was opened in a task', { by: describeCaller(caller), task: task.ID, node: nodeName });
+  recordActivity(api, caller, { action: 'exec', task, command });
   const path = `/exec/${encodeURIComponent(Id)}`;
   return { stream: await openUpgraded(connect, `${path}/start`, { Detach: false, Tty }), path, size, mark, user };
 }

@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { ApiFixture, type FakeEngine, smallSpec } from '../../../helpers/api-fixture.js';
+import { eventually } from '../../../helpers/eventually.js';
 
 const container = 'c'.repeat(64);
 const execID = 'e'.repeat(64);
@@ -98,14 +99,15 @@ describe('a shell in a task, for browsers', () => {
     const page = new ShellPage(api, pathOf('running'), { Authorization: `Bearer ${body.Token}` });
     (await terminal).write('ready');
     await page.until('ready');
-    const { by, task, node } = api.logged.find(({ message }) => message === 'a shell was opened in a task') ?? {};
-    assert.deepEqual([by, task, node], ['token ann', 'running', 'node2']);
+    const line = api.logged.find(({ action }) => action === 'exec') ?? {};
+    assert.deepEqual([line.by, line['task.id'], line['node.name']], ['token ann', 'running', 'node2']);
     page.socket.terminate();
   });
 
   it('tells the engine of a new size of the terminal, and ignores what is none', async () => {
     const page = new ShellPage(api, pathOf('running'));
     await once(page.socket, 'open');
+    await page.until('/ # ');
     for (const text of ['no JSON', '{"columns":-1,"rows":5}', '{"columns":120,"rows":40}']) page.socket.send(text);
     const count = () => engine.requests.filter(({ url }) => url.includes('/resize')).length;
     while (count() < 2) await once(engine.server, 'request');
@@ -134,7 +136,8 @@ describe('a shell in a task, for browsers', () => {
     signalsIgnored = 2;
     (await terminal).destroy();
     await once(page.socket, 'close');
-    assert.deepEqual(page.messages, [{ exitCode: 3 }]);
+    assert.match(String(page.messages[0]?.error), /on node node2 was lost/);
+    await eventually(() => engine.requests.filter(({ url }) => url.endsWith('/start')).length === 3);
     const signals = bodyOf(`/containers/${container}/exec`).slice(1);
     assert.deepEqual(
       signals.map(({ Cmd }) => /kill -(\w+)/.exec(Cmd[2])?.[1]),
