@@ -25,6 +25,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   raft: () => import('./raft/run.js'),
   'raft-snapshot': () => import('./raft/snapshot.js'),
   takeover: () => import('./takeover.js'),
+  transfer: () => import('./transfer.js'),
   updates: () => import('./updates.js'),
   upgrade: () => import('./upgrade.js'),
   'usage-history': () => import('./usage-history.js'),

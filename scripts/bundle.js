@@ -19,6 +19,7 @@ const { metafile, outputFiles } = await build({
     'lab-delay': 'dist/src/lab/delay-program.js', // delays the frames of a lab's host
     'lease-watchdog': 'dist/src/features/leases/watchdog/watchdog-program.js', // kills tasks whose leases have run out
     'acme-lego': 'dist/src/features/https/acme/lego/lego-program.js', // runs lego in its container
+    'port-relay': 'dist/src/features/task-access/port-forward/relay-program.js', // connects to a task's ports
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
     'remount-socket': 'dist/src/daemon/sockets/remount-program.js', // mounts a new API socket in a running container
     'volume-copier': 'dist/src/features/volume-data/copier/copier-program.js', // both ends of a move of volumes

@@ -2,4 +2,5 @@
 
 export { startLeaseKeeper } from './leases/node.js';
 export { startOverlapGuard } from './overlap-guard/node.js';
+export { startPortRelays } from './task-access/port-forward/node.js';
 export { startVolumeWorker } from './volume-data/node.js';

@@ -10,6 +10,8 @@ export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
 export { oneOffRoutes } from './one-off/routes.js';
 export { stackRoutes } from './stacks/routes.js';
+export { copyRoutes } from './task-access/copy/routes.js';
+export { portForwardRoutes } from './task-access/port-forward/routes.js';
 export { execRoutes } from './task-access/routes.js';
 export { usageRoutes } from './usage/routes.js';
 export { volumeBackupRoutes } from './volume-data/backups/routes.js';

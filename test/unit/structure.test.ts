@@ -319,6 +319,7 @@ describe('the structure of the sources', () => {
       'features/https/process/entrance-program',
       'features/https/acme/lego/lego-program',
       'features/leases/watchdog/watchdog-program',
+      'features/task-access/port-forward/relay-program',
       'features/volume-data/copier/copier-program',
       'features/volume-data/machine/swap-program',
       'features/volume-data/restic/program/restic-program',

@@ -1,6 +1,8 @@
 import type { Duplex } from 'node:stream';
-import { serviceClient } from '../../model/encoding/rpc.js';
+import { type NodeEndpoint, serviceClient } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import type { RelayRequest, RelayResponse } from '../../model/types.js';
+import { callOnce } from '../../security/grpc-calls.js';
 import type { Dialer } from '../../security/identity.js';
 import { createTunnelStream } from './stream.js';
 
@@ -35,4 +37,11 @@ export async function openEngineTunnel(
   const duplex = createTunnelStream(call, { halfClosed: () => call.end(), cut: () => call.cancel() });
   duplex.once('close', () => client.close());
   return duplex;
+}
+
+/** A node's first relay waits for the import of its image. */
+const relayTimeout_ms = 300_000;
+
+export function startPortRelay({ address, credentials }: NodeEndpoint, request: RelayRequest): Promise<RelayResponse> {
+  return callOnce('PortRelay', 'Start', address, request, { credentials, timeout_ms: relayTimeout_ms });
 }

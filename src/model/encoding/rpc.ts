@@ -63,6 +63,11 @@ export interface RPCServices {
     handlers: model.PeerTasksHandlers;
     definition: model.PeerTasksDefinition;
   };
+  PortRelay: {
+    client: model.PortRelayClient;
+    handlers: model.PortRelayHandlers;
+    definition: model.PortRelayDefinition;
+  };
   StateCopy: {
     client: model.StateCopyClient;
     handlers: model.StateCopyHandlers;

@@ -38,6 +38,7 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.NodeUsage/Read', managers],
   ['/shoal.NodeUsage/ReadLoad', managers],
   ['/shoal.PeerTasks/Watch', nodes],
+  ['/shoal.PortRelay/Start', managers],
   ['/shoal.Raft/Messages', managers],
   ['/shoal.Raft/Stream', managers],
   ['/shoal.StateCopy/Read', managers],

@@ -35,11 +35,7 @@ export class MachinePortProbe implements PortProbe {
     const { ipv4, ipv6 } = countSockets(directory);
     const [counts, at_ms] = [`${ipv4} ${ipv6}`, this.clock.monotonic()];
     if (recent?.counts === counts && at_ms - recent.at_ms < reuse_ms) return recent.table;
-    const all = await this.#reads.run(async () => [
-      ...(ipv4 > 0 ? await readListening(`${directory}/net/tcp`) : []),
-      ...(ipv6 > 0 ? await readListening(`${directory}/net/tcp6`) : []),
-    ]);
-    const table = all.filter(({ address }) => address !== engineResolver);
+    const table = await this.#reads.run(() => readSocketTable(directory, { ipv4, ipv6 }));
     this.#recent.set(container, { counts, at_ms, table });
     return table;
   }
@@ -86,6 +82,14 @@ export class MachinePortProbe implements PortProbe {
     const giveUp = () => setImmediate(() => socket.destroy(new Error(`no response within ${timeout_ms / 1000} s`)));
     return socket.on('close', this.clock.after(timeout_ms, giveUp));
   }
+}
+
+/** `directory`: that of a process in /proc. */
+export async function readSocketTable(directory: string, counts = countSockets(directory)): Promise<SocketTable> {
+  return [
+    ...(counts.ipv4 > 0 ? await readListening(`${directory}/net/tcp`) : []),
+    ...(counts.ipv6 > 0 ? await readListening(`${directory}/net/tcp6`) : []),
+  ].filter(({ address }) => address !== engineResolver);
 }
 
 function countSockets(directory: string): Record<'ipv4' | 'ipv6', number> {

@@ -161,7 +161,7 @@ export function operandWords(usage: string): string[] {
 /** How many operands a usage line allows. */
 export function operandRange(usage: string): { min: number; max: number } {
   const words = operandWords(usage);
-  const min = words.filter((word) => !word.startsWith('[')).length;
+  const min = words.filter((word) => !word.startsWith('[') || /\]\w/.test(word)).length; // as in [LOCAL:]PORT
   return { min, max: usage.includes('...') ? Number.POSITIVE_INFINITY : words.length };
 }
 

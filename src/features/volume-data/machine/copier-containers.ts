@@ -56,7 +56,6 @@ export class CopierContainers {
   }
 
   async start(container: CopierContainer): Promise<RunningCopier> {
-    await this.removeLeftovers();
     const id = await this.#create(container);
     let running: RunningCopier | undefined;
     try {
@@ -68,6 +67,16 @@ export class CopierContainers {
       await this.#discard(id);
       throw error;
     }
+  }
+
+  /** Resolves with its id, for another to attach to. Its program must end by itself if nobody does. */
+  async startDetached(container: CopierContainer): Promise<string> {
+    const id = await this.#create(container);
+    await this.engine.request('a start', 'POST', `/containers/${id}/start`).catch(async (error) => {
+      await this.#discard(id);
+      throw error;
+    });
+    return id;
   }
 
   /** Removes, once, the containers of an earlier daemon: it may have crashed before it started one. */
@@ -99,6 +108,7 @@ export class CopierContainers {
   }
 
   async #create(container: CopierContainer): Promise<string> {
+    await this.removeLeftovers();
     const { name: suffix, program, args, capabilities, mounts, actsAsHost, overrides } = container;
     const name = `${copierNamePrefix}${suffix}`;
     const Labels = { [copierLabel]: this.nodeID };

@@ -19,6 +19,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
   operators: `
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, GET /shoal/tasks/{id}/exec,
+    GET /shoal/tasks/{id}/stat, GET /shoal/tasks/{id}/archive, PUT /shoal/tasks/{id}/archive, GET /shoal/tasks/{id}/port-forward,
     POST /secrets/create, POST /secrets/{id}/update, DELETE /secrets/{id},
     GET /shoal/services/{id}/run,
     POST /configs/create, POST /configs/{id}/update, DELETE /configs/{id}, POST /networks/create, DELETE /networks/{id},

@@ -1,0 +1,77 @@
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough, type Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import type { Headers, Pack } from 'tar-stream';
+import { tarSize } from '../../../model/encoding/tar-size.js';
+
+interface LocalEntry {
+  path: string;
+  /** In the archive. */
+  name: string;
+  stats: fs.BigIntStats;
+}
+
+/** Parents first; follows no links. */
+function* walk(path: string, name: string): Generator<LocalEntry> {
+  const stats = fs.lstatSync(path, { bigint: true }); // a number would round large inode numbers
+  if (name !== '.') yield { path, name, stats };
+  if (!stats.isDirectory()) return;
+  for (const bytes of fs.readdirSync(path, 'buffer')) {
+    const child = bytes.toString();
+    if (!bytes.equals(Buffer.from(child)))
+      throw new Error(`the name of ${join(path, child)} is not valid UTF-8; rename it, or send a tar archive with -`);
+    yield* walk(join(path, child), join(name, child));
+  }
+}
+
+/** The bytes in all files at a path. Throws if one cannot be read, so that no copy starts that would stop halfway. */
+export function measurePath(top: string): number {
+  let size_bytes = 0;
+  for (const { path, stats } of walk(top, 'top')) {
+    if (!stats.isFile()) continue;
+    fs.accessSync(path, fs.constants.R_OK);
+    size_bytes += Number(stats.size);
+  }
+  return size_bytes;
+}
+
+/** An archive that has `path` under `name`; with `.`, only the directory's content. A read error destroys the stream. */
+export async function packPath(path: string, name: string, warn: (text: string) => void): Promise<Readable> {
+  const archive = (await import('tar-stream')).default.pack();
+  const output = new PassThrough().on('close', () => archive.destroy());
+  addEntries(archive, walk(path, name), warn).catch((error) => output.destroy(error));
+  return archive.pipe(output);
+}
+
+async function addEntries(archive: Pack, entries: Iterable<LocalEntry>, warn: (text: string) => void): Promise<void> {
+  const namesByInode = new Map<string, string>();
+  const addEmpty = (header: Headers) => new Promise((resolve) => archive.entry(header, '', resolve));
+  for (const entry of entries) {
+    const { path, name, stats } = entry;
+    const inode = `${stats.dev}:${stats.ino}`;
+    const header = headerOf(entry, 0);
+    if (stats.isDirectory()) await addEmpty({ ...header, type: 'directory' });
+    else if (stats.isSymbolicLink()) await addEmpty({ ...header, type: 'symlink', linkname: fs.readlinkSync(path) });
+    else if (!stats.isFile()) warn(`${path} is skipped: it is a device, socket or named pipe`);
+    else if (namesByInode.has(inode)) await addEmpty({ ...header, type: 'link', linkname: namesByInode.get(inode) });
+    else {
+      if (stats.nlink > 1) namesByInode.set(inode, name);
+      await (stats.size > 0 ? addContent(archive, entry) : addEmpty(header));
+    }
+  }
+  archive.finalize();
+}
+
+async function addContent(archive: Pack, entry: LocalEntry): Promise<void> {
+  const size = Number(entry.stats.size);
+  const file = fs.createReadStream(entry.path, { end: size - 1 }); // a log may grow meanwhile
+  await pipeline(file, archive.entry(headerOf(entry, size)));
+  if (file.bytesRead < size) throw new Error(`${entry.path} was truncated while it was read`);
+}
+
+/** The library's plain header would garble large user IDs, and times before 1970 or after 2038. */
+function headerOf({ name, stats }: LocalEntry, size: number): Headers & { pax: Record<string, string> } {
+  const pax = { uid: `${stats.uid}`, gid: `${stats.gid}`, mtime: `${stats.mtimeMs / 1000n}`, ...tarSize(size).pax };
+  return { name, size, mode: Number(stats.mode), mtime: new Date(0), pax };
+}
