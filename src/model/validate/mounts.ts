@@ -12,13 +12,20 @@ import {
 } from './check.js';
 import { checkImage } from './image.js';
 
-const volumeName = /^[a-zA-Z0-9][a-zA-Z0-9_.-]+$/;
 const optionsOf: Readonly<Record<string, 'BindOptions' | 'VolumeOptions' | 'TmpfsOptions' | 'ImageOptions'>> = {
   bind: 'BindOptions',
   volume: 'VolumeOptions',
   tmpfs: 'TmpfsOptions',
   image: 'ImageOptions',
 };
+
+/** Why the engine would refuse the name; undefined if it would not. */
+export function volumeNameProblem(name: string, length_max = Number.POSITIVE_INFINITY): string | undefined {
+  const refusal = `${quotedValue(name)} is not a volume name`;
+  if (!/^([a-zA-Z0-9][\w.-]*)?$/.test(name)) return `${refusal}; only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`;
+  if (name.length < 2) return `${refusal}; Docker Engine needs at least two characters`;
+  return name.length > length_max ? `${refusal}; at most ${length_max} characters are allowed` : undefined;
+}
 
 export function checkMounts(where: string, mounts: readonly Mount[]): void {
   const targets = new Set<string>();
@@ -44,8 +51,9 @@ function checkMount(where: string, mount: Mount): void {
   }
   if (posix.normalize(target) === '/') fail(`${where}.Target`, 'must not be the root of the container');
   if (type === 'tmpfs' && source !== '') failWith('invalid tmpfs source, source must be empty', `${where}.Source`);
-  if (type === 'volume' && source !== '' && !hasTemplate(source) && !volumeName.test(source)) {
-    fail(`${where}.Source`, `${quotedValue(source)} is not a volume name; only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`);
+  if (type === 'volume' && source !== '' && !hasTemplate(source)) {
+    const problem = volumeNameProblem(source);
+    if (problem) fail(`${where}.Source`, problem);
   }
   if ((type === 'bind' || type === '') && !source.startsWith('/') && !hasTemplate(source)) {
     failWith(`invalid bind mount source, must be an absolute path: ${quotedValue(source)}`, `${where}.Source`);

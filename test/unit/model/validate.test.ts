@@ -111,6 +111,16 @@ const refusals: readonly (readonly [string, unknown, RegExp])[] = [
     /ContainerSpec: duplicate mount point: \/x/,
   ],
   [
+    'a volume name of one letter',
+    service({ container: { Mounts: [{ Type: 'volume', Source: 'v', Target: '/x' }] } }),
+    /"v" is not a volume name; Docker Engine needs at least two characters/,
+  ],
+  [
+    'a volume name with a slash',
+    service({ container: { Mounts: [{ Type: 'volume', Source: 'a/b', Target: '/x' }] } }),
+    /is not a volume name; only .* are allowed/,
+  ],
+  [
     'a tmpfs with a source',
     service({ container: { Mounts: [{ Type: 'tmpfs', Source: 'a', Target: '/x' }] } }),
     /invalid tmpfs source, source must be empty/,

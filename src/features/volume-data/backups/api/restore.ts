@@ -17,6 +17,7 @@ import { stackLabel, stackOf } from '../../../../model/service/stack-label.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { BackupRepository, BackupSnapshot, Node, Volume, VolumeChange } from '../../../../model/types.js';
 import { quotedValue } from '../../../../model/validate/check.js';
+import { volumeNameProblem } from '../../../../model/validate/mounts.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
@@ -115,11 +116,8 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
 }
 
 function checkVolumeName(name: string): void {
-  if (/^[a-zA-Z0-9][\w.-]{1,199}$/.test(name)) return;
-  throw new ShoalError(
-    'invalid-argument',
-    `${quotedValue(name)} is not a volume name; only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`,
-  );
+  const problem = volumeNameProblem(name, 200);
+  if (problem) throw new ShoalError('invalid-argument', problem);
 }
 
 /** `replaced`: the volumes that have the names now. */
