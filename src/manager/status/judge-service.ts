@@ -68,7 +68,10 @@ function measureSlots(slots: ServiceSlots, { finalFailure }: Judgement): Rollout
   const forgotten = tasks.flatMap((task) =>
     known.has(slots.keyOf(task)) ? [] : task.Failures.slice(-1).map(({ At }) => ({ Slot: slots.keyOf(task), At })),
   );
-  return { ...measured, Failures: [...measured.Failures, ...forgotten], FinalFailure: finalFailure };
+  const Outdated = slots.tasks.filter(
+    (task) => isTaskWanted(task) && runsOnLiveNode(view, task) && !slots.hasPresentSpec(task),
+  ).length;
+  return { ...measured, Outdated, Failures: [...measured.Failures, ...forgotten], FinalFailure: finalFailure };
 }
 
 /** `dependents`: the services that are judged by this one. */

@@ -25,6 +25,8 @@ export interface Rollout {
   Ready: number;
   /** Of a global service or job 0 until it has tasks, which are created together. */
   Desired: number;
+  /** Tasks of an earlier spec that still serve. Daemons before 0.4.0 do not count them. */
+  Outdated?: number;
   /** Of a replicated job: tasks in progress, and how many may be. */
   Active?: { Count: number; Limit: number };
   /** The present task of each slot or node, unless there are many. */

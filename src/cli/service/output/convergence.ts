@@ -1,4 +1,5 @@
 import type { Rollout } from '../../../model/status/rollout.js';
+import { countOf } from '../../../model/wording.js';
 import type { ProgressLine } from '../../base/output/progress-lines.js';
 import { shortID } from '../../base/output/short-id.js';
 
@@ -28,6 +29,14 @@ export function progressLines(rollout: Rollout, slots: SlotPositions, rollback: 
   if (Subject !== undefined) return [{ id: Subject, text: Message ?? '' }];
   const [first, ...rest] = rollout.Mode.endsWith('job') ? jobLines(rollout) : serviceLines(rollout, slots, rollback);
   return [Message === undefined ? first : { ...first, text: Message }, ...rest];
+}
+
+/** A rollout in one line. Without Docker's "overall progress" before it, "0 out of 2 tasks" alone would read as an outage. */
+export function progressSummary(rollout: Rollout, rollback: boolean): string {
+  const { Outdated, Note, Mode, Desired } = rollout;
+  const text = progressLines(rollout, new Map(), rollback)[0]?.text ?? '';
+  if (!Outdated || Note || Mode.endsWith('job') || Desired === 0) return text;
+  return `${text} updated, ${countOf(Outdated, 'outdated task')} still running`;
 }
 
 function serviceLines(

@@ -223,6 +223,19 @@ describe('what is up, and what needs attention', () => {
     assert.deepEqual(await agreedStatus(openDashboard()), ['failing', 'tasks-failing']);
   });
 
+  it('does not read as an outage while stack deploy updates tasks that still serve', async () => {
+    await start();
+    const settings = 'deploy: {replicas: 2, update_config: {monitor: 1s, order: start-first}}';
+    const deployVersion = (tag: number) =>
+      shoal('stack deploy --resolve-image=never -c - s'.split(' '), {
+        input: `services: {web: {image: "web:${tag}", ${settings}}}`,
+      });
+    assert.match((await deployVersion(1)).out, /^s_web: 0 out of 2 tasks$/m);
+    const { out } = await deployVersion(2);
+    assert.match(out, /^s_web: 0 out of 2 tasks updated, 2 outdated tasks still running$/m);
+    assert.match(out, /^s_web: 2 out of 2 tasks$/m);
+  });
+
   describe('by shoal status', () => {
     beforeEach(async () => {
       await start();

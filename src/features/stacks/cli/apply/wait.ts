@@ -3,7 +3,7 @@ import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
 import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
-import { progressLines, type SlotPositions } from '../../../../cli/service/output/convergence.js';
+import { progressSummary } from '../../../../cli/service/output/convergence.js';
 import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
 import { ProblemPrinter } from '../../../../cli/service/output/problem-printer.js';
 import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
@@ -53,7 +53,6 @@ function withoutRollbackProblem({ Problems = [], ...rollout }: Rollout): Rollout
 /** What is remembered of a service between two looks at it. */
 class WatchedService {
   name = '';
-  readonly slots: SlotPositions = new Map();
   /** The last failure of each slot, and how many it has had since the deployment. Undefined before the first look. */
   failures: Map<string, { at: string; count: number }> | undefined;
   isRollingBack = false;
@@ -146,7 +145,7 @@ class StackWatcher {
     if (['paused', 'rollback_paused', 'rollback_completed'].includes(update))
       return { state: 'failed', text: `${update.replace('_', ' ')}: ${message}`, failedTask };
     if (FinalFailure) return { state: 'failed', text: FinalFailure.Message, failedTask: FinalFailure.Task };
-    const text = progressLines(rollout, watched.slots, watched.isRollingBack)[0]?.text ?? '';
+    const text = progressSummary(rollout, watched.isRollingBack);
     if (rollout.Note?.AwaitsUser || (IsReached && Mode.endsWith('job'))) return { state: 'done', text };
     if (IsReached) {
       watched.runningSince ??= now;
