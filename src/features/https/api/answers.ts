@@ -25,6 +25,8 @@ export interface RouteRow {
   Protocol: string;
   /** The kinds of its steps, in order, such as `passwords` or `forward-auth`. Never their values. */
   Steps: string[];
+  /** One `redirect` of `Steps` only leads from HTTP to the route's own HTTPS, as it does by default. */
+  RedirectsToHTTPS?: boolean;
   /** Where its certificates come from: `acme`, `private`, `secret:NAME`. */
   Issuers: string[];
   /** `no-certificate`: one of its hosts has none that is valid. */
@@ -73,6 +75,10 @@ export interface PrivateRootAnswer {
 /** A route that is served has a message only if it does not work. */
 export const shownStateOf = ({ State, Message, WaitsForPort }: RouteRow) =>
   WaitsForPort ? 'waiting' : State === 'served' && Message ? 'failing' : State;
+
+/** The steps that tell a route from an ordinary one. */
+export const shownStepsOf = ({ Steps, RedirectsToHTTPS }: RouteRow): string[] =>
+  Steps.filter((_, at) => !RedirectsToHTTPS || at !== Steps.indexOf('redirect'));
 
 /** Where the requests of a route go, for a table; '' if it answers by itself. */
 export function shownBackendOf({ Port, IsPortUnknown, Servers, AuthServers }: RouteRow): string {

@@ -48,12 +48,16 @@ function rowOf(
     ...backendFieldsOf(view, route),
     Protocol: Backend?.Protocol ?? '',
     Steps: route.Steps.map(kindOfStep),
+    ...(redirectsToHTTPS(route) && { RedirectsToHTTPS: true }),
     Issuers: [...new Set(Certificates.map(issuerText))],
     State: Refusal !== '' ? 'refused' : lacking.length > 0 ? 'no-certificate' : 'served',
     Message:
       Refusal || (lacking.length > 0 ? `no valid certificate for ${lacking.join(', ')}` : failures.describe(route)),
   };
 }
+
+const redirectsToHTTPS = ({ Secure, Steps }: HttpRoute) =>
+  Secure && Steps.some(({ Redirect }) => Redirect?.Kind === 'scheme' && Redirect.Target === 'https');
 
 function withTakenPort(row: RouteRow, taken: readonly number[]): RouteRow {
   const port = row.Schemes.includes('https') ? 443 : 80;

@@ -2,7 +2,7 @@ import { encodeFilters, filterFlag } from '../../../cli/base/client/filter.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../../../cli/base/output/list-format.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
-import { type RouteRow, shownBackendOf, shownStateOf } from '../api/answers.js';
+import { type RouteRow, shownBackendOf, shownStateOf, shownStepsOf } from '../api/answers.js';
 
 const states = {
   served: 'Served',
@@ -31,7 +31,12 @@ const listing: ListFormat<RouteRow> = {
     { name: 'AuthServers', header: 'AUTH SERVERS', value: ({ AuthServers = [] }) => AuthServers.join(', ') },
     { name: 'Protocol', header: 'PROTOCOL', value: ({ Protocol }) => Protocol },
     { name: 'Schemes', header: 'SCHEMES', value: ({ Schemes }) => Schemes.join(', ') },
-    { name: 'Steps', header: 'STEPS', value: ({ Steps }) => Steps.join(', ') },
+    {
+      name: 'Steps',
+      header: 'STEPS',
+      value: ({ Steps }) => Steps.join(', '),
+      cell: (row) => shownStepsOf(row).join(', '),
+    },
     { name: 'Source', header: 'SOURCE', value: ({ Source }) => Source },
     { name: 'Certificate', header: 'CERTIFICATE', value: ({ Issuers }) => Issuers.join(', ') },
     { name: 'State', header: 'STATE', value: (row) => states[shownStateOf(row)] },
