@@ -1,5 +1,5 @@
 import type { ComponentType } from 'preact';
-import type { ServiceRow } from '../api/dashboard/live-data.js';
+import type { NodeRow, ServiceRow } from '../api/dashboard/live-data.js';
 import type { ServiceObject } from './service/api-objects.js';
 
 export interface PageEntry {
@@ -21,6 +21,8 @@ export interface FeaturePanels {
   Overview?: ComponentType;
   /** On the first page of each service. */
   Service?: ComponentType<{ service: ServiceRow; details: ServiceObject }>;
+  /** On the page of each node. */
+  Node?: ComponentType<{ node: NodeRow }>;
   /** On the page of each stack. */
   Stack?: ComponentType<{ stack: string }>;
   /** Beside the title of that page; without `stack`, of the list of all. */

@@ -6,4 +6,5 @@ export { imageUpdatePanels } from './image-updates/panel.js';
 export { notificationPanels } from './notifications/panel.js';
 export { schedulePanels } from './schedules/panel.js';
 export { stackPanels } from './stacks/panel.js';
+export { usagePanels } from './usage/panel.js';
 export { volumeDataPanels } from './volume-data/panel.js';

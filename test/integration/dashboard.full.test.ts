@@ -76,6 +76,16 @@ describe('the dashboard of a cluster', function () {
     }
   });
 
+  it('draws the usage of a node and a service within their first minutes', async () => {
+    const chart = (name: string, text: RegExp) =>
+      page.getByRole('figure', { name }).filter({ hasText: text }).locator('canvas');
+    await show(`nodes/${lab().hosts[1]!.name}`);
+    await chart('Disk', /iB of .*iB/).waitFor({ timeout: 100_000 });
+    await show('services/web');
+    await chart('Memory', /[KM]iB/).waitFor({ timeout: 140_000 });
+    await page.getByText('1 deployment in this period').waitFor();
+  });
+
   it('shows how far the upgrade of all nodes has come, and why it has failed', async () => {
     await show('overview');
     const [first] = lab().hosts as [Host];

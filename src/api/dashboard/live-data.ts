@@ -63,6 +63,8 @@ export interface TaskRow {
   id: string;
   /** Id; '' for a container of `docker run` on an overlay network. */
   service: string;
+  /** Of `shoal run`: the service's name. It is no replica, so `service` is ''. */
+  oneOffOf?: string | undefined;
   /** 0 in a service with one task on each node. */
   slot?: number;
   /** Id; not set while no node has the task. */

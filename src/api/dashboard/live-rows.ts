@@ -112,6 +112,7 @@ function taskRow(task: Task): TaskRow {
   return {
     id: task.ID,
     service: task.OneOff ? '' : task.ServiceID,
+    oneOffOf: task.OneOff ? task.ServiceName : undefined,
     slot: task.Slot || undefined,
     node: optional(task.NodeID),
     state,

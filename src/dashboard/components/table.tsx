@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useMemo, useRef, useState } from 'preact/hooks';
 import { compareTexts } from '../data/cluster-state.js';
+import { useStacking, useVisibleRows } from './table-layout.js';
 
 export interface TableColumn<Row> {
   title: string;
@@ -10,21 +11,18 @@ export interface TableColumn<Row> {
   isNumeric?: boolean;
   /** Left out where the screen is narrow. */
   isSecondary?: boolean;
-  /** Takes the room that the others leave, and is cut off at its end. */
+  /** Has a line of its own in a card. */
   isWide?: boolean;
+  /** A card shows it without the title. By default that is so for the first column, the state and buttons. */
+  isSelfEvident?: boolean;
   isHidden?: boolean;
   /** In pixels; such columns are in the same place in several tables. The others share what remains. */
   width?: number;
 }
 
-/** Rows of a long table that are there beyond the visible ones, so that scrolling shows no gaps. */
-const margin_rows = 20;
-/** Shorter tables are drawn as they are. */
-const virtualFrom_rows = 100;
-
 /**
- * A table whose rows all have the same height. Of a long one only what is visible exists, so thousands of rows that change all the time cost
- * nothing.
+ * A table that cuts nothing off: long text wraps, and where the columns have no room, each row becomes a card. Of a long one only what is visible
+ * exists, so thousands of rows that change all the time cost nothing.
  */
 export function Table<Row>(props: {
   label: string;
@@ -42,28 +40,28 @@ export function Table<Row>(props: {
     [props.rows, sorting],
   );
   const body = useRef<HTMLTableSectionElement>(null);
-  const { first, last, above_px, below_px } = useVisibleRows(body, rows.length);
+  const { first, last, above_px, below_px } = useVisibleRows(body, rows.map(keyOf));
+  const frame = useRef<HTMLDivElement>(null);
+  const isStacked = useStacking(frame, rows.length > 0);
   if (rows.length === 0) return <p class="empty">{props.empty}</p>;
   const sort = (title: string) =>
     setSorting({ column: title, isDescending: sorting.column === title && !sorting.isDescending });
+  const titleInCard = ({ title, isSelfEvident }: TableColumn<Row>) =>
+    (isSelfEvident ?? [columns[0]?.title, 'State', 'Action', ''].includes(title)) ? undefined : title;
   return (
-    <div class="table">
+    <div ref={frame} class={isStacked ? 'table stacked' : 'table'}>
       <table
         aria-label={props.label}
         aria-rowcount={rows.length + 1}
-        class={[
-          columns.some(({ width }) => width !== undefined) && 'aligned',
-          rows.length > virtualFrom_rows && 'virtual',
-        ]
-          .filter(Boolean)
-          .join(' ')}
+        class={columns.some(({ width }) => width !== undefined) ? 'aligned' : ''}
       >
         <thead>
-          <tr>
+          <tr class={rows.length > 1 && columns.some((column) => column.sortBy) ? 'sortable' : ''}>
             {columns.map((column) => (
               <th
                 key={column.title}
                 scope="col"
+                data-sortable={column.sortBy && ''}
                 class={classOf(column)}
                 style={column.width === undefined ? {} : { width: `${column.width}px` }}
                 {...(sorting.column === column.title && {
@@ -84,10 +82,10 @@ export function Table<Row>(props: {
         <tbody ref={body}>
           {above_px > 0 && <Gap height_px={above_px} columns={columns.length} />}
           {rows.slice(first, last).map((row, at) => (
-            <tr key={keyOf(row)} aria-rowindex={first + at + 2}>
+            <tr key={keyOf(row)} data-key={keyOf(row)} aria-rowindex={first + at + 2}>
               {columns.map((column) => (
                 <td key={column.title} class={classOf(column)}>
-                  {column.render(row)}
+                  <div data-title={titleInCard(column)}>{column.render(row)}</div>
                 </td>
               ))}
             </tr>
@@ -119,38 +117,4 @@ function sortRows<Row>(rows: readonly Row[], sortBy: (row: Row) => string | numb
       : compareTexts(String(left), String(right));
   });
   return isDescending ? sorted.reverse() : sorted;
-}
-
-/** Which rows of a table are in the window, and the height of the others. */
-function useVisibleRows(body: { current: HTMLTableSectionElement | null }, count: number) {
-  const [range, setRange] = useState({ first: 0, last: virtualFrom_rows, row_px: 33 });
-  const isVirtual = count > virtualFrom_rows;
-  useEffect(() => {
-    if (!isVirtual) return;
-    const update = () => {
-      const element = body.current;
-      const row = element?.querySelector('tr:not(.gap)');
-      if (!element || !row) return;
-      const row_px = row.getBoundingClientRect().height || 33;
-      const top_px = -element.getBoundingClientRect().top;
-      const first = Math.max(0, Math.floor(top_px / row_px) - margin_rows);
-      const last = Math.ceil((top_px + innerHeight) / row_px) + margin_rows;
-      setRange((range) => {
-        // A few rows at a time: the margin is there for that.
-        const isNear = Math.abs(range.first - first) < margin_rows / 2 && Math.abs(range.last - last) < margin_rows / 2;
-        return isNear && range.row_px === row_px ? range : { first, last, row_px };
-      });
-    };
-    update();
-    addEventListener('scroll', update, { passive: true });
-    addEventListener('resize', update, { passive: true });
-    return () => {
-      removeEventListener('scroll', update);
-      removeEventListener('resize', update);
-    };
-  }, [isVirtual, count]);
-  if (!isVirtual) return { first: 0, last: count, above_px: 0, below_px: 0 };
-  const last = Math.min(count, Math.max(range.last, 1));
-  const first = Math.min(range.first, Math.max(0, last - 1));
-  return { first, last, above_px: first * range.row_px, below_px: (count - last) * range.row_px };
 }

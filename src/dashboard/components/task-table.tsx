@@ -51,10 +51,7 @@ export function TaskTable(props: {
         {
           title: 'Message',
           isWide: true,
-          isSecondary: true,
-          render: ({ error, exitCode }) => (
-            <span title={error}>{error ?? (exitCode ? `exit code ${exitCode}` : '')}</span>
-          ),
+          render: ({ error, exitCode }) => error ?? (exitCode ? `exit code ${exitCode}` : ''),
         },
       ]}
     />

@@ -6,6 +6,9 @@ import type { ClusterSummary } from '../../model/status/report.js';
 const tables: readonly LiveTable[] = ['nodes', 'services', 'tasks', 'networks', 'secrets', 'configs', 'problems'];
 const events_max = 2_000;
 
+/** Those whose rows have pages. */
+export type NamedTable = 'nodes' | 'services' | 'networks';
+
 interface Content {
   tables: { [table in LiveTable]: Map<string, LiveRows[table]> };
   events: readonly ClusterEvent[];
@@ -59,6 +62,14 @@ export class ClusterState {
     return id === undefined ? undefined : this.shown.tables[table].get(id);
   }
 
+  /** What a user means by an ID, a name or the beginning of an ID, as on the command line. Nodes can share a name. */
+  find<T extends NamedTable>(table: T, reference: string): readonly LiveRows[T][] {
+    const exact = this.get(table, reference);
+    if (exact) return [exact];
+    const named = this.list(table).filter(({ name }) => name === reference);
+    return named.length > 0 ? named : this.list(table).filter(({ id }) => id.startsWith(reference));
+  }
+
   /** All rows, by name; tasks and problems in no particular order. */
   list<T extends LiveTable>(table: T): readonly LiveRows[T][] {
     return this.derive(`list ${table}`, () => {
@@ -95,6 +106,7 @@ export class ClusterState {
 
   /** As the command line names it: `web.2`, or `web.node-1` of a service with one task on each node. */
   taskName(task: TaskRow): string {
+    if (task.oneOffOf) return `${task.oneOffOf} (one-off)`;
     const service = this.get('services', task.service)?.name;
     if (service === undefined) return task.service === '' ? 'docker run' : task.id.slice(0, 12);
     return `${service}.${task.slot ?? this.get('nodes', task.node)?.name ?? task.id.slice(0, 12)}`;

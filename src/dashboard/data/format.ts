@@ -36,7 +36,13 @@ export function commandLine(words: readonly string[] | undefined): string | unde
 }
 
 /** Who has made a request, by how the API knows them: `alice` has a token, `socket of node-1` is whoever may use that. */
-export function actorText({ Kind, Name }: { Kind: string; Name: string }): string {
+export function actorText({
+  Kind = '',
+  Name = '',
+  User,
+}: Partial<Record<'Kind' | 'Name' | 'User', string | undefined>>): string {
+  // The user is only the client's claim, so it never replaces what the daemon has verified.
+  if (User) return `${User} (${actorText({ Kind, Name })})`;
   if (Kind === 'socket') return Name === '' ? 'socket' : `socket of ${Name}`;
   if (Kind === 'anonymous') return `anonymous at ${Name}`;
   return Kind === 'token' ? Name : `${Kind} ${Name}`;

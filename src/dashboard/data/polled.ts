@@ -2,7 +2,6 @@ import { useEffect, useState } from 'preact/hooks';
 import { sleepUnlessAborted } from './json-lines.js';
 import { whileShown } from './page-visibility.js';
 
-const idle_ms = 5_000;
 const busy_ms = 1_000;
 
 export interface Polled<T> {
@@ -17,6 +16,7 @@ export function usePolled<T>(
   ask: (signal: AbortSignal) => Promise<T>,
   isBusy: (answer: T) => boolean,
   inputs: readonly unknown[],
+  idle_ms = 5_000,
 ): Polled<T> {
   const [state, setState] = useState<Polled<T>>({ failure: '' });
   useEffect(() => {

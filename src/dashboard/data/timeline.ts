@@ -1,4 +1,5 @@
-import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import { type ClusterEvent, eventKey } from '../../model/events/cluster-event.js';
+import { describeDetails } from '../../model/events/describe.js';
 import type { ClusterState } from './cluster-state.js';
 import { actorText } from './format.js';
 import { pageAddress } from './page-address.js';
@@ -14,6 +15,9 @@ export interface TimelineEntry {
   isProblem: boolean;
   /** Who did it, unless the cluster did by itself. */
   by?: string;
+  /** What they said about it, and their git commit. */
+  message?: string | undefined;
+  commit?: string | undefined;
   /** The page of what it happened to, while that exists. */
   address?: string;
 }
@@ -27,24 +31,13 @@ export function timelineOf(cluster: ClusterState): readonly TimelineEntry[] {
   );
 }
 
-const changeWords: Readonly<Record<string, string>> = {
-  image: 'image',
-  replicas: 'replicas',
-  updatestate: 'update',
-  state: 'state',
-  availability: 'availability',
-  role: 'role',
+const actionWords: Readonly<Record<string, string>> = {
+  create: 'created',
+  update: 'changed',
+  remove: 'removed',
+  'image-update': 'automatic image update',
+  promote: 'promotion',
 };
-/** An update has no use for the state before. */
-const updateWords: Readonly<Record<string, string>> = {
-  updating: 'update started',
-  paused: 'update paused',
-  completed: 'update completed',
-  rollback_started: 'rollback started',
-  rollback_paused: 'rollback paused',
-  rollback_completed: 'rolled back',
-};
-const actionWords: Readonly<Record<string, string>> = { create: 'created', update: 'changed', remove: 'removed' };
 const badStates: ReadonlySet<string> = new Set([
   'down',
   'disconnected',
@@ -56,38 +49,32 @@ const badStates: ReadonlySet<string> = new Set([
 
 function eventEntry(cluster: ClusterState, event: ClusterEvent): TimelineEntry {
   const { ID, Attributes } = event.Actor;
-  const changes = Object.entries(changeWords).flatMap(([name, word]) => {
-    const next = Attributes[`${name}.new`];
-    if (next === undefined) return [];
-    // Each change of a service clears the state of the update before it.
-    if (name === 'updatestate' && next === '') return [];
-    if (name === 'updatestate' && updateWords[next]) return [{ next, text: updateWords[next] }];
-    const previous = Attributes[`${name}.old`] ?? '';
-    return [{ next, text: previous === '' ? `${word} ${shown(next)}` : `${word} ${shown(previous)} → ${shown(next)}` }];
-  });
-  if (event.Type === 'volume') {
-    const { state = '', 'node.id': nodeID = '' } = Attributes;
-    const node = cluster.get('nodes', nodeID)?.name ?? nodeID;
-    changes.push({ next: state, text: `${event.Action === 'promote' ? 'promotion' : 'restore'} ${state} on ${node}` });
-  }
   const address = addressOf(cluster, event.Type, ID);
-  const { 'actor.kind': Kind, 'actor.name': Name = '' } = Attributes;
+  const { 'actor.kind': Kind, 'actor.name': Name, 'actor.user': User } = Attributes;
   return {
-    key: `${event.timeNano}/${event.Type}/${ID}/${event.Action}`,
+    key: eventKey(event),
     time_ms: event.timeNano / 1e6,
     kind: event.Type,
     // A node tells its name only after it has joined.
     name: Attributes.name || (event.Type === 'node' && cluster.get('nodes', ID)?.name) || ID,
-    text: changes.length > 0 ? changes.map(({ text }) => text).join(', ') : (actionWords[event.Action] ?? event.Action),
-    isProblem: changes.some(({ next }) => badStates.has(next)),
-    ...(Kind && { by: actorText({ Kind, Name }) }),
+    text: eventText(cluster, event),
+    isProblem: ['state', 'state.new', 'updatestate.new'].some((name) => badStates.has(Attributes[name] ?? '')),
+    message: Attributes.message,
+    commit: Attributes['git.commit'],
+    ...(Kind && { by: actorText({ Kind, Name, User }) }),
     ...(address && { address }),
   };
 }
 
-/** Without an image's digest, and with the words of a state apart. */
-function shown(value: string): string {
-  return value.replace(/@sha256:[0-9a-f]+$/, '').replaceAll('_', ' ');
+function eventText(cluster: ClusterState, event: ClusterEvent): string {
+  const { state, reason, deployment, 'node.id': nodeID } = event.Actor.Attributes;
+  const action = actionWords[event.Action] ?? event.Action;
+  if (event.Type === 'volume') return `${action} ${state} on ${cluster.get('nodes', nodeID)?.name ?? nodeID}`;
+  if (event.Action === 'outcome') return `deployment ${deployment} ${state}${reason ? `: ${reason}` : ''}`;
+  if (event.Action === 'deploy') return `deployment ${deployment} started`;
+  const details = describeDetails(event).replaceAll(' -> ', ' → ');
+  if (details === '') return action;
+  return event.Action === 'update' ? details : `${action}: ${details}`;
 }
 
 function failureEntries(cluster: ClusterState): TimelineEntry[] {
@@ -112,6 +99,7 @@ function failureEntries(cluster: ClusterState): TimelineEntry[] {
 
 function addressOf(cluster: ClusterState, type: string, id: string): string | undefined {
   if (type === 'service') return cluster.get('services', id) && pageAddress('services', id);
+  if (type === 'stack') return pageAddress('stacks', id);
   if (type === 'node') return cluster.get('nodes', id) && pageAddress('nodes', id);
   return type === 'network' ? cluster.get('networks', id) && pageAddress('networks', id) : undefined;
 }

@@ -1,3 +1,4 @@
+import { ChangeNote } from '../components/change-note.js';
 import { Page } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
 import { Status } from '../components/status.js';
@@ -8,37 +9,41 @@ import { type TimelineEntry, timelineOf } from '../data/timeline.js';
 
 export function EventsPage() {
   const matches = useSearch();
-  const entries = timelineOf(useCluster()).filter(({ kind, name, text, by }) => matches(kind, name, text, by));
+  const entries = timelineOf(useCluster()).filter(({ kind, name, text, by, message, commit }) =>
+    matches(kind, name, text, by, message, commit),
+  );
   return (
     <Page title="Events" aside={<SearchBox label="Search events" />}>
       <Table<TimelineEntry>
         label="Events, the newest first"
         rows={entries}
         keyOf={({ key }) => key}
-        empty="Nothing happened in the last 24 hours."
+        empty="No event of the last 24 hours matches."
         columns={[
-          { title: `Time (${zoneName()})`, render: ({ time_ms }) => <EventTime time_ms={time_ms} /> },
-          { title: 'Kind', isSecondary: true, sortBy: ({ kind }) => kind, render: ({ kind }) => kind },
+          {
+            title: `Time (${zoneName()})`,
+            sortBy: ({ time_ms }) => time_ms,
+            render: ({ time_ms }) => <EventTime time_ms={time_ms} />,
+          },
+          { title: 'Kind', isSelfEvident: true, sortBy: ({ kind }) => kind, render: ({ kind }) => kind },
           {
             title: 'Name',
+            isSelfEvident: true,
             sortBy: ({ name }) => name,
-            render: ({ name, address }) => (
-              <span class="event-name" title={name}>
-                {address ? <a href={address}>{name}</a> : name}
-              </span>
-            ),
+            render: ({ name, address }) => (address ? <a href={address}>{name}</a> : name),
           },
           {
             title: 'What happened',
             isWide: true,
-            render: ({ text, isProblem, by }) => (
-              <span title={text}>
+            isSelfEvident: true,
+            render: ({ text, isProblem, message, commit }) => (
+              <>
                 {isProblem ? <Status tone="bad">{text}</Status> : text}
-                {by && <span class="on-phone muted">by {by}</span>}
-              </span>
+                <ChangeNote message={message} commit={commit} />
+              </>
             ),
           },
-          { title: 'By', isSecondary: true, sortBy: ({ by }) => by ?? '', render: ({ by }) => by },
+          { title: 'By', sortBy: ({ by }) => by ?? '', render: ({ by }) => by },
         ]}
       />
     </Page>

@@ -1,6 +1,7 @@
 import type { NetworkRow, ServiceRow } from '../../api/dashboard/live-data.js';
 import { Links } from '../components/links.js';
-import { Empty, Facts, Page, Section } from '../components/page.js';
+import { ObjectPage } from '../components/object-page.js';
+import { Facts, Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
 import { Replicas } from '../components/status.js';
 import { Table } from '../components/table.js';
@@ -9,7 +10,11 @@ import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
 
 export function NetworksPage({ path: [id] }: { path: readonly string[] }) {
-  return id === undefined ? <NetworkList /> : <NetworkDetails id={id} />;
+  return id === undefined ? (
+    <NetworkList />
+  ) : (
+    <ObjectPage table="networks" reference={id} render={(network) => <NetworkDetails network={network} />} />
+  );
 }
 
 const servicesOn = (cluster: ClusterState, network: string) =>
@@ -93,17 +98,10 @@ function Endpoints({ service, isHostMode }: { service: ServiceRow; isHostMode: b
   );
 }
 
-function NetworkDetails({ id }: { id: string }) {
+function NetworkDetails({ network }: { network: NetworkRow }) {
+  const { id } = network;
   const cluster = useCluster();
-  const network = cluster.get('networks', id);
   const parents = [{ title: 'Networks', address: pageAddress('networks') }];
-  if (network === undefined) {
-    return (
-      <Page title="Network" parents={parents}>
-        <Empty>This network does not exist any more.</Empty>
-      </Page>
-    );
-  }
   return (
     <Page title={network.name} parents={parents}>
       <Facts

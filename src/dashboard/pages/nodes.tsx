@@ -1,7 +1,9 @@
 import type { NodeRow, TaskRow } from '../../api/dashboard/live-data.js';
+import * as features from '../../features/panels.js';
 import { isFinal } from '../../model/task/task-states.js';
 import { CPUMeter, MemoryMeter } from '../components/meter.js';
-import { Empty, Facts, Page, Section } from '../components/page.js';
+import { ObjectPage } from '../components/object-page.js';
+import { Facts, Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
 import { NodeStatus } from '../components/status.js';
 import { Table } from '../components/table.js';
@@ -11,10 +13,15 @@ import type { ClusterState } from '../data/cluster-state.js';
 import { useCluster } from '../data/live-connection.js';
 import { useLoad } from '../data/load.js';
 import { pageAddress } from '../data/route.js';
+import type { FeaturePanels } from '../feature-panels.js';
 import { NodeActions } from '../service/changes/node-actions.js';
 
 export function NodesPage({ path: [id] }: { path: readonly string[] }) {
-  return id === undefined ? <NodeList /> : <NodeDetails id={id} />;
+  return id === undefined ? (
+    <NodeList />
+  ) : (
+    <ObjectPage table="nodes" reference={id} render={(node) => <NodeDetails node={node} />} />
+  );
 }
 
 function NodeList() {
@@ -60,7 +67,7 @@ function NodeList() {
             title: 'Labels',
             isSecondary: true,
             isWide: true,
-            render: (node) => <span title={labelsOf(node).join('\n')}>{labelsOf(node).join(', ')}</span>,
+            render: (node) => labelsOf(node).join(', '),
           },
         ]}
       />
@@ -83,18 +90,11 @@ function presentTasks(cluster: ClusterState, node: string): readonly TaskRow[] {
   return cluster.tasksOfNode(node).filter(({ state }) => !isFinal(state));
 }
 
-function NodeDetails({ id }: { id: string }) {
+function NodeDetails({ node }: { node: NodeRow }) {
+  const { id } = node;
   const cluster = useCluster();
   const load = useLoad({ node: id });
-  const node = cluster.get('nodes', id);
   const parents = [{ title: 'Nodes', address: pageAddress('nodes') }];
-  if (node === undefined) {
-    return (
-      <Page title="Node" parents={parents}>
-        <Empty>This node is not part of the cluster any more.</Empty>
-      </Page>
-    );
-  }
   return (
     <Page title={node.name} parents={parents} aside={<NodeStatus {...node} />}>
       <NodeActions node={node} />
@@ -112,6 +112,7 @@ function NodeDetails({ id }: { id: string }) {
           ['Message', node.message],
         ]}
       />
+      {Object.entries<FeaturePanels>(features).map(([name, { Node }]) => Node && <Node key={name} node={node} />)}
       <Section title="Tasks">
         <TaskTable tasks={presentTasks(cluster, id)} load={load} isOfOneNode />
       </Section>

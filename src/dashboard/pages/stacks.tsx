@@ -1,5 +1,6 @@
 import type { ServiceRow } from '../../api/dashboard/live-data.js';
 import * as features from '../../features/panels.js';
+import { breakable } from '../components/breakable.js';
 import { Links } from '../components/links.js';
 import { Empty, Facts, Page, Section } from '../components/page.js';
 import { SearchBox, useSearch } from '../components/search-box.js';
@@ -101,7 +102,7 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
           sortBy: ({ name }) => name,
           render: ({ id, name, health }) => (
             <span class="name-and-state">
-              <a href={pageAddress('services', id)}>{name}</a>
+              <a href={pageAddress('services', id)}>{breakable(name)}</a>
               <UpdateStatus health={health} />
             </span>
           ),

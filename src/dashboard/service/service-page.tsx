@@ -1,18 +1,17 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { ServiceRow } from '../../api/dashboard/live-data.js';
 import * as features from '../../features/panels.js';
-import { Empty, Facts, Page } from '../components/page.js';
+import { ObjectPage } from '../components/object-page.js';
+import { Facts, Page } from '../components/page.js';
 import { Replicas } from '../components/status.js';
 import { Ago } from '../components/time.js';
 import { actorText } from '../data/format.js';
-import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
 import type { FeaturePanels } from '../feature-panels.js';
 import { loadService, type ServiceObject } from './api-objects.js';
 import { ServiceActions } from './changes/service-actions.js';
 import { LogPage } from './logs/log-page.js';
 import { Configuration } from './overview/configuration.js';
-import { ReplicaChart } from './overview/replica-chart.js';
 import { Shortages } from './overview/shortages.js';
 import { Slots } from './overview/slots.js';
 import { describeSpecChange } from './overview/spec-change.js';
@@ -34,18 +33,19 @@ const modes: Readonly<Record<ServiceRow['mode'], string>> = {
   'global-job': 'job on each node',
 };
 
-/** `path`: the service's id, and the part of its page. */
+/** `path`: the service's ID or name, and the part of its page. */
 export function ServicePage({ path: [id = '', part = ''] }: { path: readonly string[] }) {
-  const cluster = useCluster();
-  const service = cluster.get('services', id) ?? cluster.list('services').find(({ name }) => name === id);
+  return (
+    <ObjectPage
+      table="services"
+      reference={id}
+      render={(service) => <ServiceDetails service={service} id={id} part={part} />}
+    />
+  );
+}
+
+function ServiceDetails({ service, id, part }: { service: ServiceRow; id: string; part: string }) {
   const details = useDetails(service);
-  if (service === undefined) {
-    return (
-      <Page title="Service">
-        <Empty>This service does not exist any more.</Empty>
-      </Page>
-    );
-  }
   const { stack } = service;
   return (
     <Page
@@ -100,17 +100,15 @@ function Overview({ service, details }: { service: ServiceRow; details: ServiceO
       {Object.entries<FeaturePanels>(features).map(
         ([name, { Service }]) => Service && details && <Service key={name} service={service} details={details} />,
       )}
-      <ReplicaChart service={service} />
       <Slots service={service} />
     </>
   );
 }
 
 /** The whole object of a service, read anew whenever it changes. */
-function useDetails(service: ServiceRow | undefined): ServiceObject | undefined {
+function useDetails(service: ServiceRow): ServiceObject | undefined {
   const [details, setDetails] = useState<ServiceObject>();
   useEffect(() => {
-    if (service === undefined) return;
     let isOutdated = false;
     loadService(service.id).then(
       (loaded) => !isOutdated && setDetails(loaded),
@@ -119,6 +117,6 @@ function useDetails(service: ServiceRow | undefined): ServiceObject | undefined 
     return () => {
       isOutdated = true;
     };
-  }, [service?.id, service?.version]);
+  }, [service.id, service.version]);
   return details;
 }

@@ -164,7 +164,7 @@ export function addSampleCluster(backend: MemoryBackend): void {
     image: 'nginx:1.27-alpine',
     replicas: 4,
     networks: ['shop_front'],
-    published: 443,
+    published: 8443,
     configs: ['shop_nginx'],
     tasks: on(1, 2, 3, 2),
   });

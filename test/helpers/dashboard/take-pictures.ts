@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { TestBrowser } from './browser.js';
 import { SampleDashboard } from './sample-dashboard.js';
+import { serveHistory } from './sample-history.js';
 
 // Takes the pictures of the dashboard that the documentation shows: npm run docs:pictures.
 
@@ -30,6 +31,13 @@ try {
     await page.screenshot({ path: join(packageRoot(), 'docs/guide/pictures', file) });
     await page.close();
   }
+  const page = await browser.open(dashboard.url);
+  await serveHistory(page);
+  await page.goto(`${dashboard.url}#/services/shop_web`);
+  await page.locator('canvas').nth(5).waitFor();
+  await page
+    .getByRole('region', { name: 'Usage' })
+    .screenshot({ path: join(packageRoot(), 'docs/guide/pictures/usage.png') });
 } finally {
   await browser.close();
   await dashboard.stop();

@@ -123,41 +123,6 @@ describe('the dashboard in a browser', () => {
       .waitFor();
   });
 
-  it('fits the width of a phone', async () => {
-    const before = page.viewportSize()!;
-    await page.setViewportSize({ width: 390, height: 800 });
-    for (const [path, text] of Object.entries({
-      overview: '535 authentication failed',
-      stacks: 'monitoring_prometheus',
-      nodes: 'node-4',
-      networks: 'monitoring_default',
-      files: 'shop_payment_key',
-      events: 'What happened',
-      'services/shop_api': 'shop_api.4',
-    })) {
-      await page.goto(`${url}#/${path}`);
-      await page.getByText(text).first().waitFor();
-      assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390, path);
-    }
-    await page.setViewportSize(before);
-  });
-
-  it('shows what happened on a phone, beside a long name', async () => {
-    const before = page.viewportSize()!;
-    await page.setViewportSize({ width: 390, height: 800 });
-    const { Spec } = fixture.backend.view.byName('Service', 'whoami')!;
-    const [ID, Name] = ['long'.padEnd(25, '0'), 'a_service_with_a_name_as_wide_as_a_phone'];
-    const TaskTemplate = { ContainerSpec: { Image: Spec?.TaskTemplate?.ContainerSpec?.Image } };
-    fixture.backend.commit({ Operations: [{ Action: 'create', Service: { ID, Spec: { Name, TaskTemplate } } }] });
-    const Status = { State: 'failed', Timestamp: new Date().toISOString(), Err: 'no luck' };
-    fixture.backend.addTask({ ID: 'longtask', ServiceID: ID, Slot: 1, DesiredState: 'shutdown', Status });
-    await page.goto(`${url}#/events`);
-    await page.getByText(`${Name}.1`).waitFor();
-    const { x, width } = (await page.getByRole('table').boundingBox())!;
-    assert.ok(x + width <= 390, `the table ends at ${x + width}`);
-    await page.setViewportSize(before);
-  });
-
   it('marks Services in the navigation on the page of a service', async () => {
     await page.goto(`${url}#/services/shop_api`);
     await page.getByRole('heading', { name: 'shop_api' }).waitFor();

@@ -50,7 +50,7 @@ describe('routes and certificates in the dashboard', () => {
     await row('certificates', /^shop\.testprivate authority.*shop_.*shop_.*valid\d+ \w+ \d{4}/).waitFor();
     await row('certificates', /admin\.test.*expiring/).waitFor();
     await row('certificates', /former\.test.*unused/).waitFor();
-    await row('certificates', /ACMEblogfailed/).waitFor();
+    await row('certificates', /ACME, HTTP-01blogfailed/).waitFor();
     await page.getByText(`blog.example.com: ${Err}`).waitFor();
     await page.getByRole('searchbox').fill('shop_api');
     await row('routes', 'blog').waitFor({ state: 'detached' });

@@ -23,7 +23,7 @@ export function UpdateProgress({ service, change }: { service: ServiceRow; chang
     <section aria-label="Update" class={`update ${tone}`}>
       <p>
         <Status tone={tone}>{title}</Status>
-        {Progress && ` · ${Progress.Ready} of ${Progress.Desired} tasks done`}
+        {Progress && ` · ${Progress.Ready} of ${Progress.Desired} tasks updated, ${service.health.Ready} running`}
         {StartedAt && (
           <span class="muted">
             {' '}

@@ -51,7 +51,7 @@ export function CertificateTable(props: {
         empty="No certificate matches."
         columns={[
           { title: 'Name', render: ({ Name }) => Name, sortBy: ({ Name }) => Name },
-          { title: 'From', isSecondary: true, render: issuerOf },
+          { title: 'From', render: issuerOf },
           {
             title: 'Services',
             isSecondary: true,
@@ -72,7 +72,7 @@ export function CertificateTable(props: {
             render: ({ NotAfter }) => NotAfter && <Day time={NotAfter} />,
             sortBy: ({ NotAfter }) => NotAfter,
           },
-          { title: 'Next order', isWide: true, isSecondary: true, render: nextOrderOf },
+          { title: 'Next order', isSecondary: true, render: nextOrderOf },
           {
             title: 'Action',
             isHidden: !mayAct('admin') || !certificates.some(canBeRetried),
@@ -90,7 +90,8 @@ export function CertificateTable(props: {
   );
 }
 
-function issuerOf({ Issuer, Secret }: CertificateRow): string {
+function issuerOf({ Issuer, Secret, Challenge }: CertificateRow): string {
+  if (Challenge) return `ACME, ${Challenge}`;
   return Issuer === 'secret' ? `secret ${Secret}` : Issuer === 'acme' ? 'ACME' : 'private authority';
 }
 

@@ -1,12 +1,12 @@
 const shown_max = 20;
 
-/** Below a table, whose cells would cut them off. `of`: names, each with its reason or ''. */
+/** Below a table, whose columns leave them no room. `of`: names, each with its reason or ''. */
 export function Reasons({ of }: { of: readonly (readonly [name: string, reason: string])[] }) {
   const lines = [...new Set(of.flatMap(([name, reason]) => (reason === '' ? [] : `${name}: ${reason}`)))];
   return (
     <>
       {lines.slice(0, shown_max).map((line) => (
-        <p key={line} class="problem" style={{ overflowWrap: 'anywhere' }}>
+        <p key={line} class="problem">
           {line}
         </p>
       ))}

@@ -1,7 +1,8 @@
+import { breakable } from '../../../dashboard/components/breakable.js';
 import { Links } from '../../../dashboard/components/links.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { Table } from '../../../dashboard/components/table.js';
-import { type RouteRow, shownBackendOf, shownStateOf } from '../api/answers.js';
+import { type RouteRow, shownBackendOf, shownStateOf, shownStepsOf } from '../api/answers.js';
 import { Reasons } from './reasons.js';
 
 const states: Readonly<Record<ReturnType<typeof shownStateOf>, readonly [Tone, string]>> = {
@@ -13,7 +14,7 @@ const states: Readonly<Record<ReturnType<typeof shownStateOf>, readonly [Tone, s
 };
 
 const stepWords: Readonly<Record<string, string>> = {
-  passwords: 'password',
+  passwords: 'basic authentication',
   allowed: 'allowed addresses',
   path: 'changed path',
   'forward-auth': 'forward authentication',
@@ -36,22 +37,38 @@ export function HttpRouteTable({
         keyOf={({ ID }) => ID}
         empty="No route matches."
         columns={[
-          { title: 'Host', render: (route) => <Hosts route={route} />, sortBy: ({ Hosts }) => Hosts[0] ?? '' },
-          { title: 'Requests', render: ({ Match }) => (Match ? <code>{Match}</code> : <span class="muted">all</span>) },
-          { title: 'Over', isSecondary: true, render: ({ Schemes }) => Schemes.join(', ') },
+          {
+            title: 'Host and path',
+            render: (route) => (
+              <>
+                <Hosts route={route} />
+                {route.Match && (
+                  <p>
+                    <code>{route.Match}</code>
+                  </p>
+                )}
+              </>
+            ),
+            sortBy: ({ Hosts }) => Hosts[0] ?? '',
+          },
+          {
+            title: 'Over',
+            isSecondary: true,
+            render: ({ Schemes, RedirectsToHTTPS }) => Schemes.join(RedirectsToHTTPS ? ' → ' : ', '),
+          },
           {
             title: 'Service',
             isHidden: hidesService,
             render: ({ ServiceID: id, ServiceName: name }) => <Links page="services" to={[{ id, name }]} />,
             sortBy: ({ ServiceName }) => ServiceName,
           },
-          { title: 'Port', isSecondary: true, render: portOf },
+          { title: 'Backend', render: portOf },
           {
             title: 'State',
             render: (row) => <Status tone={states[shownStateOf(row)][0]}>{states[shownStateOf(row)][1]}</Status>,
             sortBy: shownStateOf,
           },
-          { title: 'Rules', isWide: true, render: (route) => <span title={rulesOf(route)}>{rulesOf(route)}</span> },
+          { title: 'Rules', isWide: true, render: rulesOf },
         ]}
       />
       <Reasons
@@ -74,7 +91,7 @@ function Hosts({ route }: { route: RouteRow }) {
           <span key={host}>{host}</span>
         ) : (
           <a key={host} href={address} target="_blank" rel="noreferrer">
-            {host}
+            {breakable(host)}
           </a>
         );
       })}
@@ -92,10 +109,10 @@ function addressOf({ Schemes, Match }: RouteRow, host: string): string | undefin
 function portOf(route: RouteRow) {
   const backend = shownBackendOf(route);
   if (backend === '') return <span class="muted">none</span>;
-  return ['', 'http'].includes(route.Protocol) ? backend : `${backend}, ${route.Protocol}`;
+  return breakable(['', 'http'].includes(route.Protocol) ? backend : `${backend}, ${route.Protocol}`);
 }
 
-function rulesOf({ Steps, Source }: RouteRow): string {
-  const steps = new Set(Steps.map((step) => stepWords[step] ?? step.replaceAll('-', ' ')));
-  return [...steps, ...(Source === 'traefik' ? ["from Traefik's labels"] : [])].join(', ');
+function rulesOf(route: RouteRow): string {
+  const steps = new Set(shownStepsOf(route).map((step) => stepWords[step] ?? step.replaceAll('-', ' ')));
+  return [...steps, ...(route.Source === 'traefik' ? ["from Traefik's labels"] : [])].join(', ');
 }

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { Empty, Page, Section } from '../../../dashboard/components/page.js';
 import { SearchBox, useSearch } from '../../../dashboard/components/search-box.js';
+import { shownStateOf } from '../api/answers.js';
 import { CertificateTable } from './certificate-table.js';
 import { useRoutes } from './route-state.js';
 import { HttpRouteTable } from './route-table.js';
@@ -25,7 +26,7 @@ export function RoutesPage() {
           </Empty>
         ) : (
           <HttpRouteTable
-            routes={routes.filter((one) => matches(...one.Hosts, one.Match, one.ServiceName, one.State))}
+            routes={routes.filter((one) => matches(...one.Hosts, one.Match, one.ServiceName, shownStateOf(one)))}
           />
         )}
       </Section>

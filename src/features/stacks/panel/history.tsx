@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { ChangeNote } from '../../../dashboard/components/change-note.js';
 import { Section } from '../../../dashboard/components/page.js';
 import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { Table } from '../../../dashboard/components/table.js';
@@ -56,10 +57,15 @@ export function History({ stack }: { stack: string }) {
         empty="No deployment is recorded. Those by docker stack deploy are not."
         columns={[
           { title: 'No.', render: ({ Number: number }) => number },
-          { title: 'When', isSecondary: true, render: ({ CreatedAt = '' }) => <DayAndTime time={CreatedAt} /> },
-          { title: 'Who', isSecondary: true, render: authorOf },
-          { title: 'What', isWide: true, render: (deployment) => <Summary stack={stack} deployment={deployment} /> },
-          { title: 'Outcome', render: (deployment) => <Outcome deployment={deployment} /> },
+          { title: 'When', isSelfEvident: true, render: ({ CreatedAt = '' }) => <DayAndTime time={CreatedAt} /> },
+          { title: 'Who', isSelfEvident: true, render: authorOf },
+          {
+            title: 'What',
+            isSelfEvident: true,
+            isWide: true,
+            render: (deployment) => <Summary stack={stack} deployment={deployment} />,
+          },
+          { title: 'Outcome', isSelfEvident: true, render: (deployment) => <Outcome deployment={deployment} /> },
           { title: '', isHidden: !mayAct(deployingRole), render: rollback },
         ]}
       />
@@ -118,22 +124,16 @@ function Outcome({ deployment }: { deployment: ShownDeployment }) {
 function authorOf(deployment: ShownDeployment): string {
   const { Author } = deployment;
   if (isImageUpdate(deployment)) return 'automatic image update';
-  if (!Author) return '';
-  const { Kind = '', Name = '', User } = Author;
-  return User ? `${User} (${actorText({ Kind, Name })})` : actorText({ Kind, Name });
+  return Author ? actorText(Author) : '';
 }
 
-/** On a phone also with when and who, whose columns have no room there. */
 function Summary({ stack, deployment }: { stack: string; deployment: ShownDeployment }) {
-  const { CreatedAt = '' } = deployment;
-  const text = summaryOf(stack, deployment);
+  const { Author, Outcome } = deployment;
   return (
-    <span title={text}>
-      <span class="on-phone muted">
-        <DayAndTime time={CreatedAt} /> {authorOf(deployment)}
-      </span>
-      {text}
-      {deployment.Outcome?.Message && <span class="stack-cause muted">{deployment.Outcome.Message}</span>}
-    </span>
+    <>
+      {summaryOf(stack, deployment)}
+      <ChangeNote message={Author?.Message} commit={Author?.Commit} />
+      {Outcome?.Message && <p class="muted">{Outcome.Message}</p>}
+    </>
   );
 }

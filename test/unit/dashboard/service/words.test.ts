@@ -110,9 +110,13 @@ describe('the page of a service says in words', () => {
     const texts = timelineOf(cluster).map(({ text, isProblem }) => [text, isProblem]);
     assert.deepEqual(texts, [
       ['rollback started', true],
-      ['update started', false],
+      ['updating', false],
       ['image web:1 → web:2', false],
     ]);
+  });
+
+  it('whose one-off command a task runs', () => {
+    assert.equal(clusterOf(web, []).taskName(task(1, 'running', { service: '', oneOffOf: 'web' })), 'web (one-off)');
   });
 
   it('which node has joined, though it had no name yet', () => {
