@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import winston from 'winston';
-import type { ClusterEvent } from '../../src/manager/event-store/cluster-events.js';
 import type { EventStore } from '../../src/manager/event-store/event-store.js';
 import { RedisEventStore } from '../../src/manager/event-store/redis-event-store.js';
+import type { ClusterEvent } from '../../src/model/events/cluster-event.js';
 import { eventually } from '../helpers/eventually.js';
 import { logLines } from '../helpers/log-lines.js';
 

@@ -1,6 +1,6 @@
-import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
+import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import { withoutPreemptor } from '../../model/task/preemption.js';
 import type { Task, Volume } from '../../model/types.js';
 import { kinds, type NamedKind, type ObjectKind, type ObjectTypes } from '../../store/kinds.js';

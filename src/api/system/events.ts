@@ -10,7 +10,7 @@ import { changeFilter } from '../engine/query-filters.js';
 import { type Filters, parseFilters } from '../http/filters.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import type { Route } from '../http/router.js';
-import { EventStream } from './event-stream.js';
+import { EventWriter } from './event-writer.js';
 
 export const eventRoutes: readonly Route[] = [{ method: 'GET', pattern: '/events', access: 'viewers', handle: events }];
 
@@ -29,7 +29,7 @@ async function events(api: Api, context: RequestContext): Promise<void> {
   const ofEngine = caller.role === 'admin' ? await openEngineEvents(api, context) : undefined;
   response.writeHead(ofEngine?.statusCode ?? 200, { 'Content-Type': 'application/json' });
   response.flushHeaders();
-  const stream = new EventStream(response);
+  const stream = new EventWriter(response);
   const lineOf = (event: ClusterEvent) => {
     if (!hasDockerType(event) || !matchesFilters(filters, event) || !isVisibleEvent(caller, event)) return '';
     return `${JSON.stringify({ ...event, stack: undefined, changed: undefined, activityID: undefined })}\n`;
@@ -71,7 +71,7 @@ async function waitForEnd({ clock }: Api, { closed }: RequestContext, until: num
 /** Forwards whole lines only, so that the cluster's events are never inserted in the middle of one. */
 async function forwardLines(
   from: AsyncIterable<Buffer>,
-  stream: EventStream,
+  stream: EventWriter,
   change: (lines: Buffer) => Promise<Buffer | string>,
 ): Promise<void> {
   let rest: Buffer = Buffer.alloc(0);

@@ -1,7 +1,7 @@
 import type { ManagerBackend } from '../../api/backend.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../../api/http/request-context.js';
 import type { Route } from '../../api/http/router.js';
-import { EventStream } from '../../api/system/event-stream.js';
+import { EventWriter } from '../../api/system/event-writer.js';
 import { timestampParameter } from '../../api/system/events.js';
 import { pause } from '../../model/async/pause.js';
 import {
@@ -42,7 +42,7 @@ async function sendEvents(api: Api, context: RequestContext): Promise<void> {
 
   let lag = await lagWarnings(manager);
   response.writeHead(200, { 'Content-Type': follows ? 'application/x-ndjson' : 'application/json' });
-  const stream = new EventStream(response);
+  const stream = new EventWriter(response);
   const sendPast = (past: readonly ClusterEvent[]) => {
     const found = select(past);
     const Omitted = Math.max(0, found.length - tail);

@@ -1,4 +1,4 @@
-import type { ClusterEvent } from './cluster-events.js';
+import type { ClusterEvent } from '../../model/events/cluster-event.js';
 
 /** A copy of the cluster's events outside the managers: `--event-store`. */
 export interface EventStore {

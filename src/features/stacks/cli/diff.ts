@@ -12,7 +12,7 @@ import type { DeployResult } from '../../../model/api-types.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { checkCluster } from './apply/check-cluster.js';
 import { type ObjectPreview, previewStack, previewsOf } from './apply/preview.js';
-import { stackPath } from './apply/send.js';
+import { stackEndpoint } from './apply/send.js';
 import { chooseImages } from './build/choose-images.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
@@ -58,7 +58,7 @@ function getComparison({ client }: CommandContext, values: FlagValues, stack: st
   const other = fileFlags.find((flag) => values.has(flag));
   if (other) throw new CliError(`--from compares recorded deployments, and cannot be combined with --${other.name}`);
   const query = { from: values.get(fromFlag), to: values.get(toFlag) };
-  return client.get<DeployResult>(stackPath(stack, 'history/diff'), { query }).catch((thrown) => {
+  return client.get<DeployResult>(stackEndpoint(stack, 'history/diff'), { query }).catch((thrown) => {
     if (!isUnknownToDaemon(thrown) || (thrown as DaemonError).code === 'not-found') throw thrown;
     throw new CliError(`the daemon at ${client.host} is too old for --from: upgrade it to shoal 0.4.0 or newer`);
   });

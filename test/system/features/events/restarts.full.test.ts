@@ -26,7 +26,7 @@ describe('the events of real managers', () => {
 
   it('survive log compaction and a kill of all managers, reach a late manager, and are encrypted on disk', async function () {
     this.timeout(180_000);
-    const [first, second] = await Promise.all([start(), start()]);
+    const [first, second] = [await start(), await start()];
     const Spec = {
       Raft: { SnapshotInterval: 10, LogEntriesForSlowFollowers: 1 },
       EncryptionConfig: { AutoLockManagers: true },

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
-import { type ClusterEvent, eventsOfCommit } from '../../../../src/manager/event-store/cluster-events.js';
+import { eventsOfCommit } from '../../../../src/manager/event-store/cluster-events.js';
 import { yieldToEventLoop } from '../../../../src/model/async/yield-to-event-loop.js';
 import { ShoalError } from '../../../../src/model/errors.js';
+import type { ClusterEvent } from '../../../../src/model/events/cluster-event.js';
 import type { OperationInit, TransactionInit } from '../../../../src/model/types.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';

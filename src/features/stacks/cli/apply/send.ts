@@ -15,11 +15,11 @@ type Change = 'deploy' | 'rollback';
 const patience_ms = 60_000;
 const pause_ms = 1_000;
 
-export const stackPath = (stack: string, part: string) => `/shoal${objectPath('stacks', stack, part)}`;
+export const stackEndpoint = (stack: string, part: string) => `/shoal${objectPath('stacks', stack, part)}`;
 
 /** Throws if the daemon is too old for deployments. It passes what it does not know to its engine, which is for admins only. */
 export function getHistory({ client }: CommandContext, stack: string): Promise<StackHistory> {
-  return client.get<StackHistory>(stackPath(stack, 'history')).catch((thrown: unknown) => {
+  return client.get<StackHistory>(stackEndpoint(stack, 'history')).catch((thrown: unknown) => {
     const isUnknown = thrown instanceof DaemonError && [403, 404].includes(thrown.status);
     if (!isUnknown) throw thrown;
     throw new CliError(
@@ -36,7 +36,7 @@ export function tryDeployment(
 ): Promise<DeployResult> {
   checkSize(stack, body);
   return context.client
-    .post(stackPath(stack, change), { query: dryRunQuery, body })
+    .post(stackEndpoint(stack, change), { query: dryRunQuery, body })
     .catch(explainProxyLimit) as Promise<DeployResult>;
 }
 
@@ -53,7 +53,7 @@ export async function sendDeployment(
   let deadline_ms: number | undefined;
   for (;;) {
     try {
-      return await context.client.post<DeployResult>(stackPath(stack, change), { body });
+      return await context.client.post<DeployResult>(stackEndpoint(stack, change), { body });
     } catch (thrown) {
       const wasSent = deadline_ms !== undefined || !(thrown instanceof DaemonUnreachableError);
       if (!wasSent || !leavesOutcomeOpen(thrown)) explainProxyLimit(thrown);

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 
 /** Writes events to a client. One that does not read is disconnected before it fills the memory. */
-export class EventStream {
+export class EventWriter {
   #backlog_bytes_max = 4 * 1024 * 1024;
 
   constructor(private readonly response: ServerResponse) {}
