@@ -30,7 +30,7 @@ export function selectTask(view: View, reference: string): { task: Task; isOneOf
   );
   if (lost !== undefined) {
     const where = `node ${nodeNameByID(view, lost.NodeID)}`;
-    throw new ShoalError('unavailable', `${replicaName(view, lost)} is on ${where}, which is down`);
+    throw new ShoalError('unavailable', `${slotReference(view, lost)} is on ${where}, which is down`);
   }
   throw new ShoalError(
     'failed-precondition',
@@ -41,7 +41,7 @@ export function selectTask(view: View, reference: string): { task: Task; isOneOf
 }
 
 /** `web.1`, or `agent.node2` in a global service. */
-export function replicaName(view: View, task: Task): string {
+export function slotReference(view: View, task: Task): string {
   return `${task.ServiceName}.${nodeNameByID(view, slotKey(task))}`;
 }
 
@@ -93,7 +93,7 @@ function explainNoTask(view: View, service: Service, reference: string): string 
   const others = [...view.tasksOfService(service.ID)].filter(
     (task) => hasStartedContainer(task) && isOnLiveNode(view, task),
   );
-  const names = new Set(others.sort(byFitness).map((task) => replicaName(view, task)));
+  const names = new Set(others.sort(byFitness).map((task) => slotReference(view, task)));
   if (names.size > 0) return `${reference} has no running task. Running: ${abbreviatedList([...names], 5)}`;
   const name = service.Spec?.Name;
   return `${reference} has no running task. "shoal service ps ${name}" lists its tasks; "shoal run ${name} sh" opens a shell in a temporary one`;

@@ -4,7 +4,7 @@ import { codeOf, ShoalError } from '../../model/errors.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { Node, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { replicaName, selectTask } from './select-task.js';
+import { selectTask, slotReference } from './select-task.js';
 
 /** A task's container, and the way to its engine. */
 export interface TaskTarget {
@@ -42,7 +42,7 @@ export function targetOfTask(api: Api, task: Task, view = requireManager(api).vi
   const { nodes } = requireManager(api);
   const node = view.get('Node', task.NodeID);
   if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
-  const name = replicaName(view, task);
+  const name = slotReference(view, task);
   const nodeName = nodeDisplayName(node);
   const connect = () =>
     nodes.connectEngineOf(node).catch((cause: Error) => {

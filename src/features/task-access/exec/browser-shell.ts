@@ -1,6 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
+import loadWS from '../../../api/http/load-ws.cjs';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
@@ -9,7 +10,6 @@ import { decodeControl, processFrame_bytes_max } from '../process/protocol.js';
 import { hasStartedContainer } from '../select-task.js';
 import { reachTask } from '../task-target.js';
 import { runExec } from './exec-session.js';
-import loadWS from './load-ws.cjs';
 
 // A shell in a task's container, for browsers, which cannot leave HTTP as `docker exec` does. Binary messages are what the terminal reads and
 // writes. Text messages are JSON: `{"columns":80,"rows":24}` from the client; `{"exitCode":0}` or `{"error":"…"}` to it, as the last one.
