@@ -88,6 +88,10 @@ export class HollowEngine implements Engine {
     return id;
   }
 
+  async defaultLogConfig() {
+    return { Type: 'json-file', Config: {} };
+  }
+
   async start(id: string): Promise<void> {
     const container = this.containers.get(id);
     if (container === undefined || container.phase === 'running') return;

@@ -219,7 +219,12 @@ async function admit(
   }
   context.caller = { ...context.caller, claims: parseClaims(request.headers) };
   api.access.endWithAccess(context.caller, request.socket, lifetime);
-  if (route === undefined && method !== 'GET' && method !== 'HEAD' && context.caller.kind !== 'socket') {
+  if (
+    (route === undefined || route.isProxied) &&
+    method !== 'GET' &&
+    method !== 'HEAD' &&
+    context.caller.kind !== 'socket'
+  ) {
     api.log.info('request to an engine through the API', { by: describeCaller(context.caller), method, path });
   }
   return { ...api, backend: restrictBackend(api.backend, context.caller, api.log) };
@@ -259,7 +264,7 @@ async function handleUpgrade(
   try {
     const match = resolveRoute(context, router);
     const admitted = await admit(api, context, match, access, socket);
-    if (match === undefined) {
+    if (match === undefined || match.isProxied) {
       await proxyUpgrade(context, await api.engines.engineFor(context.path), socket, head);
     } else if (request.method === 'GET' || request.method === 'HEAD') {
       context.upgrade = { socket, head };

@@ -93,7 +93,7 @@ const atLeast = (least: string) => (word: string) => {
 const imageRetentionFlag = valueFlag(
   'image-retention',
   'duration',
-  'How long to keep images that the cluster brought to this node, or built, once nothing needs them',
+  'How long to keep images that the cluster pulled, built or copied to this node, once nothing needs them',
   atLeast('1s'),
   { defaultText: '1h' },
 );

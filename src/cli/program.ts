@@ -95,7 +95,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   root.addCommand(shoalOnly(group('socket', "Manage this machine's API socket", socketCommands)));
   root.addCommand(group('stack', 'Manage Swarm stacks', []));
   root.addCommand(group('swarm', 'Manage Swarm', swarmCommands));
-  root.addCommand(group('system', 'Serve other programs', systemCommands));
+  root.addCommand(group('system', 'Manage the disk space of nodes', systemCommands));
   root.addCommand(shoalOnly(group('token', 'Manage access tokens', tokenCommands)));
   root.addCommand(shoalOnly(group('volume', 'Manage the volumes of the cluster', volumeCommands)));
   for (const { group: name, summary, commands } of Object.values<FeatureCommands>(features)) {

@@ -1,5 +1,6 @@
 // What features do on each node: a `StartNodeFeature` each.
 
+export { startDiskService } from './disk-usage/node.js';
 export { startLeaseKeeper } from './leases/node.js';
 export { startOverlapGuard } from './overlap-guard/node.js';
 export { startPortRelays } from './task-access/port-forward/node.js';

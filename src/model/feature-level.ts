@@ -82,6 +82,8 @@ const features = {
   doctor: 5,
   /** The store has the tasks of `shoal run`. */
   'one-off-tasks': 5,
+  /** Nodes measure and prune their disks, and rotate logs. */
+  'disk-usage': 5,
   /** Nodes report the ports on which tasks listen. */
   readiness: 5,
   /** Services remember that their image was pinned without its registry. */

@@ -4,8 +4,9 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import type { Problem, StatusReport } from '../../src/model/status/report.js';
 import { eventually } from '../helpers/eventually.js';
 import { onHost } from '../helpers/host-firewalls.js';
-import { api, formCluster, useTestLab } from '../helpers/lab.js';
+import { api, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
+import { argumentsIn } from '../helpers/suggested-commands.js';
 
 /** Waits for the problem, and returns the command that it suggests. */
 async function suggestedFor(at: Host, code: string): Promise<string> {
@@ -26,7 +27,7 @@ describe('a node with less free disk space than its limit', function () {
     const host = lab().hosts[0]!;
     await formCluster(lab(), 1);
     const command = await suggestedFor(host, 'node-disk-low');
-    assert.match(await onHost(host, `DOCKER_HOST=unix://${host.engineSocket} ${command}`), /^Images +[1-9]/m);
+    assert.match(await shoalOutput(host, ...argumentsIn(command)), /^node1 +[1-9]/m);
   });
 });
 

@@ -14,6 +14,8 @@ export interface Route {
   supportsDryRun?: true;
   /** For work between requests. Called when this node becomes a manager, and with undefined when that ends or the server closes. */
   attachTo?(manager: ManagerBackend | undefined, api: Api): void;
+  /** An endpoint of the engine, to which the handler passes the request on. */
+  isProxied?: true;
 }
 
 export interface RouteMatch extends Route {

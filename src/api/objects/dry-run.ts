@@ -26,7 +26,7 @@ export function rejectUnsupportedDryRun(context: RequestContext, supportsDryRun:
   if (supportsDryRun || readOnlyMethods.has(method) || !isDryRun(context)) return;
   throw new ShoalError(
     'invalid-argument',
-    `${method} ${context.path} does not support dryRun; supported: creating, updating and removing a service, updating a node, secret, config or the swarm, deploying and rolling back a stack, importing a swarm, moving a volume, and draining a node`,
+    `${method} ${context.path} does not support dryRun; supported: creating, updating and removing a service, updating a node, secret, config or the swarm, deploying and rolling back a stack, importing a swarm, moving a volume, pruning nodes, and draining a node`,
   );
 }
 

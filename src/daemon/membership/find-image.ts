@@ -24,9 +24,9 @@ export function createImageDirectoryClient(
       limiter.run(() =>
         callForImage(callManager, (manager) => callOnce('ImageDirectory', 'Find', manager, request, options())),
       ),
-    async findUnused(Names) {
+    findUnused(Names) {
       const call = (manager: string) => callOnce('ImageDirectory', 'FindUnused', manager, { Names }, options());
-      return (await callManager(call)).Names;
+      return callManager(call);
     },
   };
 }

@@ -1,5 +1,4 @@
 import { ShoalError } from '../../model/errors.js';
-import { copyName } from '../../model/service/image-name.js';
 import { imageReferences } from '../../model/service/image-pin.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type {
@@ -8,17 +7,16 @@ import type {
   ImageDirectoryHandlers,
   SkippableNodesRequest,
   SkippableNodesResponseInit,
-  TaskSpec,
   UnusedImagesRequest,
   UnusedImagesResponseInit,
 } from '../../model/types.js';
 import type { RaftNode } from '../../raft/node.js';
 import { callOnce, unaryHandler } from '../../security/grpc-calls.js';
 import type { IdentityOf } from '../../security/identity.js';
-import { restorableSpecs } from '../../store/restorable-specs.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
 import { ImageDistributions } from './image-distributions.js';
 import { type Holder, type ImageOffers, type ImageOffersOptions, offerAddressOf, type Search } from './image-offers.js';
+import { findUnusedImages } from './needed-images.js';
 
 export interface ImageDirectoryOptions extends Pick<ImageOffersOptions, 'view' | 'dialer' | 'clock'> {
   offers: ImageOffers;
@@ -62,20 +60,10 @@ export class ImageDirectory {
       FindSkippable: unaryHandler<SkippableNodesRequest, SkippableNodesResponseInit>(async ({ Image }) => ({
         NodeIDs: this.options.skippableNodes(Image),
       })),
-      FindUnused: unaryHandler<UnusedImagesRequest, UnusedImagesResponseInit>((request) => this.findUnused(request)),
+      FindUnused: unaryHandler<UnusedImagesRequest, UnusedImagesResponseInit>(async ({ Names }) =>
+        findUnusedImages(await this.options.store.read(), Names),
+      ),
     };
-  }
-
-  private async findUnused({ Names }: UnusedImagesRequest): Promise<UnusedImagesResponseInit> {
-    const view = await this.options.store.read();
-    const needed = new Set<string>();
-    const add = (spec: TaskSpec | null | undefined) => {
-      for (const reference of imageReferences(spec)) needed.add(copyName(reference));
-    };
-    for (const { TaskTemplate } of restorableSpecs(view)) add(TaskTemplate);
-    for (const { CanaryStatus } of view.list('Service')) add(CanaryStatus?.StableSpec);
-    for (const { Spec, Status } of view.list('Task')) if (!isFinal(Status?.State ?? '')) add(Spec);
-    return { Names: Names.filter((name) => !needed.has(name)) };
   }
 
   private async find(nodeID: string, request: FindImageRequest): Promise<FindImageResponseInit> {

@@ -16,8 +16,8 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'mass-silence':
     'Check the network of the managers. Nodes that return keep their tasks; "shoal status" shows how to replace them now.',
   'disk-space':
-    'The disks of nodes are full, nearly full or read-only. Make room there, or repair them: they take tasks again by themselves.',
-  'no-space': 'Its node had no room for it. Make room there, or add a node.',
+    'The disks of nodes are full, nearly full or read-only. Make room there (see "shoal system df"), or repair them: they take tasks again by themselves.',
+  'no-space': 'Its node had no room for it. Make room there (see "shoal system df"), or add a node.',
   resources:
     'Each task reserves more CPU or memory than a node has left. Reserve less, remove other tasks, or add a node.',
   'shoal-version': versionAdvice,

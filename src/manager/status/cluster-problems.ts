@@ -1,4 +1,4 @@
-import { shoalVersionOf } from '../../model/feature-level.js';
+import { levelOf, shoalVersionOf, supportedLevelOf } from '../../model/feature-level.js';
 import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
 import { nodeDisplayName, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
 import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
@@ -30,7 +30,7 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
     managerProblem(view, facts),
     ownDiskProblem(facts),
     ...nodes.map((node) => downProblem(view, node) ?? certificateProblem(node, now_ms)),
-    ...nodes.map(diskProblem),
+    ...nodes.map((node) => diskProblem(view, node)),
     rootProblem(facts, now_ms),
     ...backupProblems(facts, now_ms),
     isUpgrading ? undefined : versionProblem(nodes),
@@ -118,24 +118,31 @@ function downProblem(view: View, node: Node): Problem | undefined {
   });
 }
 
-function diskProblem(node: Node): Problem | undefined {
+function diskProblem(view: View, node: Node): Problem | undefined {
   const trouble = diskTroubleOf(node) ?? diskTroubleOf(node, 'state-disk-low');
   if (trouble === undefined) return undefined;
   const [isEngine, isReadOnly] = [isLowOnDisk(node), trouble === 'read-only disk'];
-  return newProblem('node-disk-low', node.ID, {
+  const canPrune = !isReadOnly && supportedLevelOf(node) >= levelOf('disk-usage');
+  const reference = nodeReference(view, node);
+  const problem = newProblem('node-disk-low', node.ID, {
     Severity: 'warning',
     Message: `${nodeDisplayName(node)} ${isReadOnly ? 'has a' : 'is'} ${trouble}${isEngine ? ', and gets no new tasks' : ''}`,
     Details: node.Status!.Message,
     Remedy: isEngine
       ? 'Make room there: it takes tasks again by itself. The limit is --min-free-disk of its daemon.'
       : 'Make room there, but remove nothing in the state directory. A manager with a full disk refuses changes.',
-    Command: isEngine ? 'docker system df' : 'df -h',
+    Command: !isEngine ? 'df -h' : canPrune ? `shoal system df ${reference}` : 'docker system df',
     ...(isReadOnly && {
       Remedy: 'The kernel does that after an error of the disk. Repair the file system, and mount it writable.',
       Command: 'dmesg',
     }),
     Facts: factsOfNode(node),
   });
+  const prune = {
+    Remedy: 'Remove the images and build cache that the cluster no longer needs.',
+    Command: `shoal system prune ${reference}`,
+  };
+  return canPrune ? { ...problem, Alternatives: [prune] } : problem;
 }
 
 function certificateProblem(node: Node, now_ms: number): Problem | undefined {

@@ -41,6 +41,8 @@ export interface FeatureStatus {
   problems?(view: View, now_ms: number): Problem[];
   /** By the code of one of these: the general problem of the same service that it replaces, and whose cause it shows. */
   refines?: Readonly<Record<string, string>>;
+  /** Hints about the cluster that need no attention. Asked as often. */
+  notices?(view: View): Problem[];
   /** Its part of the summary. Asked as often. */
   summary?(view: View, now_ms: number): Partial<ClusterSummary>;
   /** Asked only on request. Yields undefined where it has looked and found none, so that the caller can pause. */

@@ -61,7 +61,10 @@ export class StatusBoard {
       {},
       ...featureStatuses.map(({ summary }) => summary?.(view, now_ms)),
     );
-    const Notices = judgements.flatMap(({ notices }) => notices);
+    const Notices = [
+      ...judgements.flatMap(({ notices }) => notices),
+      ...featureStatuses.flatMap(({ notices }) => notices?.(view) ?? []),
+    ];
     return {
       Summary: {
         Nodes: nodes.length,

@@ -36,6 +36,7 @@ export function protobufRoot(): protobuf.Root {
         'tunnel',
         'usage',
         'images',
+        'disk-usage',
         'buildkit',
         'membership',
         'raft',

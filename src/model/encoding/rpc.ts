@@ -53,6 +53,7 @@ export interface RPCServices {
     handlers: model.ImageSourceHandlers;
     definition: model.ImageSourceDefinition;
   };
+  NodeDisk: { client: model.NodeDiskClient; handlers: model.NodeDiskHandlers; definition: model.NodeDiskDefinition };
   NodeUsage: {
     client: model.NodeUsageClient;
     handlers: model.NodeUsageHandlers;

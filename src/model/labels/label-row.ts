@@ -66,6 +66,8 @@ export interface LabelDescription<T> {
   levelOfName?(name: string): number | undefined;
   /** Of the cluster: its value is the name of a secret that only admins may change. */
   namesAdminSecret?: boolean;
+  /** Of the cluster: its value is the image of a helper, which nodes must keep. */
+  namesImage?: boolean;
   /** What an access token needs to add it to a service, or to change its value. */
   role?: AccessRole;
   /** Where only some changes need `role`: names such a change in the refusal, and is undefined for the others. */

@@ -5,6 +5,7 @@ import { proxySubnetLabel } from '../network/proxy-subnet.js';
 import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
+import { diskLabels } from '../node/disk-labels.js';
 import { adaptiveHeartbeatLabel } from '../node/heartbeat-labels.js';
 import { imageLookupLabel } from '../node/image-reports.js';
 import { massSilenceLabels } from '../node/mass-silence-labels.js';
@@ -47,6 +48,7 @@ export const labelTable: readonly LabelRow[] = [
   taskPortsLabel,
   localRestartsLabel,
   imageLookupLabel,
+  ...Object.values(diskLabels),
   adaptiveHeartbeatLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,

@@ -42,3 +42,8 @@ export function isMovableName(image: string): boolean {
 export function withoutDigestOfTag(image: string): string {
   return image.replace(/^([^@]*:[^/:@]+)@.*$/, '$1');
 }
+
+/** Whether it is the `copyName` of an image with a digest. A tag can carry no other mark. */
+export function isVersionName(name: string): boolean {
+  return /:shoal-[0-9a-f]{12}$/.test(name);
+}

@@ -106,7 +106,7 @@ export interface HostConfig extends EngineHostOptions {
   Sysctls?: Record<string, string>;
   OomScoreAdj?: number;
   Isolation?: string;
-  LogConfig?: { Type: string; Config: Record<string, string> };
+  LogConfig?: LogConfig;
 }
 
 export interface MountConfig {
@@ -218,4 +218,9 @@ export interface ContainerEnd {
   cause: 'itself' | 'request' | 'engine';
   /** Undefined if the container is gone, and the engine does not remember it. */
   exitCode: number | undefined;
+}
+
+export interface LogConfig {
+  Type: string;
+  Config: Record<string, string>;
 }

@@ -22,6 +22,7 @@ import {
 import { judgeEnd, readEndEvidence } from './container-end.js';
 import { type ContainerEvidence, readContainerEvidence } from './container-evidence.js';
 import { createContainer } from './create-container.js';
+import { readDefaultLogConfig } from './default-logging.js';
 import { DockerImages } from './docker-images.js';
 import { parseContainer, parseContainerEvent, parseContainerSummary, parseEngineInfo } from './docker-responses.js';
 import { DockerVolumes } from './docker-volumes.js';
@@ -117,6 +118,10 @@ export class DockerEngine implements Engine {
       for (const warning of Warnings ?? []) onWarning?.(warning);
       return id;
     });
+  }
+
+  defaultLogConfig(name: string, image: string) {
+    return readDefaultLogConfig(this.docker, this.requests, name, image);
   }
 
   async start(id: string): Promise<void> {

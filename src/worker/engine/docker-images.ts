@@ -12,8 +12,9 @@ import { labelNames } from '../container/labels.js';
 import { requireSpace } from '../images/free-space.js';
 import type { ImageStore, ListedImage, StoredImage } from '../images/image-store.js';
 import { LayerContents } from '../images/layer-contents.js';
+import { DockerDisk } from './docker-disk.js';
 import type { EventStream } from './engine.js';
-import { type EngineRequests, ignoreStatuses } from './engine-requests.js';
+import { dialEngine, type EngineRequests, ignoreStatuses } from './engine-requests.js';
 import { flushEngineDisk } from './flush-disk.js';
 import { suggestsDamage } from './image-damage.js';
 import { type ImageContent, imageKey } from './image-key.js';
@@ -51,13 +52,17 @@ interface UntypedImage {
 
 /** The images of a Docker Engine. */
 export class DockerImages implements ImageStore {
+  readonly disk: DockerDisk;
+
   constructor(
     private readonly docker: Pick<
       Docker,
       'createContainer' | 'getContainer' | 'listContainers' | 'getImage' | 'listImages' | 'loadImage' | 'modem'
     >,
     private readonly requests: EngineRequests,
-  ) {}
+  ) {
+    this.disk = new DockerDisk(docker.modem, requests, () => this.apiVersion());
+  }
 
   async find(reference: string): Promise<StoredImage | undefined> {
     const inspected = await this.inspect(reference);
@@ -148,8 +153,10 @@ export class DockerImages implements ImageStore {
   }
 
   async list(): Promise<ListedImage[]> {
-    return (await this.listAll()).map(({ Id, RepoTags, RepoDigests }) => ({
+    return (await this.listAll()).map(({ Id, RepoTags, RepoDigests, ParentId, Size }) => ({
       id: Id,
+      ...(ParentId && { parentID: ParentId }),
+      size_bytes: Size,
       names: (RepoTags ?? []).filter((name) => !/[<@]/.test(name)),
       digests: (RepoDigests ?? []).filter((name) => !name.includes('<')),
     }));
@@ -282,15 +289,8 @@ export class DockerImages implements ImageStore {
     return listed && { Id: listed.Id, RepoDigests: listed.RepoDigests, isUnreadable: true };
   }
 
-  /** For what dockerode's own calls lack: options of the request, and a way to abort it. */
   private get<T>(path: string, abortSignal: AbortSignal, isStream = false): Promise<T> {
-    const statusCodes = { 200: true, 404: 'no such image', 500: 'server error' };
-    return new Promise((resolve, reject) => {
-      this.docker.modem.dial({ path, method: 'GET', isStream, statusCodes, abortSignal }, (error, response) => {
-        if (error) reject(error);
-        else resolve(response as T);
-      });
-    });
+    return dialEngine(this.docker.modem, { path, method: 'GET', isStream, abortSignal });
   }
 }
 

@@ -147,3 +147,14 @@ function httpStatusOf(cause: unknown): number {
 export function labelFilter(labels: Readonly<Record<string, string>>): string[] {
   return Object.entries(labels).map(([name, value]) => `${name}=${value}`);
 }
+
+/** For what dockerode's own calls lack: options of the request, and a way to abort it. The modem drops the last character of a path with a query. */
+export function dialEngine<T>(
+  modem: Docker['modem'],
+  request: { path: string; method: string; abortSignal: AbortSignal; isStream?: boolean },
+): Promise<T> {
+  const statusCodes = { 200: true, 404: 'no such image', 500: 'server error' };
+  return new Promise((resolve, reject) => {
+    modem.dial({ ...request, statusCodes }, (error, response) => (error ? reject(error) : resolve(response as T)));
+  });
+}

@@ -3,7 +3,14 @@
 
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
 import type { GenericResource, VolumeDescription } from '../../model/types.js';
-import type { Container, ContainerConfig, ContainerEnd, ContainerEvent, ContainerSummary } from './container.js';
+import type {
+  Container,
+  ContainerConfig,
+  ContainerEnd,
+  ContainerEvent,
+  ContainerSummary,
+  LogConfig,
+} from './container.js';
 import type { ContainerEvidence } from './container-evidence.js';
 import type { EngineNetworks } from './engine-networks.js';
 import type { HookResult } from './run-command.js';
@@ -32,6 +39,8 @@ export interface Engine extends EngineNetworks {
    * is taken. `onWarning` gets what the engine says of options that it ignores.
    */
   create(name: string, config: ContainerConfig, onWarning?: (warning: string) => void): Promise<string>;
+  /** What a container without log settings gets, from daemon.json or dockerd's flags. Needs a free container name and an image; throws as `create` does. */
+  defaultLogConfig(name: string, image: string): Promise<LogConfig>;
   /** Succeeds if the container is already running. */
   start(id: string): Promise<void>;
   /**

@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { ImageOrigin } from '../../model/service/image-origin.js';
 import type { EventStream } from '../engine/engine.js';
+import type { EngineDisk } from './engine-disk.js';
 
 /** An image on this node's engine. */
 export interface StoredImage {
@@ -31,10 +32,15 @@ export interface ListedImage {
   names: string[];
   /** Such as `nginx@sha256:…`. */
   digests?: string[];
+  /** Of a build by the classic builder, or a commit. */
+  parentID?: string;
+  /** With all its layers, shared or not. */
+  size_bytes?: number;
 }
 
 /** The images of the node's engine. Calls throw what those of `Engine` throw. */
 export interface ImageStore {
+  readonly disk: EngineDisk;
   /** By name, digest or ID; undefined if the node does not have it. */
   find(reference: string): Promise<StoredImage | undefined>;
   /** When the image was lately given a name, oldest first. The name is '' for a load, which does not tell it. */

@@ -5,7 +5,7 @@ import type { ImageIdentity } from './image-store.js';
 //   image-receiver.ts  reads an image from other nodes and loads it into the engine; image-peer.ts is one of those nodes
 //   image-source.ts    sends images, also those that are still arriving
 //   image-archives.ts  the archives on disk that both use: archive.ts, growing-file.ts
-//   image-copies.ts    remembers which images the cluster brought; unused-images.ts removes them
+//   image-copies.ts    remembers which images the cluster brought; expiry/ removes them, and its pulls and builds
 //   pinned-images.ts   finds and keeps the images that services are pinned to; image-names.ts tells when an image got its name
 //   image-reporter.ts  tells the manager of a large cluster which images are here
 //   flushed-images.ts  knows which images a power cut may have damaged; image-repairs.ts verifies and replaces them
@@ -18,6 +18,7 @@ import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
 import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } from '../../model/types.js';
 import type { Dialer, IdentityOf } from '../../security/identity.js';
+import { UnusedImages, type UnusedImagesOptions } from './expiry/unused-images.js';
 import { FlushedImages } from './flushed-images.js';
 import { ImageArchives } from './image-archives.js';
 import { ImageCopies } from './image-copies.js';
@@ -28,7 +29,6 @@ import { ImageReporter } from './image-reporter.js';
 import { ImageSource } from './image-source.js';
 import type { ImageStore } from './image-store.js';
 import { PinnedImages } from './pinned-images.js';
-import { UnusedImages } from './unused-images.js';
 
 export interface NodeImagesOptions extends Runtime {
   store: ImageStore;
@@ -40,7 +40,7 @@ export interface NodeImagesOptions extends Runtime {
   /** ImageDirectory.Find of any manager. */
   find: (request: FindImageRequestInit) => Promise<FindImageResponse>;
   /** ImageDirectory.FindUnused of any manager. */
-  findUnused: (names: string[]) => Promise<string[]>;
+  findUnused: UnusedImagesOptions['findUnused'];
   /** How long images are kept that the cluster brought, and nothing needs any longer. */
   retention_ms: number;
 }
@@ -49,6 +49,7 @@ export interface NodeImagesOptions extends Runtime {
 export interface ClusterImages {
   readonly flushed?: FlushedImages;
   readonly repairs?: ImageRepairs;
+  readonly unused?: UnusedImages;
   /** See ImageReceiver. */
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
@@ -64,12 +65,12 @@ export class NodeImages implements ClusterImages {
   readonly flushed: FlushedImages;
   readonly repairs: ImageRepairs;
   readonly reporter: ImageReporter;
+  readonly unused: UnusedImages;
   private readonly archives: ImageArchives;
   private readonly receiver: ImageReceiver;
   private readonly source: ImageSource;
   private readonly names: ImageNames;
   private readonly pinned: PinnedImages;
-  private readonly unused: UnusedImages;
 
   constructor(private readonly options: NodeImagesOptions) {
     const { directory, log, clock } = options;

@@ -13,6 +13,7 @@ import { isNetworkAttachment } from '../../model/task/network-attachment.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Assignments, AttachNetworkRequestInit, NodeDescription, Task, TaskStatus } from '../../model/types.js';
 import { labelNames } from '../container/labels.js';
+import { LogRotation } from '../container/log-rotation.js';
 import { closeableEngine } from '../engine/closeable-engine.js';
 import type { ContainerEvent, ContainerSummary } from '../engine/container.js';
 import type { EngineInfo } from '../engine/engine.js';
@@ -176,6 +177,7 @@ class NodeAgent implements Agent {
       changeLimiter: changes,
       inspectLimiter: new Limiter(concurrentInspects_max),
       images: new ImagePulls(engine, clock, options.images),
+      logRotation: new LogRotation(engine, node.id),
       files: new TaskFiles(options.tmpfsDirectory, log),
       networks: options.networks,
       volumes: options.volumes,
@@ -229,6 +231,7 @@ class NodeAgent implements Agent {
     this.liveTasks.recordChange();
     this.restarter.isEnabled = assignments.RestartsLocally ?? (!assignments.Full && this.restarter.isEnabled);
     this.ports.opensTaskPorts = !assignments.ClosesTaskPorts;
+    this.context.logRotation.isEnabled = assignments.RotatesLogs === true;
     if (assignments.Full || assignments.ObservesPorts) this.setPortObservation(assignments.ObservesPorts === true);
     files.assigned.assign(assignments.Full, assignments.Secrets, assignments.Configs);
     for (const task of assignments.Tasks) this.assignTask(task, assignments.Full);
@@ -372,6 +375,7 @@ class NodeAgent implements Agent {
 
   private updateEngineInfo(info: EngineInfo): void {
     this.restarter.recordEngineConnection();
+    this.context.logRotation.recordEngineConnection();
     this.options.networks.engineVersion = info.version;
     this.concurrency.setMax(Math.max(concurrentChanges_min, info.cpus * concurrentChangesPerCPU));
     const before = JSON.stringify(this.info);

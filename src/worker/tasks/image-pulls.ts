@@ -66,7 +66,9 @@ export class ImagePulls {
    * Pulls the image from its registry. `auth` is the value of X-Registry-Auth, or ''. Throws the engine's error, or `unavailable` when `signal` is aborted.
    */
   async pull(image: string, auth: string, signal: AbortSignal): Promise<void> {
-    await this.share(`${image} ${auth}`, image, signal, undefined, (aborted) => this.pullNow(image, auth, aborted));
+    await this.share(`${image} ${auth}`, image, signal, undefined, (aborted) =>
+      this.pullAndRecord(image, auth, aborted),
+    );
   }
 
   /** Gets an image that the node lacks, and resolves with its name on the node. Throws as `pull` does. */
@@ -76,7 +78,7 @@ export class ImagePulls {
       const built = await this.cluster?.fetch(image, { ...options, registryFailed: false });
       if (built !== undefined) return built;
       try {
-        return await this.pullNow(image, auth, aborted);
+        return await this.pullAndRecord(image, auth, aborted);
       } catch (error) {
         if (this.cluster === undefined || codeOf(error) === 'unavailable') throw error;
         let ofNodes = 'no other node has the image';
@@ -132,6 +134,13 @@ export class ImagePulls {
   /** See ClusterImages. */
   async identify(image: string): Promise<ImageIdentity | undefined> {
     return this.cluster?.identify(image);
+  }
+
+  /** Not for repairs: a user's image stays theirs when it is replaced. */
+  private async pullAndRecord(image: string, auth: string, signal: AbortSignal): Promise<string> {
+    const pull = () => this.pullNow(image, auth, signal);
+    await (this.cluster?.unused?.recordPull(image, pull) ?? pull());
+    return image;
   }
 
   private async pullNow(image: string, auth: string, signal: AbortSignal): Promise<string> {

@@ -6,6 +6,7 @@ import type { Dialer, ServiceHost } from '../../security/identity.js';
 import type { Container, MountConfig } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
 import type { EngineAccess } from '../engine/engine-requests.js';
+import type { ClusterImages } from '../images/node-images.js';
 
 /** A feature's line in src/features/node.ts, called when the worker starts. Undefined: it has nothing to do on this node. */
 export type StartNodeFeature = (node: NodeContext) => NodeFeature | undefined;
@@ -13,6 +14,7 @@ export type StartNodeFeature = (node: NodeContext) => NodeFeature | undefined;
 export interface NodeContext extends Runtime {
   nodeID: string;
   engine: Engine;
+  images?: ClusterImages | undefined;
   /** To the `DispatcherFeature`s of the node's manager. Dropped while there is no session. */
   send(message: FromNodeInit): void;
   /** Undefined on a simulated node. */

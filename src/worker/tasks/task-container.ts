@@ -266,7 +266,7 @@ export class TaskContainer {
   private async createOrAdopt(config: ContainerConfig): Promise<Container> {
     const name = containerName(this.task);
     try {
-      const id = await this.context.engine.create(name, config, (warning) => {
+      const id = await this.context.engine.create(name, await this.context.logRotation.apply(config), (warning) => {
         this.warnings.push(warning);
         this.context.log.warn('the engine ignores an option of a container', { task: this.task.ID, warning });
       });

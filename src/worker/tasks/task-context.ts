@@ -2,6 +2,7 @@ import type { Limiter } from '../../model/async/limiter.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { NodeDescription, TaskStatus } from '../../model/types.js';
 import type { NodeSockets } from '../container/docker-socket.js';
+import type { LogRotation } from '../container/log-rotation.js';
 import type { NodeReachability } from '../container/ports.js';
 import type { Engine } from '../engine/engine.js';
 import type { NodeNetworks } from '../networks/node-networks.js';
@@ -28,6 +29,7 @@ export interface TaskContext extends Runtime {
   /** Limits concurrent inspects. */
   inspectLimiter: Limiter;
   images: ImagePulls;
+  logRotation: LogRotation;
   files: TaskFiles;
   networks: NodeNetworks;
   volumes?: Pick<NodeVolumes, 'require'> | undefined;

@@ -237,6 +237,12 @@ export function engineContract(under: () => EngineUnderTest): void {
     assert.equal(await under().engine.imageTaggedAt('shoal.test/missing:1'), undefined);
   });
 
+  it('tells its default log settings, and leaves no container for that', async () => {
+    const { engine, image } = under();
+    assert.deepEqual(await engine.defaultLogConfig('log-check', image), { Type: 'json-file', Config: {} });
+    assert.equal(await engine.inspect('log-check'), undefined);
+  });
+
   it('cancels a pull', async () => {
     const giveUp = new AbortController();
     giveUp.abort();

@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import tar from 'tar-stream';
 import winston from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
+import { groupBy } from '../../../src/model/collections.js';
 import { readTar } from '../../../src/model/encoding/read-tar.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../src/model/errors.js';
@@ -17,7 +18,8 @@ import { ClusterListener } from '../../../src/security/access/cluster-listener.j
 import type { Authority } from '../../../src/security/certificates/authority.js';
 import { Credentials } from '../../../src/security/credentials.js';
 import { callOnce } from '../../../src/security/grpc-calls.js';
-import type { ImageStore, StoredImage } from '../../../src/worker/images/image-store.js';
+import type { EngineDisk } from '../../../src/worker/images/engine-disk.js';
+import type { ImageStore, ListedImage, StoredImage } from '../../../src/worker/images/image-store.js';
 import { NodeImages } from '../../../src/worker/images/node-images.js';
 import { issueKeyPair, nodeID } from '../security/certificates.js';
 
@@ -44,6 +46,18 @@ export class MemoryImageStore implements ImageStore {
   verifications = 0;
   /** The names of files in the last archive that was loaded. */
   loadedFiles: string[] = [];
+  /** IDs of images that containers have. */
+  readonly used = new Set<string>();
+  readonly disk: EngineDisk = {
+    measure: async () => {
+      const layers = new Set([...this.images.values()].flatMap((image) => image.layers));
+      return { images_bytes: Buffer.concat([...layers]).length, containers_bytes: 0, volumes_bytes: 0, buildCache: [] };
+    },
+    listUsedImages: async () => this.used,
+    layersOf: async (id) => this.get(id)!.layers.map(sha256),
+    historyOf: async (id) => this.get(id)!.layers.map(({ length }) => ({ instruction: 'COPY', size_bytes: length })),
+    removeBuildCache: async () => [],
+  };
 
   add(name: string, layers: Buffer[]): string {
     const config = JSON.stringify({ rootfs: { type: 'layers', diff_ids: layers.map(sha256) } });
@@ -122,11 +136,16 @@ export class MemoryImageStore implements ImageStore {
     return [...this.images.values()].map(({ layers }) => layers.map(sha256));
   }
 
-  async list(): Promise<{ id: string; names: string[] }[]> {
-    return [...new Set([...this.images.values()].map(({ config }) => config))].map((config) => ({
-      id: sha256(config),
-      names: [...this.images].flatMap(([name, image]) => (image.config === config ? name : [])),
-    }));
+  async list(): Promise<ListedImage[]> {
+    return Array.from(
+      groupBy(this.images, ([, { config }]) => sha256(config)),
+      ([id, entries]) => ({
+        id,
+        names: entries.flatMap(([name]) => (name.includes('@') ? [] : name)),
+        digests: entries.flatMap(([name]) => (name.includes('@') ? name : [])),
+        size_bytes: entries[0]![1].layers.reduce((sum, { length }) => sum + length, 0),
+      }),
+    );
   }
 
   async flush(): Promise<void> {}
@@ -182,7 +201,7 @@ export class ImageNode {
       identityOf: listener.identityOf,
       find: () => this.find(),
       retention_ms: 3_600_000,
-      findUnused: async (names) => names.filter((name) => this.unused.includes(name)),
+      findUnused: async (names) => ({ Names: names.filter((name) => this.unused.includes(name)), Expiry: 'all' }),
       clock: systemClock,
       random: systemRandom,
       log: winston.createLogger({ silent: true }),

@@ -253,6 +253,10 @@ export class SimulatedEngine implements Engine {
     });
   }
 
+  async defaultLogConfig() {
+    return { Type: 'json-file', Config: {} };
+  }
+
   start(id: string): Promise<void> {
     return this.answer('start', () => {
       const container = this.getContainer(id);

@@ -105,6 +105,7 @@ export const legoImageLabel = labelRow('shoal.acme.lego-image', matching(/^\w[\w
   flag: 'acme-lego-image',
   help: 'The image with lego 4, which runs the DNS providers',
   default: 'goacme/lego:v4.35.2',
+  namesImage: true,
 });
 
 /** The name that a label of the default resolver has in another. */

@@ -6,7 +6,8 @@ export const explainMissingCommand =
   (thrown: unknown): never => {
     const wentToEngine =
       thrown instanceof DaemonError &&
-      (thrown.code === undefined || /^[A-Z]+ \/\S+ needs the role admin;/.test(thrown.answer));
+      (thrown.code === undefined ||
+        /^[A-Z]+ \/\S+ (needs the role admin|does not support dryRun);/.test(thrown.answer));
     if (!wentToEngine || !isUnknownToDaemon(thrown)) throw thrown;
     throw new CliError(
       `the daemon does not support the command ${command}: that needs a Shoal newer than 0.3.0 on the manager`,

@@ -143,6 +143,7 @@ export const backupLabels = {
     flag: 'volume-backup-image',
     help: 'The image that backs up and restores volumes; it must have restic and ssh',
     default: 'restic/restic:0.18.1',
+    namesImage: true,
     guide: 'data.md',
     level: 4,
   }),

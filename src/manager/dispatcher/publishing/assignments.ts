@@ -2,6 +2,7 @@ import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-lev
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
+import { diskLabels } from '../../../model/node/disk-labels.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
@@ -100,6 +101,7 @@ export class AssignmentLedger {
       RemovedTaskIDs,
       ...files,
       ...ports,
+      ...(clusterSetting(diskLabels.logRotation, view.cluster()) === 'on' && { RotatesLogs: true }),
       ...this.dataPathKeys(view),
       ...this.portObservation(view),
       ...this.localRestarts(view),

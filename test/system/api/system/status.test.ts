@@ -23,7 +23,8 @@ describe('what is up, and what needs attention', () => {
     const after = (delay_ms: number, call: () => void) => systemClock.after(delay_ms <= 1_000 ? 5 : delay_ms, call);
     fixture = new ApiFixture({}, { now: () => world.now, monotonic: () => systemClock.monotonic(), after });
     const { backend } = fixture;
-    world = new ScheduledHarness(1, { Orchestration: { TaskHistoryRetentionLimit } }, backend.proposer);
+    const Labels = { 'shoal.log-rotation': 'on', 'shoal.image-expiry': 'all' }; // else the status has a note
+    world = new ScheduledHarness(1, { Labels, Orchestration: { TaskHistoryRetentionLimit } }, backend.proposer);
     world.commit([
       { Action: 'update', Cluster: { ...world.store.cluster(), DefaultAddrPool: ['10.0.0.0/8'], SubnetSize: 24 } },
     ]);

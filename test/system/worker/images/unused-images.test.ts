@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import winston from 'winston';
+import { UnusedImages } from '../../../../src/worker/images/expiry/unused-images.js';
 import { ImageCopies } from '../../../../src/worker/images/image-copies.js';
-import { UnusedImages } from '../../../../src/worker/images/unused-images.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { MemoryImageStore } from '../../../helpers/worker/image-node.js';
@@ -39,10 +39,10 @@ describe('unused images', () => {
     store.add(rebuilt, [Buffer.from('by a user')]);
     const asked: string[][] = [];
     const findUnused = async (names: string[]) => {
-      asked.push(names);
-      return names.filter((name) => name !== needed);
+      asked.push(names.filter((name) => !name.startsWith('sha256:')));
+      return { Names: names.filter((name) => name !== needed), Expiry: '' };
     };
-    const unused = new UnusedImages({ store, copies, findUnused, retention_ms: hour_ms, clock, log });
+    const unused = new UnusedImages({ store, copies, directory, findUnused, retention_ms: hour_ms, clock, log });
     await clock.advance(hour_ms);
     await eventually(() => asked.length === 1 && clock.waiting === 1, 'the first check ended');
     assert.deepEqual([...store.images.keys()], [copied, needed, rebuilt, pulled, plain, 'own']);

@@ -1,0 +1,35 @@
+import { SerialQueue } from '../../model/async/serial-queue.js';
+import type { ContainerConfig, LogConfig } from '../engine/container.js';
+import type { Engine } from '../engine/engine.js';
+
+/** The engine adds its other options. With a single file, each rotation would leave an empty log. */
+const rotated: LogConfig = { Type: 'json-file', Config: { 'max-size': '10m', 'max-file': '3' } };
+
+/** Limits the logs of new containers where nobody else has decided. It is no part of a task's spec, so that switching it replaces no task. */
+export class LogRotation {
+  isEnabled = false;
+  private ofEngine: LogConfig | undefined;
+  private readonly lookups = new SerialQueue();
+
+  constructor(
+    private readonly engine: Pick<Engine, 'defaultLogConfig'>,
+    private readonly nodeID: string,
+  ) {}
+
+  /** Log settings change only when the engine restarts. */
+  recordEngineConnection(): void {
+    this.ofEngine = undefined;
+  }
+
+  /** Throws what `Engine.create` throws. */
+  async apply(config: ContainerConfig): Promise<ContainerConfig> {
+    const own = config.HostConfig.LogConfig;
+    if (!this.isEnabled || own?.Type || Object.keys(own?.Config ?? {}).length > 0) return config;
+    const { Type, Config } = await this.lookups.run(async () => {
+      this.ofEngine ??= await this.engine.defaultLogConfig(`shoal-log-check-${this.nodeID}`, config.Image);
+      return this.ofEngine;
+    });
+    if (Type !== rotated.Type || 'max-size' in Config || 'max-file' in Config) return config;
+    return { ...config, HostConfig: { ...config.HostConfig, LogConfig: rotated } };
+  }
+}
