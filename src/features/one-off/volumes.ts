@@ -3,6 +3,7 @@ import { volumeLocationID } from '../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../manager/volumes/task-volumes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
+import { parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import { joinedNames } from '../../model/text.js';
@@ -10,7 +11,6 @@ import type { Mount, Service, Task } from '../../model/types.js';
 import { directoryVolumeName } from '../../model/volume/aliases.js';
 import { cleanPath, isPathWithin, isSystemPath, managedDirectoriesOf } from '../../model/volume/directories.js';
 import { requestedStorageOf } from '../../model/volume/storage.js';
-import { constraintMatcher } from '../../scheduler/filters.js';
 import { type View, wholeView } from '../../store/view.js';
 import { type WritableMount, writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
 import type { VolumeMode } from './terms.js';
@@ -101,7 +101,8 @@ function chooseNode(view: View, service: Service, replica: Task, givenNodeID: st
     tracksData(service) &&
     (sources.some(isLocated) || (mount.Type === 'volume' && requestedStorageOf(mount) === 'local'));
   const untracked = local.find((mount) => !mount.ReadOnly && !isTracked(mount));
-  const nodes = [...view.list('Node')].filter(constraintMatcher(TaskTemplate!.Placement?.Constraints ?? []));
+  const constraints = parseConstraints(TaskTemplate!.Placement?.Constraints ?? []);
+  const nodes = [...view.list('Node')].filter((node) => satisfies(node, constraints));
   if (untracked === undefined || nodes.length < 2) return '';
   throw new ShoalError(
     'failed-precondition',

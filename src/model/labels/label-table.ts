@@ -60,6 +60,7 @@ export const labelTable: readonly LabelRow[] = [
   ownLabel('shoal.takeover', 'service', 'In a takeover that is not confirmed: what the way back needs'),
   ownLabel('shoal.spec.hash', 'container', "The specification that a task's container was created from"),
   ownLabel('shoal.routed-ports', 'container', "The ports for HTTP routes that a task's container was created with"),
+  ownLabel('shoal.one-off', 'container', 'Marks the container of a one-off task'),
   ownLabel('shoal.image', 'container', 'The image that the node found by itself for a task without a pin'),
   ownLabel('shoal.network.addresses', 'container', 'The addresses that an unmanaged one asked for on overlay networks'),
   ownLabel('shoal.network.nameservers', 'container', 'The name servers that an unmanaged one asked for'),
