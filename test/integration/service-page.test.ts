@@ -43,7 +43,7 @@ describe('a service in the dashboard', function () {
     await dialog().getByLabel('Replicas').fill('3');
     await dialog().getByText('1 task will start').waitFor();
     await dialog().getByRole('button', { name: 'Scale to 3' }).click();
-    await page.getByText('3 of 3').waitFor();
+    await page.locator('.page-title').getByText('3 of 3').waitFor();
     await converged(manager(), 'web', 3);
   });
 
@@ -52,7 +52,7 @@ describe('a service in the dashboard', function () {
     await dialog().getByRole('textbox').fill('shoal/none:1');
     await dialog().getByText('3 tasks will be replaced, one at a time').waitFor();
     await dialog().getByRole('button', { name: 'Update' }).click();
-    await page.getByText('Rolled back').waitFor();
+    await page.getByRole('region', { name: 'Update', exact: true }).getByText('Rolled back').waitFor();
     await page.getByText(/^web\.\d of shoal\/none:1 failed: .*No such image/i).waitFor();
     await page.getByRole('button', { name: /Show 1 earlier task \(1 failed\)/ }).click();
     await converged(manager(), 'web', 3, ({ Spec }) => Spec.ContainerSpec.Image.startsWith('shoal/web:1'));
