@@ -1,8 +1,8 @@
-import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import type { ManagerFacts } from '../../manager/status/cluster-problems.js';
 import { StatusBoard } from '../../manager/status/status-board.js';
 import type { Clock } from '../../model/async/clock.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
+import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
 import type { Caller } from '../access/caller.js';
 import { isVisibleEvent } from '../access/visible-view.js';

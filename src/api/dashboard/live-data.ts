@@ -1,4 +1,4 @@
-import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
+import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import type { ClusterSummary, Problem, ServiceHealth } from '../../model/status/report.js';
 import type { UserChange } from '../../model/types.js';
 

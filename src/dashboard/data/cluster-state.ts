@@ -1,6 +1,6 @@
 import type { ClusterStatus, LiveRows, LiveTable, LiveUpdate, TaskRow } from '../../api/dashboard/live-data.js';
-import type { ClusterEvent } from '../../manager/event-store/cluster-events.js';
 import { groupBy } from '../../model/collections.js';
+import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import type { ClusterSummary } from '../../model/status/report.js';
 
 const tables: readonly LiveTable[] = ['nodes', 'services', 'tasks', 'networks', 'secrets', 'configs', 'problems'];

@@ -6,8 +6,6 @@ import type { Change, Commit } from '../../store/view.js';
 import { isUnderWay, replacesData } from '../volumes/changes.js';
 import { changedFieldsOf } from './changed-fields.js';
 
-export type { ClusterEvent };
-
 const types: Partial<Record<ObjectKind, ClusterEvent['Type']>> = {
   Service: 'service',
   Node: 'node',
