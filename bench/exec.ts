@@ -56,7 +56,9 @@ export async function run(args: string[]): Promise<void> {
 /** Milliseconds until the first output, and until the end. */
 async function measure(program: string, args: string[]): Promise<number[]> {
   const began_ms = performance.now();
-  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  // With this variable, which few users have, Node.js 20 parses all root certificates before it runs anything.
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined };
+  const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'inherit'] });
   let output_ms = Number.NaN;
   child.stdout.once('data', () => (output_ms = performance.now() - began_ms));
   const [code] = await once(child, 'close');

@@ -50,9 +50,7 @@ export function openTerminal(box: HTMLElement, task: string, onEnd: (reason: str
 
 function describeEnd(message: { exitCode?: number; error?: string }): string {
   if (message.error !== undefined) return message.error;
-  return message.exitCode === 126 || message.exitCode === 127
-    ? 'The image has no shell.'
-    : `The shell has ended${message.exitCode ? ` with exit code ${message.exitCode}` : ''}.`;
+  return `The shell has ended${message.exitCode ? ` with exit code ${message.exitCode}` : ''}.`;
 }
 
 /** Ctrl-C copies while text is selected, and interrupts the program otherwise. */

@@ -76,9 +76,20 @@ async function startExec(
       `cannot run a command in ${name} on node ${nodeName}: ${thrown.message}`,
     );
   });
-  const { Id } = (await new EngineWatch(connect, api.clock, nodeName).waitFor(creating)) as { Id: string };
-  gone.throwIfAborted();
-  recordActivity(api, caller, { action: 'exec', task, command });
-  const path = `/exec/${encodeURIComponent(Id)}`;
-  return { stream: await openUpgraded(connect, `${path}/start`, { Detach: false, Tty }), path, size, mark, user };
+  // The start needs a connection of its own, whose handshake need not wait for the creation.
+  const dialled = connect().then(
+    (connection) => connection.on('error', () => {}),
+    () => undefined,
+  );
+  const useDialled = () => dialled.then((connection) => (connection?.writable ? connection : connect()));
+  try {
+    const { Id } = (await new EngineWatch(connect, api.clock, nodeName).waitFor(creating)) as { Id: string };
+    gone.throwIfAborted();
+    recordActivity(api, caller, { action: 'exec', task, command });
+    const path = `/exec/${encodeURIComponent(Id)}`;
+    return { stream: await openUpgraded(useDialled, `${path}/start`, { Detach: false, Tty }), path, size, mark, user };
+  } catch (thrown) {
+    void dialled.then((connection) => connection?.destroy());
+    throw thrown;
+  }
 }

@@ -12,8 +12,8 @@ const backlog_bytes_max = 32 * 1024 * 1024;
 const check_ms = 400;
 
 /**
- * Back-pressure from a client to a process. Two seconds after a process has ended, engines drop the output that is still in its pipe, and report
- * nothing. So while a client is behind, this checks whether the process has ended, and then reads the rest into memory.
+ * Back-pressure from a client to a process. Engines wait only two seconds for the output of a process that has ended; then they may drop the rest
+ * silently, or stall the container's other execs. So while a client is behind, this checks whether the process has ended, and then reads the rest into memory.
  */
 export class OutputThrottle {
   mayHaveLostOutput = false;
