@@ -44,7 +44,7 @@ describe('shoal cp and shoal port-forward on real engines', () => {
 
   /** In the script, `docker` goes straight to the worker's engine, and $C is the container of `web`. */
   async function sh(script: string, client = clients.socket()): Promise<string> {
-    const { code, stdout, stderr } = await client.sh(`set -e; cd ${directory}
+    const { code, stdout, stderr } = await client.sh(`set -eu; cd ${directory}
       docker() { DOCKER_TLS_VERIFY= command docker -H unix://${worker().engineSocket} "$@"; }
       C=$(docker ps -qf name=web.1); ${script}`);
     assert.equal(code, 0, stdout + stderr);
@@ -115,7 +115,7 @@ describe('shoal cp and shoal port-forward on real engines', () => {
       });
       return sh(`${copies.join('\n')}
         docker cp $C:/w/${tool} - | tar x --numeric-owner
-        for top in w/ ./; do (cd $top${tool}; find . -printf "$top %p %y %m %U:%G %n %l\\n" -type f -exec md5sum {} + | sort); done`);
+        for top in w/ ./; do (cd "$top"${tool}; find . -printf "$top %p %y %m %U:%G %n %l\\n" -type f -exec md5sum {} + | sort); done`);
     };
     const [expected, actual] = await Promise.all([resultsOf('docker', '$C'), resultsOf('shoal', 'web')]);
     assert.deepEqual(actual.split('\n'), expected.split('\n'));
