@@ -159,6 +159,13 @@ async function loseLeader(cluster: DatabaseCluster): Promise<void> {
   await eventually(async () =>
     (await nodesOf(manager)).filter(({ ManagerStatus }) => ManagerStatus).length === 1 ? undefined : 'still managers',
   );
+  // A demoted node is a manager, and refuses to leave, until it has fetched a worker's certificate.
+  for (const host of lab.hosts.filter((one) => one !== manager)) {
+    await eventually(async () => {
+      const isManager = await shoalOutput(host, 'info', '--format', '{{.Swarm.ControlAvailable}}');
+      return isManager.trim() === 'false' ? undefined : `${host.name} still acts as a manager`;
+    });
+  }
 }
 
 /** Each leaves the stack deployed, on three nodes that are ready. The gate runs only the first. */
