@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { addAbortSignal, Readable } from 'node:stream';
@@ -24,6 +25,8 @@ const followFlag = booleanFlag('follow-link', 'If the source is a symbolic link,
   short: 'L',
 });
 const quietFlag = booleanFlag('quiet', 'Do not show progress', { short: 'q' });
+
+const interruptedCopy = () => new CliError('the copy was interrupted', { exitCode: 130 });
 
 interface Copy {
   context: CommandContext;
@@ -52,7 +55,7 @@ export const copyFilesCommand: CommandSpec = {
       // Messages quote names that the container has chosen.
       if (thrown instanceof CliError) throw new CliError(oneLine(thrown.message), { exitCode: thrown.exitCode });
       const { code } = thrown as NodeJS.ErrnoException;
-      if (code === 'ABORT_ERR') throw new CliError('the copy was interrupted', { exitCode: 130 });
+      if (code === 'ABORT_ERR') throw interruptedCopy();
       const reason = code === 'ECONNRESET' ? 'the connection to the task was lost' : messageOf(thrown);
       throw new CliError(oneLine(`cannot copy ${from}: ${reason}`), { cause: thrown });
     }
@@ -100,11 +103,15 @@ async function copyIn({ context, values, progress, reference }: Copy, from: stri
   progress.total_bytes = source && measurePath(source.readPath);
   const archive = source ? await packPath(source.readPath, name, progress.warn) : context.input;
   try {
-    await context.client.stream(objectPath('shoal/tasks', TaskID, 'archive'), {
+    const uploading = context.client.stream(objectPath('shoal/tasks', TaskID, 'archive'), {
       method: 'PUT',
       query: { path: directory, copyUIDGID: values.get(archiveFlag) },
       headers: { 'Content-Type': 'application/x-tar' },
       upload: Readable.from(progress.count(archive)),
+    });
+    await interruptible(context, async (signal) => {
+      await Promise.race([uploading, once(signal, 'abort')]);
+      if (signal.aborted) throw interruptedCopy();
     });
   } catch (thrown) {
     const wasRefused = thrown instanceof DaemonError && ['forbidden', 'invalid-argument'].includes(thrown.code ?? '');

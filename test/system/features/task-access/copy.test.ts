@@ -110,6 +110,16 @@ describe('shoal cp through the API', () => {
     assert.match(err, /db\.1:\/data\/dump may be incomplete\n.*no space left on device/);
   });
 
+  it('says so, too, when the user interrupts an upload', async () => {
+    let pressCtrlC: (() => void) | undefined;
+    respond = (response) => (pressCtrlC ? pressCtrlC() : response.end());
+    assert.deepEqual(await cp(local, 'db:/data', { interrupt: (press) => (pressCtrlC = press) }), {
+      code: 130,
+      out: '',
+      err: 'Warning: db.1:/data/dump may be incomplete\nthe copy was interrupted\n',
+    });
+  });
+
   it('explains what it cannot copy', async () => {
     api.backend.addNode({ ID: 'lost', Status: { State: 'down' } }, 'node3');
     addTask(2, 'lost');
