@@ -56,6 +56,42 @@ describe('a daemon behind OpenSSH', () => {
     assert.deepEqual(await shoal(['-H', 'ssh://bound', ...list]), listed);
   });
 
+  describe('when Ctrl-C ends ssh too', () => {
+    /** What a command prints that runs in a process group of its own, as in a terminal. */
+    const outputOf = async (command: string) => {
+      const script = `
+        import { createContext } from '${new URL('../../src/cli/base/context.js', import.meta.url)}';
+        const context = createContext('ssh://node');
+        const pressCtrlC = () => process.kill(-process.pid, 'SIGINT');
+        ${command}
+        context.close();`;
+      return run('setsid', ['-w', process.execPath, '--input-type=module', '-e', script], sshd());
+    };
+
+    it('a busy command learns of the interrupt before the end of its connection', async () => {
+      const output = await outputOf(`
+        const connection = await context.client.connect();
+        context.onInterrupt(() => console.log('interrupted'));
+        await context.sleep(1);
+        pressCtrlC();
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+        await new Promise((resolve) => connection.resume().on('end', resolve));
+        console.log('ended');`);
+      assert.equal(output, 'interrupted\nended\n');
+    });
+
+    it('a command can still send the request that cancels its work', async () => {
+      const output = await outputOf(`
+        await context.client.get('/services');
+        await new Promise((resolve) => {
+          context.onInterrupt(resolve);
+          pressCtrlC();
+        });
+        console.log((await context.client.get('/services')).length);`);
+      assert.equal(output, '1\n');
+    });
+  });
+
   describe('for a client with many connections', () => {
     const { PATH } = process.env;
     before(() => Object.assign(process.env, { PATH: sshd().env.PATH }));

@@ -55,8 +55,12 @@ export function createContext(host: string | undefined, globalFlags: FlagValues 
     readFile,
     sleep: (delay_ms, signal) => setTimeout(delay_ms, undefined, { signal }).catch(() => undefined),
     onInterrupt(call) {
-      process.on('SIGINT', call);
-      return () => process.off('SIGINT', call);
+      const interrupt = () => {
+        client?.noteInterrupt?.();
+        call();
+      };
+      process.on('SIGINT', interrupt);
+      return () => process.off('SIGINT', interrupt);
     },
     close: () => client?.close(),
   };

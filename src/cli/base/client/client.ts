@@ -45,6 +45,8 @@ export interface Client {
   upgrade(path: string, protocol: string, headers: OutgoingHttpHeaders, method?: 'GET' | 'POST'): Promise<Duplex>;
   /** Opens a connection for requests that the caller writes itself. */
   connect(timeout_ms?: number): Promise<Duplex>;
+  /** Ctrl-C also ends each ssh, so further requests must not use the connections that were kept. */
+  noteInterrupt?(): void;
   close(): void;
 }
 
@@ -145,6 +147,7 @@ export function createClient(
       transport.connect(timeout_ms).then(own, (error) => {
         throw connectionError(host, error);
       }),
+    noteInterrupt: () => transport.noteInterrupt?.(),
     close() {
       transport.close();
       for (const socket of sockets) socket.destroy();

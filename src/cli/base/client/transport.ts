@@ -18,6 +18,7 @@ export interface ClientTransport {
   request(options: TransportRequest, onResponse?: (response: IncomingMessage) => void): ClientRequest;
   /** Opens a connection that the caller owns. `timeout_ms` does not apply to ssh, which may wait for a password. */
   connect(timeout_ms?: number): Promise<Duplex>;
+  noteInterrupt?(): void;
   close(): void;
 }
 
@@ -104,6 +105,9 @@ export function sshTransport(url: string, program: RemoteProgram): ClientTranspo
       return http.request({ agent, ...options }, onResponse);
     },
     connect: () => dial(),
+    noteInterrupt() {
+      agent = undefined;
+    },
     close: () => dialer?.close(),
   };
 }

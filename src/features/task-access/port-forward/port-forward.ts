@@ -48,7 +48,6 @@ export class PortForward {
       for (const release of this.#held) release();
       await closed;
       this.#relay = undefined;
-      await this.context.sleep(retry_ms.first, signal); // Ctrl-C also ends ssh, which may be noticed first
       if (!signal.aborted) this.#report(`Lost the connection to ${taskName}; reconnecting`);
     }
   }
@@ -71,16 +70,16 @@ export class PortForward {
   }
 
   async #reconnect(signal: AbortSignal): Promise<RelayClient | undefined> {
-    for (let failures = 0; !signal.aborted; failures++) {
+    for (let failures = 0; ; failures++) {
+      await this.context.sleep(exponentialDelay(failures, retry_ms.first, retry_ms.max), signal);
+      if (signal.aborted) return undefined;
       try {
         return await this.#connect();
       } catch (thrown) {
         if (await this.#isFinal(thrown)) throw thrown;
         this.#report(`Waiting: ${thrown instanceof DaemonError ? thrown.answer : messageOf(thrown)}`);
       }
-      await this.context.sleep(exponentialDelay(failures, retry_ms.first, retry_ms.max), signal);
     }
-    return undefined;
   }
 
   /** Whether the token or the service is gone, or the task that was named by its ID. */

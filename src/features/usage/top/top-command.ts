@@ -106,8 +106,6 @@ async function follow(context: CommandContext, query: Query, show: (response: To
     } finally {
       input.destroy();
     }
-    // Ctrl-C also ends ssh, and the connection may close before this process handles its own signal.
-    await context.sleep(500, signal);
     if (!signal.aborted) throw new CliError(`lost the connection to the manager at ${context.client.host}`);
   });
 }

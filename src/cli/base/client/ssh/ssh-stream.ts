@@ -61,7 +61,8 @@ export class SSHStream extends Duplex {
       this.#idleTimer?.refresh();
       if (!this.push(chunk)) stdout.pause();
     });
-    stdout.on('end', () => this.push(null));
+    // Ctrl-C also ends ssh. Node.js handles signals after I/O, so a whole turn of its loop lets the command learn of the cause first.
+    stdout.on('end', () => setImmediate(() => setImmediate(() => this.push(null))));
     return head;
   }
 
