@@ -1,4 +1,5 @@
 import { SerialQueue } from '../../model/async/serial-queue.js';
+import { codeOf } from '../../model/errors.js';
 import type { ContainerConfig, LogConfig } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
 
@@ -21,14 +22,20 @@ export class LogRotation {
     this.ofEngine = undefined;
   }
 
-  /** Throws what `Engine.create` throws. */
-  async apply(config: ContainerConfig): Promise<ContainerConfig> {
+  /** Throws if the image is missing or the engine unavailable, after which a task tries again. No other failure may keep it from running. */
+  async apply(config: ContainerConfig, onFailure?: (error: unknown) => void): Promise<ContainerConfig> {
     const own = config.HostConfig.LogConfig;
     if (!this.isEnabled || own?.Type || Object.keys(own?.Config ?? {}).length > 0) return config;
-    const { Type, Config } = await this.lookups.run(async () => {
+    const lookup = this.lookups.run(async () => {
       this.ofEngine ??= await this.engine.defaultLogConfig(`shoal-log-check-${this.nodeID}`, config.Image);
       return this.ofEngine;
     });
+    const found = await lookup.catch((error) => {
+      if (codeOf(error) === 'not-found' || codeOf(error) === 'unavailable') throw error;
+      onFailure?.(error);
+    });
+    if (!found) return config;
+    const { Type, Config } = found;
     if (Type !== rotated.Type || 'max-size' in Config || 'max-file' in Config) return config;
     return { ...config, HostConfig: { ...config.HostConfig, LogConfig: rotated } };
   }

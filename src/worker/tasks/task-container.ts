@@ -265,8 +265,11 @@ export class TaskContainer {
 
   private async createOrAdopt(config: ContainerConfig): Promise<Container> {
     const name = containerName(this.task);
+    const rotated = await this.context.logRotation.apply(config, (error) =>
+      this.context.log.warn('the logs of a task may not be rotated', { task: this.task.ID, reason: messageOf(error) }),
+    );
     try {
-      const id = await this.context.engine.create(name, await this.context.logRotation.apply(config), (warning) => {
+      const id = await this.context.engine.create(name, rotated, (warning) => {
         this.warnings.push(warning);
         this.context.log.warn('the engine ignores an option of a container', { task: this.task.ID, warning });
       });
