@@ -119,6 +119,29 @@ describe('the disk space of a node in an upgraded cluster', () => {
     assert.equal(text.match(/"Action":"prune"/g)?.length, 1);
   });
 
+  it('is not pruned by the confirmation of a list that lacked it', async () => {
+    await pull(version(1));
+    addNode(3, 'returning');
+    const { endpointOf } = api.backend;
+    let calls = 0;
+    api.backend.endpointOf = (node) =>
+      node.ID === nodeID(3) && ++calls === 1 ? assert.fail('no route') : endpointOf(node);
+    const { code, out } = await cli(host(), ['system', 'prune', 'worker', 'returning'], { input: 'y\n' });
+    assert.match(out, /^worker: removed 1 image/);
+    assert.deepEqual([code, calls], [1, 1]);
+  });
+
+  it('holds the records of the newest 2,000 builds', async () => {
+    const build = (at_ms: number) => ({ image: '', startedAt_ms: at_ms, endedAt_ms: at_ms, usesBuildKit: true });
+    const builds = Array.from({ length: 2_000 }, (_, at) => build(at));
+    mkdirSync(join(api.folder, 'images'), { recursive: true });
+    writeFileSync(join(api.folder, 'images/builds.json'), JSON.stringify(builds));
+    unused.stop();
+    startExpiry();
+    await unused.recordBuild(build(2_000));
+    assert.deepEqual(await unused.withSurvey(async (survey) => survey.builds), [...builds.slice(1), build(2_000)]);
+  });
+
   it('is pruned although other nodes are down or too old, which fails the command', async () => {
     await pull(version(1));
     addNode(3, 'lost', { Status: { State: 'down' } });

@@ -19,6 +19,9 @@ import {
 
 type Result = NodeResult<PruneReport>;
 
+/** Their IDs must fit in a URL. */
+const nodesPerRequest = 200;
+
 const dryRun = { ...dryRunFlag, usage: 'List what would be removed, without removing it (--dry-run=json for JSON)' };
 const force = booleanFlag('force', 'Do not prompt for confirmation', { short: 'f' });
 const format = choiceFlag('format', 'Output format', ['text', 'json'], 'text');
@@ -31,8 +34,8 @@ export const systemPrune: CommandSpec = {
   usage: '[OPTIONS] [NODE...]',
   flags: [dryRun, force, format, untagged],
   async run(context, values, nodes) {
-    const prune = (isDryRun: boolean) => {
-      const query = { ...nodesQuery(nodes), untagged: values.get(untagged), dryRun: isDryRun || undefined };
+    const prune = (isDryRun: boolean, targets: readonly string[] = nodes) => {
+      const query = { ...nodesQuery(targets), untagged: values.get(untagged), dryRun: isDryRun || undefined };
       return receiveResults('system prune', context.client.post<Result[]>('/shoal/system/prune', { query }));
     };
     const isDryRun = values.has(dryRun);
@@ -40,7 +43,12 @@ export const systemPrune: CommandSpec = {
     let results = await prune(isDryRun || asks);
     if (asks && results.some(removesAny)) {
       if (!(await isConfirmed(context, results))) return;
-      results = await prune(false);
+      // Not a node that has returned since the preview: nobody has seen its list.
+      const confirmed = results.filter(removesAny).map(({ NodeID }) => NodeID);
+      while (confirmed.length > 0) {
+        const pruned = await prune(false, confirmed.splice(0, nodesPerRequest));
+        results = results.map((preview) => pruned.find(({ NodeID }) => NodeID === preview.NodeID) ?? preview);
+      }
     }
     if (values.get(format) === 'json' || values.get(dryRun) === 'json') {
       for (const result of results) context.out.write(`${JSON.stringify(result)}\n`);

@@ -50,6 +50,8 @@ export interface Removed {
 const waitingPulls_max = 5;
 /** Each check costs a manager a pass over all tasks. */
 const pullsPerCheck = 5;
+/** Each deployment adds records, also an unchanged one, and also where nothing expires. The cache that a forgotten build has created stays. */
+const builds_max = 2_000;
 
 /** Removes the images and the build cache that the cluster put on this node, once managers confirm that nothing needs them. */
 export class UnusedImages {
@@ -91,8 +93,10 @@ export class UnusedImages {
     if (isNew && ++this.pulls % pullsPerCheck === 0) void this.inBackground((survey) => this.removeSurplus(survey));
   }
 
-  recordBuild(build: StackBuild): Promise<void> {
-    return this.records.builds.add(build);
+  async recordBuild(build: StackBuild): Promise<void> {
+    const { builds } = this.records;
+    await builds.add(build);
+    await builds.forget((await builds.all()).slice(0, -builds_max));
   }
 
   /** Calls `use` with what is here and unused now, one caller at a time. Throws if no manager with a quorum responds. */
