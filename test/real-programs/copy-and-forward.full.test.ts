@@ -67,6 +67,7 @@ describe('shoal cp and shoal port-forward on real engines', () => {
     const actions = await dockerOutput(
       manager(),
       'events',
+      `--filter=event=${action}`,
       '--since',
       '1',
       '--until',

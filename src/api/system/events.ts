@@ -31,6 +31,8 @@ async function events(api: Api, context: RequestContext): Promise<void> {
   response.flushHeaders();
   const stream = new EventWriter(response);
   const lineOf = (event: ClusterEvent) => {
+    // Tools take any event of a service for a change: swarm-cronjob schedules its job anew.
+    if (event.activityID !== undefined && !filters.has('event')) return '';
     if (!hasDockerType(event) || !matchesFilters(filters, event) || !isVisibleEvent(caller, event)) return '';
     return `${JSON.stringify({ ...event, stack: undefined, changed: undefined, activityID: undefined })}\n`;
   };

@@ -115,7 +115,7 @@ describe('the disk space of a node in an upgraded cluster', () => {
     assert.equal(present().length, 2);
     const done = await cli(host(), ['system', 'prune', '--format', 'json', 'worker'], { input: 'y\n' });
     assert.deepEqual([done.out, present()], [planned.out, []]);
-    const { text } = await api.call('GET', `/events?since=0&until=${(Date.now() + 50) / 1000}`);
+    const { text } = await api.call('GET', '/shoal/events');
     assert.equal(text.match(/"Action":"prune"/g)?.length, 1);
   });
 

@@ -92,6 +92,17 @@ describe('the events endpoint', () => {
     );
   });
 
+  it('has a shell only for clients that ask for that action', async () => {
+    api.backend.commit({ Activity: { ID: '1', Type: 'service', Action: 'exec', ObjectID: 'web' } });
+    const past = async (filter: object) => {
+      const events = await follow(`${filters(filter)}&since=0`);
+      stream!.end();
+      return events.ended();
+    };
+    assert.equal(await past({ type: ['service'] }), '');
+    assert.equal(JSON.parse(await past({ event: ['exec'] })).Actor.ID, 'web');
+  });
+
   it('forgets when the node is no manager any more', async () => {
     await api.call('POST', '/secrets/create', { Name: 's', Data: 'aGk=' });
     api.backend.isManager = false;
