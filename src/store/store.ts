@@ -110,8 +110,8 @@ export class Store implements View, StateMachine {
   }
 
   /** Chunks of the current state; later writes have no effect on them, however long the reader takes. */
-  snapshot(): AsyncIterable<Uint8Array> {
-    return encodeSnapshot(this.tables, isEnabled('event-history', this.cluster()) ? this.journal?.save() : []);
+  snapshot({ withJournal = isEnabled('event-history', this.cluster()) } = {}): AsyncIterable<Uint8Array> {
+    return encodeSnapshot(this.tables, withJournal ? this.journal?.save() : []);
   }
 
   /** Replaces the whole state; watchers get the differences as one commit. Nothing changes when the chunks are corrupt. */

@@ -19,7 +19,7 @@ export function stateCopyHandlers(raft: Pick<RaftNode, 'readBarrier'>, store: St
       const send = async () => {
         await raft.readBarrier();
         const Index = store.index;
-        const snapshot = Index === call.request.KnownIndex ? [] : store.snapshot();
+        const snapshot = Index === call.request.KnownIndex ? [] : store.snapshot({ withJournal: false });
         async function* chunks() {
           yield { Index };
           for await (const Data of snapshot) yield { Data };

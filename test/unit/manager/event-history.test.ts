@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { EventHistory } from '../../../src/manager/event-store/event-history.js';
+import { stateCopyHandlers } from '../../../src/manager/replicated-store/state-copy.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { claimHeaders, claimProblem, parseClaims } from '../../../src/model/events/claims.js';
 import { describeDetails } from '../../../src/model/events/describe.js';
 import { seededRandom } from '../../../src/model/random.js';
 import type { ActorInit } from '../../../src/model/types.js';
+import { decodeSnapshot } from '../../../src/store/snapshot.js';
 import { Store } from '../../../src/store/store.js';
 import { LocalProposer } from '../../helpers/local-proposer.js';
 import { firstSeed, scaled } from '../../helpers/seeds.js';
@@ -69,6 +72,13 @@ describe('the event history', () => {
     manager.create('b').proposer.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'c', FeatureLevel: 5 } }] });
     const joined = await new Manager().restoreFrom(manager);
     assert.deepEqual([joined.ids, joined.history.missingUntil_ms('change')], [['b'], Date.parse(Time)]);
+  });
+
+  it('is not sent with each read of a manager whose disk is full', async () => {
+    const call = Object.assign(new PassThrough({ objectMode: true }), { request: { KnownIndex: 0 } });
+    stateCopyHandlers({ readBarrier: async () => {} } as never, new Manager().create('a').store).Read(call as never);
+    const { tables, journal } = await decodeSnapshot(call.drop(1).map(({ Data }) => Data));
+    assert.deepEqual([tables.count('Service'), journal], [1, []]);
   });
 
   it('has no rejected change, and an activity once however often it is proposed', async () => {
