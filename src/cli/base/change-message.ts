@@ -3,7 +3,7 @@ import type { EventPage } from '../../model/events/cluster-event.js';
 import type { CommandSpec } from './command-line/command.js';
 import { valueFlag } from './command-line/flag.js';
 import type { CommandContext } from './context.js';
-import { isUnknownToDaemon } from './errors.js';
+import { CliError, isUnknownToDaemon } from './errors.js';
 
 export const messageFlag = valueFlag(
   'message',
@@ -31,6 +31,9 @@ export function withMessageFlag(command: CommandSpec): CommandSpec {
     flags: [...command.flags, messageFlag],
     async run(context, values, operands) {
       const Message = values.get(messageFlag);
+      // In `docker run`, -m is the memory limit.
+      if (/^\d+(?:\.\d+)?[kmg]i?b?$/i.test(Message ?? '') && command.flags.some(({ name }) => name === 'limit-memory'))
+        throw new CliError(`-m is short for --message: to limit memory, use --limit-memory ${Message}`);
       if (Message && (await lacksEventHistory(context)))
         context.err.write('Warning: the message is not recorded until all managers run shoal 0.4.0 or newer.\n');
       if (Message) context.client.claim?.({ Message });

@@ -210,6 +210,8 @@ describe('who changed what', () => {
       ['events --type task', /use service, node/],
       [`service rm -m ${'x'.repeat(501)} web`, /at most 500 characters/],
       ['service rm -m \x1b[2J web', /one line/],
+      ['service create -d -m 512m web:1', /use --limit-memory 512m/],
+      ['service update -d -m 1.5G web', /use --limit-memory 1.5G/],
       ['stack diff --to 2 shop', /needs --from/],
       ['stack diff --from 1 -c x shop', /--compose-file/],
     ] as const)
