@@ -1,4 +1,4 @@
-import type { TaskReading } from '../../manager/usage/node-reading.js';
+import { type TaskReading, usesResources } from '../../manager/usage/node-reading.js';
 import type { UsageRound } from '../../manager/usage/usage-monitor.js';
 import { addTraffic, noTraffic, type TrafficCounts } from '../../model/metrics/service-totals.js';
 import type { Node, Service } from '../../model/types.js';
@@ -52,11 +52,18 @@ export class RoundSummary {
     const { tasks, traffic, atProxies, atBalancers, lacksIngressPorts, lacksHostPorts } = this.services.get(id)!;
     const lacksProxy = atProxies && !this.hasAllProxies;
     const isPartial = lacksProxy || (atBalancers && !this.hasAllBalancers) || lacksIngressPorts || lacksHostPorts;
+    const readings: Partial<TaskReading>[] = this.hasUnsampledTasks(id) ? [...tasks, {}] : tasks;
     return {
-      CPUs: sumToFigure(tasks.map(({ cpus }) => cpus)),
-      MemoryBytes: sumToFigure(tasks.map(({ memory_bytes }) => memory_bytes)),
+      CPUs: sumToFigure(readings.map(({ cpus }) => cpus)),
+      MemoryBytes: sumToFigure(readings.map(({ memory_bytes }) => memory_bytes)),
       ...((atProxies || atBalancers || isPartial) && trafficFigures(traffic, isPartial, lacksProxy)),
     };
+  }
+
+  hasUnsampledTasks(serviceID: string): boolean {
+    return [...this.view.tasksOfService(serviceID)].some(
+      (task) => usesResources(task) && !this.round.nodes.get(task.NodeID)?.tasks.has(task.ID),
+    );
   }
 
   /** Requests are those that the node has forwarded, wherever their tasks run. */

@@ -19,6 +19,7 @@ export function explainMissingUsage(
     [...round.nodes].filter(([id, reading]) => test(reading, id)).map(([id]) => nodeNameByID(view, id));
   const servicesWith = (key: keyof Counting) =>
     [...services.values()].filter((one) => one[key]).map(({ name }) => name);
+  const showsNodes = shown.nodeIDs.size > 0; // their figures are those of the whole machine
   const tasksIn = ({ tasks }: NodeReading) => [...tasks.values()].filter(({ serviceID }) => services.has(serviceID));
 
   warn(
@@ -38,6 +39,10 @@ export function explainMissingUsage(
     nodesWith(({ report }, id) => report && !report.Disk && shown.nodeIDs.has(id)),
     (names) =>
       `No disk usage from ${names}: Shoal there is older than 0.4.0, or cannot see the engine's data directory.`,
+  );
+  warn(
+    [...services].filter(([id]) => !showsNodes && summary.hasUnsampledTasks(id)).map(([, { name }]) => name),
+    (names) => `Some tasks of ${names} have started after the latest sample.`,
   );
   if (!shown.hasRequests) return warnings;
   warn(

@@ -139,6 +139,12 @@ describe('shoal top', () => {
     const { lines, err } = await table('--nodes');
     assert.equal(lines.filter((line) => line.includes('100% / 400%')).length, 203);
     assert.match(err, /sampled every 60 s/);
+    await cluster.change('service create --name new app:1');
+    await cluster.change('service scale web=4');
+    const rows = await cluster.rows();
+    assert.deepEqual([rows.new!.Tasks, rows.new!.CPUs, rows.new!.MemoryBytes], [1, null, null]);
+    assert.deepEqual([rows.web!.Partial, rows.db!.Partial], [['CPUs', 'MemoryBytes'], []]);
+    assert.match((await cluster.top()).err, /Some tasks of (web, new|new, web) have started after the latest sample/);
   });
 
   it('explains wrong arguments, and a daemon that is too old', async () => {
