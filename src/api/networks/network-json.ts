@@ -139,7 +139,8 @@ export function verboseNetworkJSON(
     const service = view.get('Service', task.ServiceID);
     const vips = (service?.Endpoint?.VirtualIPs ?? []).filter((one) => one.NetworkID === network.ID);
     const vip = (isOne: (address: string) => boolean) => addressPart(vips.find(({ Addr }) => isOne(Addr))?.Addr ?? '');
-    const shown = services.get(task.ServiceName) ?? {
+    const name = task.OneOff ? '' : task.ServiceName; // it is no backend, like an unmanaged container
+    const shown = services.get(name) ?? {
       VIP: vip((address) => !looksLikeIPv6(address)),
       // Docker shows but one; what it has not is not there on a network without IPv6 either.
       ...(hasIPv6(network) && { VIPv6: vip(looksLikeIPv6) }),
@@ -147,7 +148,7 @@ export function verboseNetworkJSON(
       LocalLBIndex: 0,
       Tasks: [],
     };
-    services.set(task.ServiceName, shown);
+    services.set(name, shown);
     shown.Tasks.push({
       Name: isNetworkAttachment(task) ? task.Name : `${task.Name}.${task.ID}`,
       EndpointID: task.ID,

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { verboseNetworkJSON } from '../../../src/api/networks/network-json.js';
 import { planOneOffTask } from '../../../src/features/one-off/plan-task.js';
+import { leftOutOfDrain } from '../../../src/features/volume-data/mounts/left-out.js';
 import { AssignmentLedger } from '../../../src/manager/dispatcher/publishing/assignments.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { toJSON } from '../../../src/model/encoding/message-json.js';
@@ -39,6 +41,32 @@ describe('the registry credentials of a one-off task', () => {
       apply({ Task: { ...task, NodeID: 'n1' } });
       assert.equal(new AssignmentLedger('n1', () => false).full(store).Tasks![0]!.RegistryAuth, expected);
       assert.doesNotMatch(JSON.stringify(toJSON('Task', task)), /stored|given/);
+    });
+  }
+});
+
+describe('a running one-off task', () => {
+  for (const [title, OneOff, names, warnings] of [
+    ['is no backend of its service, and a drain does not warn of its data', { ServiceID: 's1' }, [''], 0],
+    ['differs in that from a replica', undefined, ['web'], 1],
+  ] as const) {
+    it(title, () => {
+      const store = new Store();
+      const Network = complete('Network', { ID: 'back', Spec: { Name: 'back' } });
+      const Task = complete('Task', {
+        ID: 't1',
+        ServiceName: 'web',
+        NodeID: 'n1',
+        DesiredState: 'running',
+        Status: { State: 'running' },
+        Spec: { ContainerSpec: { Mounts: [{ Type: 'bind', Source: '/srv/app', Target: '/app' }] } },
+        NetworksAttachments: [{ Network: { ID: 'back' }, Addresses: ['10.0.1.2/24'] }],
+        ...(OneOff && { OneOff }),
+      });
+      store.apply(1, encodeTransaction({ Operations: [{ Action: 'create', Network }] }));
+      store.apply(2, encodeTransaction({ Operations: [{ Action: 'create', Task }] }));
+      assert.deepEqual(Object.keys(verboseNetworkJSON(Network, store).Services), names);
+      assert.equal(leftOutOfDrain(store, 'n1').length, warnings);
     });
   }
 });

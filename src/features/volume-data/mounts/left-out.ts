@@ -102,7 +102,9 @@ export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(sp
 /** For the tasks that leave the node without a move. Anonymous volumes have a warning of their own, and shared storage is not left behind. */
 export function leftOutOfDrain(view: View, nodeID: string): string[] {
   const grouped = new Set(groupsOn(view, nodeID).flatMap(({ uses }) => uses.map(replicaName)));
-  const tasks = [...view.tasksOfNode(nodeID)].filter((task) => isDesiredUp(task) && !grouped.has(replicaName(task)));
+  const tasks = [...view.tasksOfNode(nodeID)].filter(
+    (task) => isDesiredUp(task) && !task.OneOff && !grouped.has(replicaName(task)),
+  );
   const warnings = tasks.flatMap((task) =>
     writableMountsOf(view, task)
       .filter(({ kind }) => kind === 'named' || kind === 'directory')
