@@ -47,9 +47,10 @@ describe('the disks of real engines, with default settings', function () {
   const noContainers = (host = worker()) =>
     eventually(async () => (await dockerOutput(host, 'ps', '-aq', '-f', 'label=com.docker.swarm.task')) || undefined);
 
+  /** Engines have `base` unpacked already. As the lowest layer, the containerd image store skips it, and lists the image in another way. */
   async function publish(name: string, ...shared: Buffer[]): Promise<string> {
     const [repository, tag] = name.split(':');
-    storeImage(registry.at('images'), repository!, tag!, [base, ...shared, await randomLayer(MiB)]);
+    storeImage(registry.at('images'), repository!, tag!, [...shared, base, await randomLayer(MiB)]);
     return `${registry.address}/${name}`;
   }
   async function create(name: string, args: string[], host = worker()): Promise<void> {

@@ -34,7 +34,9 @@ export async function readLayerSizes(
     isEstimate ||= unpacked_bytes !== size_bytes;
     const shareOf = (at: number) =>
       unpacked_bytes > 0 ? (steps[at]?.size_bytes ?? 0) / unpacked_bytes : 1 / chain.length;
-    for (const [at, layer] of chain.entries()) sizes.set(layer, Math.round(size_bytes * shareOf(at)));
+    // Estimates of a shared layer differ by image, and the result must not depend on their order.
+    for (const [at, layer] of chain.entries())
+      sizes.set(layer, Math.max(sizes.get(layer) ?? 0, Math.round(size_bytes * shareOf(at))));
   };
   const limiter = new Limiter(concurrentRequests_max);
   await Promise.all(images.map((image) => limiter.run(() => read(image))));

@@ -2,8 +2,13 @@ import { ShoalError } from '../../model/errors.js';
 import type { PruneReport, PruneRequest } from '../../model/types.js';
 import { type EngineDisk, totalSize } from '../../worker/images/engine-disk.js';
 import { planImageRemovals } from '../../worker/images/expiry/removal-rule.js';
-import type { UnusedImages } from '../../worker/images/expiry/unused-images.js';
+import type { RemovalPlan, Removed, UnusedImages } from '../../worker/images/expiry/unused-images.js';
 import { readLayerSizes } from './layer-sizes.js';
+
+interface MeasuredRemoval extends Removed {
+  /** By how much the engine's total of images has shrunk; left out if that is unknown. */
+  measured_bytes?: number;
+}
 
 /** Removes now what would expire on this node, whatever the cluster's setting. */
 export function pruneNode(
@@ -19,22 +24,32 @@ export function pruneNode(
     const removals = plan.images.filter(({ deletes }) => deletes);
     const planned = removals.map(({ image }) => image);
     const layers = await readLayerSizes(disk, survey.images, planned);
-    const measure = async () =>
-      layers.isEstimate && !DryRun ? (await disk.measure('image').catch(() => undefined))?.images_bytes : undefined;
-    const before = await measure();
-    const { images, buildCache, failures } = DryRun
-      ? { ...plan, images: planned, failures: [] }
-      : await unused.remove({ ...plan, images: removals });
-    const after = await measure();
-    const measured = before !== undefined && after !== undefined && after < before ? before - after : undefined;
+    const isEstimate = layers.isEstimate || plan.buildCache.length > 0;
+    const remove = async (part: RemovalPlan): Promise<MeasuredRemoval> => {
+      if (DryRun) return { ...part, images: part.images.map(({ image }) => image), failures: [] };
+      return isEstimate ? removeAndMeasure(unused, disk, part) : unused.remove(part);
+    };
+    const cache = await remove({ ...plan, images: [] }); // first, as it holds layers of the images
+    const { images, failures, measured_bytes } = await remove({ images: removals, buildCache: [] });
+    // The containerd image store counts build cache as images too, and calls records shared that no image has.
+    const cache_bytes = Math.max(totalSize(cache.buildCache), cache.measured_bytes ?? 0);
     const withUntagged = planImageRemovals(survey, 'untagged', (name) => survey.unused.has(name));
     return {
       Images: images.map(({ id, names, digests = [] }) => ({ ID: id, Names: [...names, ...digests] })),
-      BuildCacheRecords: buildCache.length,
-      Reclaimed: (measured ?? layers.freedBy(images)) + totalSize(buildCache),
-      IsEstimate: layers.isEstimate && measured === undefined,
+      BuildCacheRecords: cache.buildCache.length,
+      Reclaimed: (measured_bytes ?? layers.freedBy(images)) + cache_bytes,
+      IsEstimate: isEstimate && measured_bytes === undefined,
       UntaggedImages: withUntagged.filter(({ deletes }) => deletes).length - planned.length,
-      Warnings: failures,
+      Warnings: [...cache.failures, ...failures],
     };
   });
+}
+
+async function removeAndMeasure(unused: UnusedImages, disk: EngineDisk, plan: RemovalPlan): Promise<MeasuredRemoval> {
+  if (plan.images.length + plan.buildCache.length === 0)
+    return { images: [], buildCache: [], failures: [], measured_bytes: 0 };
+  const measure = () => disk.measure('image').catch(() => undefined);
+  const [before, removed, after] = [await measure(), await unused.remove(plan), await measure()];
+  if (!before || !after || after.images_bytes > before.images_bytes) return removed; // a pull came between
+  return { ...removed, measured_bytes: before.images_bytes - after.images_bytes };
 }

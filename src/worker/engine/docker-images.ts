@@ -158,7 +158,8 @@ export class DockerImages implements ImageStore {
       ...(ParentId && { parentID: ParentId }),
       size_bytes: Size,
       names: (RepoTags ?? []).filter((name) => !/[<@]/.test(name)),
-      digests: (RepoDigests ?? []).filter((name) => !name.includes('<')),
+      // If the containerd image store lacks a compressed layer, it lists the name with its digest only as a tag.
+      digests: [...new Set([...(RepoDigests ?? []), ...(RepoTags ?? [])])].filter((name) => /^[^<]+@/.test(name)),
     }));
   }
 
