@@ -9,6 +9,7 @@ import type { ManagerBackend } from '../backend.js';
 import { failureMessage, openRequest, waitForResponse } from '../engine/engine-request.js';
 import { EngineWatch } from '../engine/engine-watch.js';
 import { type LogMessage, LogParser } from './log-parser.js';
+import { createRepeatFilter } from './repeated-lines.js';
 
 /** What the client asked for, checked. */
 export interface LogQuery {
@@ -102,9 +103,11 @@ export class TaskLog {
       isRaw: task.Spec?.ContainerSpec?.TTY === true,
       hasDetails: this.options.details,
     });
+    const version = this.manager.view.get('Node', task.NodeID)?.Description?.Engine?.EngineVersion;
+    const isNew = this.options.follow && version?.startsWith('20.') ? createRepeatFilter() : () => true;
     const resumeAfter = this.lastTimestamp;
     const newMessages = (messages: readonly LogMessage[]) => {
-      const logged = messages.filter((one) => one.stream !== errorStream);
+      const logged = messages.filter((one) => one.stream !== errorStream && isNew(one));
       const unseen = resumeAfter === '' ? logged : logged.filter((one) => one.timestamp > resumeAfter);
       this.lastTimestamp = unseen.at(-1)?.timestamp || this.lastTimestamp;
       const errors = messages

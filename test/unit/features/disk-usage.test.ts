@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { createRepeatFilter } from '../../../src/api/logs/repeated-lines.js';
 import { readLayerSizes } from '../../../src/features/disk-usage/layer-sizes.js';
 import { seededRandom } from '../../../src/model/random.js';
 import { LogRotation } from '../../../src/worker/container/log-rotation.js';
@@ -96,5 +97,24 @@ describe('log rotation', () => {
       rotation.recordEngineConnection();
       assert.equal(await applied(), undefined);
     }
+  });
+});
+
+describe('a followed log of Engine 20.10', () => {
+  it('loses the lines that a rotation repeats, but no part of a long line, and none to a coarse or corrected clock', () => {
+    const sent = ['5a\n', '6b\n', '6c\n', '5a\n', '6b\n', '6c\n', '7d', '7d', '7\n', '1e\n', '1e\n'];
+    const messages = sent.map((text) => ({
+      stream: 1,
+      timestamp: text[0]!,
+      details: '',
+      line: Buffer.from(text.slice(1)),
+    }));
+    assert.equal(
+      messages
+        .filter(createRepeatFilter())
+        .map(({ line }) => line)
+        .join(''),
+      'a\nb\nc\ndd\ne\n',
+    );
   });
 });
