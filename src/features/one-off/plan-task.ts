@@ -19,6 +19,7 @@ import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, Task, TaskSpec } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import type { ProcessRequest } from '../task-access/process/process-client.js';
+import { selectService } from '../task-access/select-task.js';
 import { futureTask } from '../volume-data/mounts/left-out.js';
 import type { VolumeMode } from './terms.js';
 import { type DataAccess, planDataAccess } from './volumes.js';
@@ -42,7 +43,7 @@ export function planOneOffTask(
   ID: string,
 ): { service: Service; task: Task; notices: string[] } {
   const [, name, slot] = /^(.*?)(?:\.(\d+))?$/s.exec(request.reference)!;
-  const service = resolveReference(view, 'Service', name!);
+  const service = selectService(view, name!);
   const { Name, Labels, Mode, TaskTemplate } = service.Spec!;
   const hasLease = TaskTemplate!.LeaseMilliseconds !== undefined;
   if (hasLease && Mode?.Replicated?.Replicas !== 0) {

@@ -40,6 +40,9 @@ export function selectTask(view: View, reference: string): { task: Task; isOneOf
   );
 }
 
+/** Unlike `resolveReference`, it takes no short word for the beginning of an ID, and suggests similar names. */
+export const selectService = (view: View, name: string) => findServiceOrTask(view, name, false) as Service;
+
 /** `web.1`, or `agent.node2` in a global service. */
 export function slotReference(view: View, task: Task): string {
   return `${task.ServiceName}.${nodeNameByID(view, slotKey(task))}`;
@@ -64,8 +67,7 @@ function findTasks(view: View, reference: string): { service?: Service; tasks: T
   const exact = view.get('Task', rest.at(-1) ?? name);
   if (exact && !isNetworkAttachment(exact) && [exact.ID, containerName(exact)].includes(reference))
     return { tasks: [exact] };
-  const found =
-    view.get('Service', name) ?? view.byName('Service', name) ?? findByPrefix(view, name, rest.length === 0);
+  const found = findServiceOrTask(view, name, rest.length === 0);
   if ('DesiredState' in found) return { tasks: [found] };
   const tasks = [...view.tasksOfService(found.ID)];
   if (rest.length === 0) return { service: found, tasks };
@@ -73,6 +75,10 @@ function findTasks(view: View, reference: string): { service?: Service; tasks: T
   const inSlot = tasks.filter((task) => slotKey(task) === place);
   const isOnNode = ({ NodeID }: Task) => [NodeID, nodeNameByID(view, NodeID)].includes(place);
   return { service: found, tasks: inSlot.length > 0 ? inSlot : tasks.filter(isOnNode) };
+}
+
+function findServiceOrTask(view: View, name: string, mayBeTask: boolean): Service | Task {
+  return view.get('Service', name) ?? view.byName('Service', name) ?? findByPrefix(view, name, mayBeTask);
 }
 
 function findByPrefix(view: View, prefix: string, mayBeTask: boolean): Service | Task {
@@ -86,7 +92,8 @@ function findByPrefix(view: View, prefix: string, mayBeTask: boolean): Service |
   const inStacks = names.filter((name) => name.endsWith(`_${prefix}`));
   const similar = (inStacks.length > 0 ? inStacks : suggest(prefix, names)).slice(0, 3);
   const hint = similar.length === 0 ? '' : `. Did you mean ${joinedNames(similar, 'or')}?`;
-  throw new ShoalError('not-found', `no such service or task: ${prefix}${hint}`);
+  const message = mayBeTask ? `no such service or task: ${prefix}` : `service ${prefix} not found`;
+  throw new ShoalError('not-found', message + hint);
 }
 
 function explainNoTask(view: View, service: Service, reference: string): string {

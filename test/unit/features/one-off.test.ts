@@ -26,6 +26,17 @@ describe('the registry credentials of a one-off task', () => {
     volumes: undefined,
   };
 
+  it('are never those of a service whose ID happens to begin with a short name', () => {
+    const store = new Store();
+    const services = [
+      { ID: 'db7k2m9x', Spec },
+      { ID: 's2', Spec: { ...Spec, Name: 'shop_db' } },
+    ];
+    store.apply(1, encodeTransaction({ Operations: services.map((Service) => ({ Action: 'create', Service })) }));
+    const mistyped = { ...request, reference: 'db', image: '', registryAuth: '' };
+    assert.throws(() => planOneOffTask(store, mistyped, 't1'), /service db not found. Did you mean shop_db\?/);
+  });
+
   for (const [title, image, registryAuth, expected] of [
     ["are the service's", '', '', 'stored'],
     ["are the service's for another image of its registry", 'registry.example.com/web:2', '', 'stored'],

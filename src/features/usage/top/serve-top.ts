@@ -1,7 +1,6 @@
 import type { ManagerBackend } from '../../../api/backend.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { sendJSON } from '../../../api/http/response.js';
-import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { liveSchedule, type UsageRound, type UsageWatcher } from '../../../manager/usage/usage-monitor.js';
 import { pause } from '../../../model/async/pause.js';
 import { ShoalError } from '../../../model/errors.js';
@@ -9,6 +8,7 @@ import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service } from '../../../model/types.js';
 import { formatSpan } from '../../../model/units.js';
 import type { View } from '../../../store/view.js';
+import { selectService } from '../../task-access/select-task.js';
 import type { UsageRecorder } from '../history/usage-recorder.js';
 import { RoundSummary } from '../round-summary.js';
 import { explainMissingUsage } from '../warnings.js';
@@ -65,7 +65,7 @@ export async function serveTop(api: Api, context: RequestContext, recorder: Usag
 
 function selectServices(view: View, query: URLSearchParams): (service: Service) => boolean {
   const [reference, stack] = [query.get('service'), query.get('stack')];
-  const id = reference === null ? undefined : resolveReference(view, 'Service', reference).ID;
+  const id = reference === null ? undefined : selectService(view, reference).ID;
   if (stack && ![...view.list('Service')].some((service) => stackOf(service) === stack))
     throw new ShoalError('not-found', `nothing found in stack: ${stack}`);
   return (service) => (id === undefined || service.ID === id) && (!stack || stackOf(service) === stack);

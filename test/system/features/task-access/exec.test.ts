@@ -145,7 +145,10 @@ describe('shoal exec', () => {
     await assert.rejects(connect({}, await withToken('viewer', 'view')), /needs the role operate/);
     const other = await withToken('other', 'operate', 'blog');
     for (const name of ['shop_db', 'task1', 'db', 'shop_db.1.task1'])
-      await assert.rejects(connect({}, other, name), /no such service or task: \w+$/);
+      await assert.rejects(
+        connect({}, other, name),
+        name.includes('.') ? /service \w+ not found$/ : /no such service or task: \w+$/,
+      );
     assert.deepEqual(cluster.created, []);
   });
 
