@@ -133,7 +133,10 @@ describe('the command that is suggested', () => {
       await cluster.run('swarm update --task-history-limit 0');
       const words = ['stack', 'deploy', '--detach=false', '-c', cluster.compose(`${app}:bad`, undefined), 'shop'];
       const { err } = await cli(cluster, words, { folder: cluster.api.folder, onSleep: () => cluster.pass(1) });
-      await cli(cluster, argumentsIn(source === 'status' ? await statusText() : err, 'swarm update'));
+      await cli(
+        cluster,
+        argumentsIn(source === 'status' ? await statusText() : err, 'swarm update --task-history-limit'),
+      );
       cluster.pass(120);
       assert.ok((await problems()).find(({ Code }) => Code === 'tasks-failing')!.Facts.task);
       assert.match((await cli(cluster, argumentsIn(err, 'stack ps'))).out, /Failed/);
@@ -213,7 +216,7 @@ describe('the command that is suggested', () => {
     describeNode(localNodeID, {
       Limitations: [{ Code: 'task-ports-exposed', Reason: 'open', Subjects: [cluster.service.ID] }],
     });
-    await follow(await statusText(), 'swarm update');
+    await follow(await statusText(), 'swarm update --task-ports');
     assert.equal(taskPortsLabel.read(cluster.store.cluster()!.Spec!.Labels), 'closed');
     await follow(await statusText(), 'service update');
     assert.deepEqual([cluster.started, running()], [['1', '1'], ['1']]);
