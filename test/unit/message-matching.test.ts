@@ -16,6 +16,7 @@ const matching = new RegExp(
 /** Whose texts they read, which have no codes. */
 const readersOfOthers: Readonly<Record<string, string>> = {
   'api/volumes/engine-usage.ts': 'the engine',
+  'cli/base/change-message.ts': "the user's --message",
   'cli/swarm/init.ts': "Docker's Swarm mode",
   'compose/document.ts': 'the parser of YAML',
   'daemon/host/inspect-network.ts': 'iproute2',
