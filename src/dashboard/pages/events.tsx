@@ -18,7 +18,7 @@ export function EventsPage() {
         label="Events, the newest first"
         rows={entries}
         keyOf={({ key }) => key}
-        empty="No recent event matches. The command shoal events also lists older ones."
+        empty='No recent event matches. "shoal events" also lists older ones.'
         columns={[
           {
             title: `Time (${zoneName()})`,
