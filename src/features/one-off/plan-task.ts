@@ -19,6 +19,7 @@ import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, Task, TaskSpec } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import type { ProcessRequest } from '../task-access/process/process-client.js';
+import { mergeVariables } from '../task-access/process/variables.js';
 import { selectService } from '../task-access/select-task.js';
 import { futureTask } from '../volume-data/mounts/left-out.js';
 import type { VolumeMode } from './terms.js';
@@ -139,7 +140,7 @@ function withCommand(
     Image: image || container.Image,
     Command: entrypoint.length > 0 ? [...entrypoint] : container.Command,
     Args: command.length + entrypoint.length > 0 ? [...command] : container.Args,
-    Env: [...new Map(variables.map((variable) => [variable.split('=', 1)[0], variable])).values()],
+    Env: mergeVariables(variables),
     User: user || container.User,
     Dir: workdir || container.Dir,
     TTY: size !== undefined,

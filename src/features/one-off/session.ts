@@ -10,6 +10,7 @@ import type { View } from '../../store/view.js';
 import { isMissingProgram } from '../task-access/exec/start-failure.js';
 import type { ProcessClient } from '../task-access/process/process-client.js';
 import type { ProcessResult } from '../task-access/process/protocol.js';
+import { isOnLiveNode } from '../task-access/select-task.js';
 import { removedError, StoredRun } from './stored-run.js';
 import { expiry_ms } from './terms.js';
 import { newVolumeNotices } from './volumes.js';
@@ -64,7 +65,7 @@ function progressWatcher(run: StoredRun, client: Client, signal: AbortSignal) {
       const { view } = run.manager;
       const { State, Err } = task.Status!;
       if (stateOrder(State) >= stateOrder(state)) return true;
-      if (task.DesiredState === 'ready' && task.NodeID && isOnLostNode(view, task))
+      if (task.DesiredState === 'ready' && task.NodeID && !isOnLiveNode(view, task))
         throw new ShoalError('unavailable', `the command did not run: node ${nodeNameByID(view, task.NodeID)} is down`);
       const isUnplaced = State === 'pending' && !hasReason(task.Status, 'exclusive-run');
       if (isUnplaced || hasReason(task.Status, 'volume-empty'))
@@ -85,8 +86,6 @@ function explainObstacle(view: View, { Status }: Task): string {
     .join('');
   return `the volume ${held.Facts.volumes} is on node ${nodes}, which cannot take the task${causes}. To run without it, add: --volumes none`;
 }
-
-const isOnLostNode = (view: View, { NodeID }: Task) => (view.get('Node', NodeID)?.Status?.State ?? 'down') === 'down';
 
 /** Only the task's status tells a command that has succeeded from one that was stopped, and then exited with 0. */
 async function awaitResult(
@@ -127,8 +126,8 @@ async function outlastLostOutput(run: StoredRun, client: Client, signal: AbortSi
     if (hasEnded(task)) return true;
     const { view } = run.manager;
     const node = `node ${nodeNameByID(view, task.NodeID)}`;
-    const cause = isOnLostNode(view, task) ? `${node} is down` : `the connection to ${node} was lost`;
-    if (isOnLostNode(view, task) || task.Spec!.ContainerSpec!.TTY)
+    const cause = isOnLiveNode(view, task) ? `the connection to ${node} was lost` : `${node} is down`;
+    if (!isOnLiveNode(view, task) || task.Spec!.ContainerSpec!.TTY)
       throw new ShoalError('unavailable', `${cause}, so the result of the command is unknown. It will not run again`);
     if (!isAnnounced) client.notice(`${task.Name}: ${cause}; waiting for the command to end, without its output`);
     isAnnounced = true;

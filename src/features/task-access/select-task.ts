@@ -52,7 +52,8 @@ export function slotReference(view: View, task: Task): string {
 export const hasStartedContainer = ({ Status }: Task) =>
   ['starting', 'running'].includes(Status?.State ?? '') && Boolean(Status?.ContainerStatus?.ContainerID);
 
-const isOnLiveNode = (view: View, { NodeID }: Task) => (view.get('Node', NodeID)?.Status?.State ?? 'down') !== 'down';
+export const isOnLiveNode = (view: View, { NodeID }: Task) =>
+  (view.get('Node', NodeID)?.Status?.State ?? 'down') !== 'down';
 
 function byFitness(a: Task, b: Task): number {
   const rank = (task: Task) => (isStopRequested(task.DesiredState) ? 2 : isTaskReady(task) ? 0 : 1);

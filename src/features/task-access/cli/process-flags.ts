@@ -3,6 +3,7 @@ import type { CommandContext } from '../../../cli/base/context.js';
 import { isTerminal } from '../../../cli/base/prompt.js';
 import { checkEnvVariable, fillFromEnvironment, readEnvFiles } from '../../../cli/service/flags/env-file.js';
 import type { ProcessRequestBody } from '../process/protocol.js';
+import { mergeVariables } from '../process/variables.js';
 import { terminalSizeOf } from './local-terminal.js';
 
 const env = listFlag('env', 'Set environment variables', checkEnvVariable, { short: 'e' });
@@ -37,7 +38,7 @@ export async function processRequest(
   const variables = [...fromFiles, ...fillFromEnvironment(context, values.get(env) ?? [])];
   return {
     Cmd,
-    Env: [...new Map(variables.map((variable) => [variable.split('=', 1)[0], variable])).values()],
+    Env: mergeVariables(variables),
     User: values.get(user) ?? '',
     WorkingDir: values.get(workdir) ?? '',
     // In `… | less` the keys are the pager's, and `… > file &` would be stopped for reading them.
