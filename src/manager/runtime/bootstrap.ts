@@ -1,5 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
+import { defaultsFields } from '../../model/defaults/versions.js';
 import { newestLevel } from '../../model/feature-level.js';
 import { requestedTunnelSubnet, tunnelSubnetCandidates } from '../../model/network/tunnel-subnet.js';
 import type { OperationInit, RootCA, SwarmSpec, TransactionInit } from '../../model/types.js';
@@ -52,8 +53,7 @@ export function bootstrapTransaction(options: BootstrapOptions, clock: Clock): T
           RootCA: root,
           NextRaftID: firstRaftID + 1,
           FeatureLevel: newestLevel,
-          InitialFeatureLevel: newestLevel,
-          RebalancesByDefault: true,
+          ...defaultsFields(),
           UnlockKey: options.spec.EncryptionConfig?.AutoLockManagers ? newUnlockKey() : '',
         },
       },
