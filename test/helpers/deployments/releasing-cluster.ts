@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { newestLevel } from '../../../src/model/feature-level.js';
+import { defaultsFields } from '../../../src/model/defaults/versions.js';
 import { cli } from '../cli.js';
 import { app, FollowingCluster } from '../image-updates/following-cluster.js';
 
@@ -9,7 +9,7 @@ import { app, FollowingCluster } from '../image-updates/following-cluster.js';
 export class ReleasingCluster extends FollowingCluster {
   override async start(): Promise<this> {
     await super.start();
-    this.setCluster({ InitialFeatureLevel: newestLevel });
+    this.setCluster(defaultsFields());
     return this;
   }
 

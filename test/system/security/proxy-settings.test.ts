@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { daemonProxyFor } from '../../../src/daemon/outbound-proxy.js';
 import { accessTo } from '../../../src/features/volume-data/backups/access.js';
 import { repositoryProxy } from '../../../src/features/volume-data/restic/repository-proxy.js';
+import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { clusterAllowsProxy, selectProxy } from '../../../src/model/network/proxy-settings.js';
 import { ApiFixture } from '../../helpers/api-fixture.js';
@@ -44,10 +45,10 @@ describe('the proxy for an outbound request', () => {
 
   it('is used in new clusters, and never for their nodes', () => {
     const nodes = [complete('Node', { Description: { Hostname: 'Node1' }, Status: { Addr: '192.0.2.1' } })];
-    const allows = (InitialFeatureLevel: number) => (host: string) =>
-      clusterAllowsProxy(new URL(`http://${host}:8080`), complete('Cluster', { InitialFeatureLevel }), nodes);
+    const allows = (defaults: DefaultsVersion) => (host: string) =>
+      clusterAllowsProxy(new URL(`http://${host}:8080`), complete('Cluster', defaultsFields(defaults)), nodes);
     const hosts = ['x.test', 'node1', '192.0.2.1'];
-    assert.deepEqual([hosts.filter(allows(5)), hosts.filter(allows(0))], [['x.test'], []]);
+    assert.deepEqual([hosts.filter(allows(newestDefaults)), hosts.filter(allows('0.3'))], [['x.test'], []]);
   });
 
   it('reaches restic with encoded credentials, and only for S3', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type DefaultsVersion, defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { clusterSetting } from '../../../src/model/labels/cluster-setting.js';
 import { type LabelPlace, labelRow, valueProblem } from '../../../src/model/labels/label-row.js';
@@ -40,9 +41,12 @@ describe('the table of labels', () => {
 
   it('applies a new default to new clusters only, and lets a label override either default', () => {
     const row = labelRow('x', String, { help: '', level: 5, default: 'old', inNewClusters: 'new' });
-    const read = (InitialFeatureLevel: number, Labels = {}) =>
-      clusterSetting(row, complete('Cluster', { FeatureLevel: 5, InitialFeatureLevel, Spec: { Labels } }));
-    assert.deepEqual([read(0), read(5), read(0, { x: 'new' }), read(5, { x: 'old' })], ['old', 'new', 'new', 'old']);
+    const read = (defaults: DefaultsVersion, Labels = {}) =>
+      clusterSetting(row, complete('Cluster', { FeatureLevel: 5, ...defaultsFields(defaults), Spec: { Labels } }));
+    assert.deepEqual(
+      [read('0.3'), read('0.4'), read('0.3', { x: 'new' }), read('0.4', { x: 'old' })],
+      ['old', 'new', 'new', 'old'],
+    );
   });
 });
 

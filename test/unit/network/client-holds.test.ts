@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import winston from 'winston';
 import { AssignmentLedger } from '../../../src/manager/dispatcher/publishing/assignments.js';
 import { RoutePublisher } from '../../../src/manager/dispatcher/publishing/route-publisher.js';
+import { defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { valueProblem } from '../../../src/model/labels/label-row.js';
 import { holdLabels } from '../../../src/model/service/connection-hold.js';
@@ -24,7 +25,7 @@ describe('the clients of a service with one replica', () => {
     world = new ReconcileHarness();
     clock = new ManualClock();
     world.addNodes(2);
-    setCluster({ InitialFeatureLevel: 5 });
+    setCluster(defaultsFields());
     const IPAMOptions = { Configs: [{ Subnet: '10.0.1.0/24', Gateway: '10.0.1.1' }] };
     world.commit([{ Action: 'create', Network: { ID: 'net', Number: 1, Spec: { Name: 'net' }, IPAMOptions } }]);
     const publisher = new RoutePublisher(world.store);
@@ -198,7 +199,7 @@ describe('the clients of a service with one replica', () => {
   };
 
   it('are refused in an upgraded cluster, and health is checked as before, until it gets the setting', async () => {
-    setCluster({ InitialFeatureLevel: 0 });
+    setCluster(defaultsFields('0.3'));
     await serve();
     assert.deepEqual([await beginUpdate(), checksEarly()], ['served refused', false]);
     setCluster({ Spec: { Name: 'default', Labels: { 'shoal.lb.default-hold': '1m' } } });

@@ -4,7 +4,7 @@ import { internalHostsOf } from '../../../../src/features/https/publishing/inter
 import { httpRoutesOf } from '../../../../src/features/https/routes/http-routes.js';
 import { networkProblems } from '../../../../src/features/https/status/network-problems.js';
 import type { DispatcherContext, FeatureSession } from '../../../../src/manager/dispatcher/dispatcher-feature.js';
-import { newestLevel } from '../../../../src/model/feature-level.js';
+import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { smallSpec } from '../../../helpers/api-fixture.js';
 import { buyCertificate } from '../../../helpers/https/bought-certificates.js';
 import { ordered, RouteCluster } from '../../../helpers/https/route-cluster.js';
@@ -12,14 +12,14 @@ import { stackLabels } from '../../../helpers/reported-volumes.js';
 
 describe('the host names that containers resolve inside the cluster', () => {
   let api: RouteCluster;
-  const setCluster = (InitialFeatureLevel: number, Labels = {}) => {
+  const setCluster = (defaults: DefaultsVersion, Labels = {}) => {
     const before = api.view.cluster()!;
-    const Cluster = { ...before, InitialFeatureLevel, Spec: { ...before.Spec, Labels } };
+    const Cluster = { ...before, ...defaultsFields(defaults), Spec: { ...before.Spec, Labels } };
     api.backend.commit({ Operations: [{ Action: 'update', Cluster }] });
   };
   beforeEach(async () => {
     api = await new RouteCluster().start();
-    setCluster(newestLevel);
+    setCluster(newestDefaults);
   });
   afterEach(() => api.stop());
 
@@ -40,15 +40,15 @@ describe('the host names that containers resolve inside the cluster', () => {
     assert.equal((await api.shoal('token rm ci')).code, 0);
     await deploy('github.com', {});
     assert.deepEqual([hosts().length, names('IsShared')], [1, []]);
-    setCluster(newestLevel, { 'shoal.http.internal-hosts': 'github.com' });
+    setCluster(newestDefaults, { 'shoal.http.internal-hosts': 'github.com' });
     assert.deepEqual([names('IsShared'), names('OverridesDNS')], [['github.com'], ['github.com']]);
   });
 
   it('need a setting in an upgraded cluster, where any token of the stack may have declared them', async () => {
     await deploy('shop.test', {});
-    setCluster(0);
+    setCluster('0.3');
     assert.deepEqual(hosts(), []);
-    setCluster(0, { 'shoal.http.internal-dns': 'on' });
+    setCluster('0.3', { 'shoal.http.internal-dns': 'on' });
     assert.deepEqual(names('IsShared'), ['shop.test']);
     await api.tokenOf('ci', 'operate', 'sh*');
     assert.deepEqual(names('IsShared'), []);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { newestLevel } from '../../../../src/model/feature-level.js';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { RouteCluster } from '../../../helpers/https/route-cluster.js';
 
 describe('the subnet of the HTTP proxy', () => {
@@ -7,7 +7,7 @@ describe('the subnet of the HTTP proxy', () => {
   beforeEach(async () => {
     api = await new RouteCluster().start();
     const pool = { DefaultAddrPool: ['10.253.82.0/23'], SubnetSize: 24 };
-    const Cluster = { ...api.view.cluster()!, ...pool, InitialFeatureLevel: newestLevel };
+    const Cluster = { ...api.view.cluster()!, ...pool, ...defaultsFields() };
     api.backend.commit({ Operations: [{ Action: 'update', Cluster }] });
   });
   afterEach(() => api.stop());

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
 describe('a volume of a stack that no node has', () => {
@@ -32,7 +33,7 @@ describe('a volume of a stack that no node has', () => {
   });
 
   it('leaves the exit code at 0 in an upgraded cluster, until the setting is changed', async () => {
-    cluster.setCluster({ InitialFeatureLevel: 0 });
+    cluster.setCluster(defaultsFields('0.3'));
     assert.deepEqual([(await cluster.wait(withExternal())).code, await cluster.history()], [0, ['pending']]);
     await cluster.change('swarm update --volume-missing-external fail');
     assert.equal((await cluster.wait(withExternal())).code, 1);

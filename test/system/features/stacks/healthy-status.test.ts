@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import type { StatusReport } from '../../../../src/model/status/report.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
@@ -38,7 +39,7 @@ describe('the status of a stack that may be healthy', () => {
   });
 
   it('only notes a published port that is never used in an upgraded cluster, until the setting is changed', async () => {
-    cluster.setCluster({ InitialFeatureLevel: 0 });
+    cluster.setCluster(defaultsFields('0.3'));
     await cluster.deploy('1', 'ports: ["8080:80"]');
     cluster.report({ State: 'running', Listening: { Closed: [80], WaitedMilliseconds: 60_000 } });
     assert.deepEqual(await problems(), []);

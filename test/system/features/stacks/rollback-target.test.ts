@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { cli } from '../../../helpers/cli.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { app } from '../../../helpers/image-updates/following-cluster.js';
@@ -181,7 +182,7 @@ describe('a rollback', () => {
     });
 
     it('takes the previous deployment in an upgraded cluster, and names the one that worked', async () => {
-      cluster.setCluster({ InitialFeatureLevel: 0 });
+      cluster.setCluster(defaultsFields('0.3'));
       await deployAll('good', 'bad1', 'bad2');
       const said = await rollBack();
       assert.equal(cluster.build, 'bad1');
@@ -321,7 +322,7 @@ describe('a rollback', () => {
     });
 
     it('skips nothing in an upgraded cluster', async () => {
-      cluster.setCluster({ InitialFeatureLevel: 0 });
+      cluster.setCluster(defaultsFields('0.3'));
       for (const tag of ['bad1', 'bad2']) await update(tag);
       assert.equal(await afterRollback(), 'bad1');
     });

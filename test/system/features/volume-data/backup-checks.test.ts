@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { backupCheckController } from '../../../../src/features/volume-data/backups/verification/controller.js';
 import { damagedRepositoryText } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
 import type { Problem } from '../../../../src/model/status/report.js';
@@ -71,7 +72,7 @@ describe('verification of backups', () => {
 
   beforeEach(async () => {
     api = await new BackupCluster().start();
-    changeCluster({ InitialFeatureLevel: 5 });
+    changeCluster(defaultsFields());
     await label();
     await backUp();
   });
@@ -94,7 +95,7 @@ describe('verification of backups', () => {
   });
 
   it('schedules no check in a cluster that 0.3.0 has created, until its owner asks', async () => {
-    changeCluster({ InitialFeatureLevel: 0 });
+    changeCluster(defaultsFields('0.3'));
     lead(week_ms);
     assert.deepEqual(works(), []);
     await api.shoal('swarm update --backup-check @weekly');

@@ -7,6 +7,7 @@ import { backupsBeforeChange } from '../../../../src/features/volume-data/backup
 import { verificationLabels } from '../../../../src/features/volume-data/backups/verification/labels.js';
 import { trimCaches } from '../../../../src/features/volume-data/restic/program/cache.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
 
@@ -185,7 +186,7 @@ describe('backup runs', () => {
     const [{ view }, times] = [api.backend, { from_ms: api.now, now_ms: api.now, retry_ms: 1 }];
     const awaited = () => backupsBeforeChange(view, view.byName('Service', 'shop_db')!, times);
     assert.equal(awaited(), undefined);
-    api.commit(updateIfUnchanged('Cluster', { ...view.cluster(), InitialFeatureLevel: 5 }));
+    api.commit(updateIfUnchanged('Cluster', { ...view.cluster(), ...defaultsFields() }));
     assert.equal(awaited()?.failure, 'it had errors');
   });
 
@@ -203,7 +204,7 @@ describe('backup runs', () => {
     await begin();
     assert.deepEqual([api.works[0]!.Backup!.KeepWithinMilliseconds, api.lead()], [0, undefined]);
     api.reportBackup();
-    api.commit(updateIfUnchanged('Cluster', { ...api.backend.view.cluster(), InitialFeatureLevel: 5 }));
+    api.commit(updateIfUnchanged('Cluster', { ...api.backend.view.cluster(), ...defaultsFields() }));
     api.leadAtNextTime();
     assert.deepEqual(
       [api.works[0]!.Backup!.KeepWithinMilliseconds, api.lead()! - api.now],

@@ -233,7 +233,7 @@ describe('a lost volume', () => {
 
   it('is given up with its node in a cluster that 0.3.0 has created', async () => {
     await cluster.stop();
-    cluster = await new RecoveringCluster().start(0);
+    cluster = await new RecoveringCluster().start('0.3');
     await deployWithBackup();
     cluster.crash();
     assert.equal((await cluster.problems('volume-lost'))[0]!.Severity, 'warning');

@@ -4,6 +4,7 @@ import { failMoreOften } from '../../../../src/features/canaries/failure-rates.j
 import { AssignmentLedger } from '../../../../src/manager/dispatcher/publishing/assignments.js';
 import { previewChange } from '../../../../src/manager/dry-run/preview.js';
 import { noLoad, type RequestCounts } from '../../../../src/manager/usage/service-load.js';
+import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
@@ -40,10 +41,13 @@ describe('canaries', () => {
       cluster.advanceClock(1_000);
     }
   };
-  const beginAtLevel = (InitialFeatureLevel: number | undefined) => {
+  const useDefaults = (defaults?: DefaultsVersion) => {
     const stored = cluster.store.cluster();
     cluster.commit([
-      { Action: stored ? 'update' : 'create', Cluster: { ID: 'c', ...stored, FeatureLevel: 5, InitialFeatureLevel } },
+      {
+        Action: stored ? 'update' : 'create',
+        Cluster: { ID: 'c', ...stored, FeatureLevel: 5, ...defaultsFields(defaults) },
+      },
     ]);
   };
   const deploy = (image = 'web:2') => {
@@ -100,14 +104,14 @@ describe('canaries', () => {
     assert.equal(images(), 'web:2 web:2');
   });
 
-  for (const [what, InitialFeatureLevel, Labels, State] of [
-    ['wait, and fail by their first request,', 5, {}, 'failed'],
-    ['pass with a minimum of 0 requests', 5, { 'shoal.canary.min-requests': '0' }, 'promoted'],
-    ['pass with a share of 0%', 5, { 'shoal.canary.share': '0%' }, 'promoted'],
-    ['pass in a cluster of 0.3.0', undefined, {}, 'promoted'],
+  for (const [what, defaults, Labels, State] of [
+    ['wait, and fail by their first request,', newestDefaults, {}, 'failed'],
+    ['pass with a minimum of 0 requests', newestDefaults, { 'shoal.canary.min-requests': '0' }, 'promoted'],
+    ['pass with a share of 0%', newestDefaults, { 'shoal.canary.share': '0%' }, 'promoted'],
+    ['pass in a cluster of 0.3.0', '0.3', {}, 'promoted'],
   ] as const) {
     it(`${what} if clients keep their connections to the other tasks`, () => {
-      beginAtLevel(InitialFeatureLevel);
+      useDefaults(defaults);
       start(2, { Labels });
       deploy();
       pass(5);
@@ -122,7 +126,7 @@ describe('canaries', () => {
   }
 
   it('pass without traffic though requests from before their start are reported late', () => {
-    beginAtLevel(5);
+    useDefaults();
     start(2);
     deploy();
     pass(1);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { RebalancingController } from '../../../../src/features/rebalancing/controller.js';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
 import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
@@ -311,7 +312,7 @@ describe('rebalancing', () => {
     const setLabels = (Labels: Record<string, string>) => {
       const current = cluster.store.cluster()!;
       cluster.commit([
-        { Action: 'update', Cluster: { ...current, RebalancesByDefault: true, Spec: { ...current.Spec, Labels } } },
+        { Action: 'update', Cluster: { ...current, ...defaultsFields(), Spec: { ...current.Spec, Labels } } },
       ]);
       settle();
     };

@@ -4,6 +4,7 @@ import { routeRows } from '../../../../../src/features/https/api/route-rows.js';
 import { labelledHttpPorts } from '../../../../../src/features/https/publishing/labelled-ports.js';
 import { AssignmentLedger } from '../../../../../src/manager/dispatcher/publishing/assignments.js';
 import { newHttpPorts } from '../../../../../src/manager/reconcile/networking/http-ports.js';
+import { defaultsFields, newestDefaults } from '../../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../../../src/model/feature-level.js';
 import { httpTargetsOf } from '../../../../../src/model/service/http-backends.js';
@@ -23,10 +24,10 @@ function portsOf(
     Spec: { Name: 'web', Labels, EndpointSpec: { Ports: published.map((TargetPort) => ({ TargetPort })) } },
   });
   const Status = complete('TaskStatus', image ? { ImagePorts: { Ports: image } } : {});
-  return [5, 0].map((InitialFeatureLevel) => {
+  return ([newestDefaults, '0.3'] as const).map((defaults) => {
     const cluster = complete('Cluster', {
       FeatureLevel: 5,
-      InitialFeatureLevel,
+      ...defaultsFields(defaults),
       Spec: { Labels: { 'shoal.http.labels': 'traefik' } },
     });
     return httpTargetsOf({ ...newHttpPorts(labelledHttpPorts(service, cluster)), Status }).join();

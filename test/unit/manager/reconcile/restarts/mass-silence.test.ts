@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { massSilenceController } from '../../../../../src/manager/controllers/mass-silence.js';
 import { nodeState, silentNode } from '../../../../../src/manager/dispatcher/reports/node-state.js';
+import { defaultsFields } from '../../../../../src/model/defaults/versions.js';
 import { machineShutdown } from '../../../../../src/model/node/restart-window.js';
 import type { ClusterInit, ServiceSpecInit, Task } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
@@ -18,7 +19,7 @@ describe('when most nodes go silent at once', () => {
   /** All tasks of `web` run on workers. */
   function deploy(workerCount = 2, replicas = 10, spec: ServiceSpecInit = {}): void {
     cluster = new ReconcileHarness(1, { Orchestration: { TaskHistoryRetentionLimit: 1 } });
-    setCluster({ InitialFeatureLevel: 5 });
+    setCluster(defaultsFields());
     workers = Array.from({ length: workerCount }, (_, at) => `w${at + 1}`);
     for (const id of workers) cluster.addNode(id, { Status: { SessionManager: 'manager' } });
     cluster.create('web', replicas, spec);
@@ -294,7 +295,7 @@ describe('when most nodes go silent at once', () => {
       lose();
     },
     'all workers of a cluster that was created by 0.3.0': () => {
-      setCluster({ InitialFeatureLevel: 0 });
+      setCluster(defaultsFields('0.3'));
       lose();
     },
   };
