@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Shoal API
-  version: 0.4.0
+  version: 0.5.0
   description: |-
     The endpoints that Shoal adds to the Docker Engine API. Generated from the code by `npm run docs`.
 

@@ -14,6 +14,7 @@ const versions: ReadonlyMap<number, string> = new Map([
   [3, '0.2.0'],
   [4, '0.3.0'],
   [5, '0.4.0'],
+  [6, '0.5.0'],
 ]);
 export const oldestLevel = Math.min(...versions.keys());
 export const newestLevel = Math.max(...versions.keys());
@@ -98,6 +99,8 @@ const features = {
   'mass-silence': 5,
   /** Routes have more middlewares, upstream URLs and ACME challenges, and Traefik's files are recorded. */
   'http-proxy-options': 5,
+  /** The store has the cluster's defaults version, and the progress of a change to it. */
+  'defaults-versions': 6,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

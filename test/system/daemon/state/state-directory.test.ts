@@ -39,7 +39,7 @@ describe('the state directory', () => {
     assert.deepEqual(await directory.load(), newer);
     const file = await read();
     // 0.1.0 says: format: … is not 1
-    assert.equal(file.format, '2, which needs shoal 0.4.0 or newer,');
+    assert.equal(file.format, '2, which needs shoal 0.5.0 or newer,');
 
     const later = JSON.stringify({ ...file, featureLevel: newestLevel + 1, neededVersion: '7.0.0' });
     await writeFile(directory.nodeFile, later);
