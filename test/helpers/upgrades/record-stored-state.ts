@@ -1,18 +1,28 @@
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { run } from '../../../src/lab/run.js';
 import type { Service } from '../../../src/model/types.js';
 import { shoalVersion } from '../../../src/model/version.js';
 import { eventually } from '../eventually.js';
-import { api, formCluster, startClient, useTestLab } from '../lab.js';
+import { api, docker, dockerOutput, formCluster, relaxedHeartbeat, startClient, useTestLab } from '../lab.js';
 import { loadImage } from '../real-programs/images.js';
 import { useRegistry } from '../registry.js';
 import { converged, nodesOf, nodesReady } from '../service.js';
 import { changeNode } from './change-node.js';
 import { type Release, releases, useRelease } from './releases.js';
-import { dumpObjects, fixtureOf, loadStore, missingKinds, objectsFileOf } from './stored-state.js';
+import {
+  backupFileOf,
+  backupPassphrase,
+  dumpObjects,
+  eventsFileOf,
+  fixtureOf,
+  loadStore,
+  logBaseOf,
+  missingKinds,
+  objectsFileOf,
+} from './stored-state.js';
 
 // Records the fixture of each release that has none: see test/data/stored-state/README.md. Mocha runs it, for the hooks that remove the lab.
 
@@ -62,7 +72,7 @@ function record(release: Release): void {
   /** A manager stores a report only while it has a problem. */
   const failingBackups = [
     `--backup-dir=${directory}/cluster`,
-    `--backup-passphrase-file=${file('passphrase', 'a passphrase of a cluster that is gone')}`,
+    `--backup-passphrase-file=${file('passphrase', backupPassphrase)}`,
     '--backup-command=/bin/false',
   ];
   const installation = useRelease(release);
@@ -94,6 +104,29 @@ function record(release: Release): void {
       const missing = missingKinds(await loadStore(stateDirectory(), source), release);
       return missing.length === 0 ? undefined : `the ${source} has no ${missing.join(', ')}`;
     });
+
+  /** Only a cluster that was restored from a repository has a Recovery. */
+  async function formRestoredCluster(): Promise<void> {
+    const repository = join(directory, 'cluster-restic');
+    const password = file('backup-password', 'for-restic');
+    await shoal(`swarm init ${relaxedHeartbeat}`);
+    await shoal('secret create backup-password', password);
+    await shoal(
+      'service create -d --name notes --constraint node.hostname==node1 --mount source=notes,target=/etc --mount target=/www shoal/web:1',
+    );
+    await converged(manager(), 'notes', 1);
+    await shoal(`swarm update --backup @daily --backup-repository ${repository} --backup-password backup-password`);
+    await shoal('swarm backup');
+    await shoal('swarm leave --force');
+    await eventually(async () => (await docker(manager(), 'engine', 'volume', 'rm', 'notes')).stderr || undefined);
+    await shoal(`swarm restore --force --repository ${repository} --password-file ${password}`);
+    cpSync(join(stateDirectory(), 'raft'), logBaseOf(stateDirectory()), {
+      recursive: true,
+      filter: (path) => !basename(path).startsWith('wal-'),
+    });
+    const token = (await shoal('swarm join-token -q worker')).trim();
+    await dockerOutput(lab().host('2'), 'swarm', 'join', '--token', token, `${manager().address}:2377`);
+  }
 
   async function useLevel2(): Promise<void> {
     await changeNode(manager(), manager(), 'update', '--label-add', 'disk=ssd');
@@ -138,7 +171,6 @@ function record(release: Release): void {
 
     await registry.publish('site', '1.0.0');
     await registry.publish('site', '1.0.1', 'ENV PATCH=1');
-    await loadImage(lab().hosts, 'restic/restic:0.18.1');
     await shoal('stack deploy -d --with-registry-auth -c', file('stack.yaml', stack), 'shop');
     await converged(manager(), 'shop_site', 1);
     await converged(manager(), 'shop_db', 1);
@@ -148,24 +180,73 @@ function record(release: Release): void {
     await shoal('notify test pager');
   }
 
+  async function useLevel5(): Promise<void> {
+    // Some settings differ from the defaults, some repeat them, and the rest stay unset.
+    await shoal(
+      'swarm update --connection-hold 45s --rollback-target previous --log-rotation off --volume-on-loss wait',
+    );
+    await shoal('swarm update --mass-silence-period 5m --http-orders-per-token 7 --task-ports closed');
+    await shoal(
+      'swarm update --backup-keep daily=7 --backup-check @monthly --backup-verify @weekly --volume-backup-timeout 2h',
+    );
+    await shoal('notify update --deployments --image-updates pager');
+    await shoal(
+      'service create -d --name crash --restart-max-attempts 1 --restart-delay 1s shoal/web:1 sh -c',
+      'echo no database; exit 3',
+    );
+    await shoal(
+      'service create -d --name blog --http-host blog.internal --http-compress --http-rate-limit 10/s --listen-timeout 1m shoal/web:1',
+    );
+    await converged(manager(), 'blog', 1);
+    const changed = file('stack.yaml', stack.replace('DATABASE_HOST: db', 'DATABASE_HOST: shop_db'));
+    await shoal('stack deploy --with-registry-auth -c', changed, '-m', 'Use the full name', 'shop');
+    await shoal('volume backup notes');
+    await shoal('volume verify --command true notes');
+    await shoal('volume check');
+    await shoal('exec -T notes true');
+    await shoal('run -T blog true');
+    await shoal(`swarm backup --passphrase-file ${directory}/passphrase ${directory}/swarm.backup`);
+  }
+
+  /** Saves what the release's own code reads from the stopped manager. */
+  async function saveFixture(): Promise<void> {
+    const load = (path: string) => import(join(installation, 'dist/src', path));
+    const { Store } = await load('store/store.js');
+    const history =
+      release.featureLevel >= 5
+        ? new (await load('manager/event-store/event-history.js')).EventHistory(Date.now)
+        : undefined;
+    const store = await loadStore(stateDirectory(), 'snapshot and log', new Store(undefined, undefined, history));
+    for (const name of ['node.json', 'certificates', 'raft']) {
+      cpSync(join(stateDirectory(), name), join(fixtureOf(release), name), { recursive: true });
+    }
+    writeFileSync(objectsFileOf(release), `${dumpObjects(store, release).join('\n')}\n`);
+    if (release.featureLevel < 5) return;
+    writeFileSync(
+      eventsFileOf(release),
+      history
+        .list()
+        .map((event: object) => `${JSON.stringify(event)}\n`)
+        .join(''),
+    );
+    cpSync(logBaseOf(stateDirectory()), logBaseOf(fixtureOf(release)), { recursive: true });
+    cpSync(join(directory, 'swarm.backup'), backupFileOf(release));
+  }
+
   it('is recorded with every kind of object', async () => {
-    await formCluster(lab(), 1);
+    await loadImage(lab().hosts, 'restic/restic:0.18.1');
+    await (release.featureLevel >= 5 ? formRestoredCluster() : formCluster(lab(), 1));
     await nodesReady(manager(), 2);
     await useLevel2();
     if (release.featureLevel >= 3) await useLevel3();
     if (release.featureLevel >= 4) await useLevel4();
+    if (release.featureLevel >= 5) await useLevel5();
     await awaitAllKinds('log');
     await shoal('swarm update --snapshot-interval 20');
     await awaitAllKinds('snapshot');
     await shoal('service update -d --label-add n=6 web'); // an entry after the snapshot
     await manager().signalDaemon('SIGTERM');
     assert.deepEqual(missingKinds(await loadStore(stateDirectory(), 'snapshot and log'), release), []);
-
-    const { Store } = await import(join(installation, 'dist/src/store/store.js'));
-    const objects = dumpObjects(await loadStore(stateDirectory(), 'snapshot and log', new Store()), release);
-    for (const name of ['node.json', 'certificates', 'raft']) {
-      cpSync(join(stateDirectory(), name), join(fixtureOf(release), name), { recursive: true });
-    }
-    writeFileSync(objectsFileOf(release), `${objects.join('\n')}\n`);
+    await saveFixture();
   });
 }

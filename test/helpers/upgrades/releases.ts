@@ -16,6 +16,7 @@ export const releases: readonly [Release, ...Release[]] = [
   { version: '0.1.0', commit: '05822bd98f6ff51202a0dc4a1ffb48a7bd733ff5', featureLevel: 2 },
   { version: '0.2.0', commit: '50c4fc6545df8167a14508685cb9b4c54a89e4b2', featureLevel: 3 },
   { version: '0.3.0', commit: '0df4d72a9f5c5525e1ea18cf0641f5f08c413707', featureLevel: 4 },
+  { version: '0.4.0', commit: '75ab884e0f5eef81d37b75d31a2c99dfcf2bd731', featureLevel: 5 },
 ];
 
 /** Releases are built once for all tests of the machine. */

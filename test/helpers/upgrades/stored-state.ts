@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { StateDirectory } from '../../../src/daemon/state/state-directory.js';
 import { messageType } from '../../../src/model/encoding/codec.js';
@@ -21,6 +22,12 @@ export const fixturesDirectory = join(packageRoot(), 'test/data/stored-state');
 export const fixtureOf = ({ featureLevel }: Release) => join(fixturesDirectory, `level-${featureLevel}`);
 /** The fixture's objects as the release itself reads them: see `dumpObjects`. */
 export const objectsFileOf = (release: Release) => join(fixtureOf(release), 'objects.jsonl');
+/** From 0.4.0 on: the event history as the release reads it, and a file from `swarm backup`. */
+export const eventsFileOf = (release: Release) => join(fixtureOf(release), 'events.jsonl');
+export const backupFileOf = (release: Release) => join(fixtureOf(release), 'swarm.backup');
+export const backupPassphrase = 'a passphrase of a cluster that is gone';
+/** The log of a restored cluster continues a snapshot, which its manager deletes later. A fixture keeps it here. */
+export const logBaseOf = (directory: string) => join(directory, 'log-base');
 
 function kindsOf({ featureLevel }: Release): ObjectKind[] {
   const { fields } = messageType('SnapshotRecord');
@@ -39,10 +46,9 @@ export async function loadStore(
   store = new Store(),
 ): Promise<Store> {
   const { raft, certificates } = new StateDirectory(directory);
-  const disk = readOnlyDisk(raft);
   const sealer = new KeyRing((await loadNodeKeyFile(certificates)).dataKeys);
   const entries: Entry[] = [];
-  const { snapshot, damage } = await inspectLog(disk, {
+  const { damage } = await inspectLog(readOnlyDisk(raft), {
     sealer,
     seen({ type, payload }) {
       if (type === recordTypes.entry) entries.push(decodeEntry(payload));
@@ -51,8 +57,11 @@ export async function loadStore(
   assert.equal(damage, undefined);
 
   let restoredIndex = 0;
-  if (source !== 'log') {
-    assert.ok(snapshot, `${raft} has no snapshot`);
+  const snapshots = source === 'log' ? logBaseOf(directory) : raft;
+  if (existsSync(snapshots)) {
+    const disk = readOnlyDisk(snapshots);
+    const { snapshot } = await inspectLog(disk, { sealer });
+    assert.ok(snapshot, `${snapshots} has no snapshot`);
     const open = async () => openSnapshotFile(await disk.open(snapshotName(snapshot.index, snapshot.term)), sealer);
     await store.restore(snapshot.index, snapshotChunks(open, snapshot));
     restoredIndex = snapshot.index;

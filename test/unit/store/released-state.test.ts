@@ -1,8 +1,20 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { featureLevelOf } from '../../../src/model/feature-level.js';
+import { createReadStream, readFileSync } from 'node:fs';
+import { openBackup } from '../../../src/manager/backup/open-backup.js';
+import { EventHistory } from '../../../src/manager/event-store/event-history.js';
+import { featureLevelOf, levelOf } from '../../../src/model/feature-level.js';
+import { Store } from '../../../src/store/store.js';
 import { releases } from '../../helpers/upgrades/releases.js';
-import { dumpObjects, fixtureOf, loadStore, missingKinds, objectsFileOf } from '../../helpers/upgrades/stored-state.js';
+import {
+  backupFileOf,
+  backupPassphrase,
+  dumpObjects,
+  eventsFileOf,
+  fixtureOf,
+  loadStore,
+  missingKinds,
+  objectsFileOf,
+} from '../../helpers/upgrades/stored-state.js';
 
 /** Internal fields that have kept their number under another name. */
 const renamedSince: Record<string, Record<string, string>> = {
@@ -37,6 +49,24 @@ for (const release of releases) {
         }
       });
     }
+
+    if (release.featureLevel < levelOf('event-history')) return;
+
+    it('gives every event as the release reads it', async () => {
+      const recorded = readFileSync(eventsFileOf(release), 'utf8').trimEnd().split('\n');
+      const history = new EventHistory(() => 0);
+      await loadStore(fixtureOf(release), 'snapshot and log', new Store(undefined, undefined, history));
+      assert.deepEqual(
+        JSON.parse(JSON.stringify(history.list())),
+        recorded.map((line) => JSON.parse(line)),
+      );
+    });
+
+    it('has a backup file that opens with every kind of object', async () => {
+      const { header, store } = await openBackup(createReadStream(backupFileOf(release)), backupPassphrase);
+      assert.equal(header.version, release.version);
+      assert.deepEqual(missingKinds(store, release), []);
+    });
   });
 }
 

@@ -1,0 +1,3 @@
+import { describeUpgradeFrom } from './upgrade-suite.js';
+
+describeUpgradeFrom('0.4.0');
