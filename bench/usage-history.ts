@@ -79,7 +79,7 @@ function addServices(backend: MemoryBackend): void {
     backend.commit({ Operations: [{ Action: 'create', Service: { ID: ServiceID, Spec } }] });
     for (let Slot = 1; Slot <= replicas; Slot++) {
       const ID = `task-${at}-${Slot}`;
-      const Status = { State: 'running', ContainerStatus: { ContainerID: ID.padEnd(64, '0'), PID: 1 } };
+      const Status = { State: 'running' as const, ContainerStatus: { ContainerID: ID.padEnd(64, '0'), PID: 1 } };
       const NodeID = nodeIDs[(at + Slot) % nodeIDs.length]!;
       backend.addTask({ ID, ServiceID, Slot, NodeID, DesiredState: 'running', Status });
     }

@@ -3,13 +3,13 @@ import { configurationChange } from '../../src/features/https/process/configurat
 import type { ControlRequest } from '../../src/features/https/process/control-messages.js';
 import type { ProxyBackend } from '../../src/features/https/proxy/configuration.js';
 import { complete } from '../../src/model/encoding/codec.js';
-import type { HttpStepInit } from '../../src/model/types.js';
+import type { HttpRole, HttpStepInit } from '../../src/model/types.js';
 import { authURL, domain, type Middleware, proxyAddress, type Site, userHeader } from './site.js';
 
 const byID = <T extends { ID: string }>(all: T[]) => new Map(all.map((one) => [one.ID, one]));
 
 /** What a daemon would tell its process about the site. */
-export function startRequestFor(site: Site, role: string): ControlRequest {
+export function startRequestFor(site: Site, role: HttpRole): ControlRequest {
   const { address, plainPort, securePort } = site;
   const steps: Record<Middleware, HttpStepInit> = {
     compress: { Headers: {}, Compression: { MinBytes: 1024 } },

@@ -3775,6 +3775,11 @@ components:
         State:
           type: string
           description: waiting | running | done | failed
+          enum:
+            - done
+            - failed
+            - running
+            - waiting
         Message:
           type: string
           description: human-readable status
@@ -3977,7 +3982,25 @@ components:
           properties:
             State:
               type: string
-              description: one of the update states in docs/reference/images.md
+              description: off | up-to-date | other-suffix | unchecked | check-failed | no-registry | reported | rolled-back | pull-failed | too-young | outside-window | busy
+                | backing-up | backup-failed | backup-late | due; see docs/reference/images.md
+              enum:
+                - backing-up
+                - backup-failed
+                - backup-late
+                - busy
+                - check-failed
+                - due
+                - no-registry
+                - "off"
+                - other-suffix
+                - outside-window
+                - pull-failed
+                - reported
+                - rolled-back
+                - too-young
+                - unchecked
+                - up-to-date
             Message:
               type: string
             Image:
@@ -4410,8 +4433,8 @@ components:
           type: string
         Action:
           type: string
-          description: "create | update | remove | none | replace (removed, and created with a new ID) | affect (in a dry run: the service is unchanged, but its tasks
-            start or stop because of another service)"
+          description: "create | update | remove | none | replace | affect; replace: removed, and created with a new ID; affect (in a dry run): the service is unchanged,
+            but its tasks start or stop because of another service"
         ID:
           type: string
         Image:
@@ -4575,6 +4598,11 @@ components:
         State:
           type: string
           description: ok | failed | unknown | skipped
+          enum:
+            - failed
+            - ok
+            - skipped
+            - unknown
         Node:
           type: string
           description: the checked node; in a check between two nodes, the receiver
@@ -5222,6 +5250,24 @@ components:
         State:
           type: string
           description: A task state, `restarting`, or `unknown` while the engine is down.
+          enum:
+            - ""
+            - accepted
+            - assigned
+            - complete
+            - failed
+            - new
+            - orphaned
+            - pending
+            - preparing
+            - ready
+            - rejected
+            - remove
+            - restarting
+            - running
+            - shutdown
+            - starting
+            - unknown
         Restarts:
           type: number
           description: How often this node has restarted the task without a manager.
@@ -5297,7 +5343,14 @@ components:
           description: "by check: why it does not apply"
         NodeState:
           type: string
-          description: as in `info`; empty without a daemon
+          description: inactive | pending | active | error | locked; as in `info`; empty without a daemon
+          enum:
+            - ""
+            - active
+            - error
+            - inactive
+            - locked
+            - pending
         NodeError:
           type: string
         EngineError:
@@ -5737,9 +5790,18 @@ components:
         availability:
           type: string
           description: active | pause | drain
+          enum:
+            - active
+            - drain
+            - pause
         state:
           type: string
           description: unknown | down | ready | disconnected
+          enum:
+            - disconnected
+            - down
+            - ready
+            - unknown
         cpus:
           type: number
         memory_bytes:
@@ -5786,6 +5848,10 @@ components:
         State:
           type: string
           description: running | done | failed
+          enum:
+            - done
+            - failed
+            - running
         Cause:
           type: string
           description: "after a failure: the end of the installer's output"
@@ -6200,7 +6266,12 @@ components:
           type: number
         State:
           type: string
-          description: new (it was sent nothing yet) | sending | ok | failing
+          description: "new | sending | ok | failing; new: it was sent nothing yet"
+          enum:
+            - failing
+            - new
+            - ok
+            - sending
         DeliveredAt:
           type: string
           description: time of the last delivery; for a heartbeat, of the first delivery since a failure
@@ -6486,6 +6557,22 @@ components:
                 type: string
               State:
                 type: string
+                enum:
+                  - ""
+                  - accepted
+                  - assigned
+                  - complete
+                  - failed
+                  - new
+                  - orphaned
+                  - pending
+                  - preparing
+                  - ready
+                  - rejected
+                  - remove
+                  - running
+                  - shutdown
+                  - starting
               Err:
                 type: string
               IsEnding:
@@ -6539,6 +6626,13 @@ components:
           properties:
             State:
               type: string
+              enum:
+                - completed
+                - paused
+                - rollback_completed
+                - rollback_paused
+                - rollback_started
+                - updating
             Message:
               type: string
         Waiting:
@@ -6611,6 +6705,13 @@ components:
               State:
                 type: string
                 description: running | complete | failed | replaced | skipped | missed
+                enum:
+                  - complete
+                  - failed
+                  - missed
+                  - replaced
+                  - running
+                  - skipped
               Message:
                 type: string
               Iteration:
@@ -6905,6 +7006,13 @@ components:
           properties:
             state:
               type: string
+              enum:
+                - cancelled
+                - failed
+                - observing
+                - passed
+                - promoted
+                - starting
             tasks:
               type: array
               items:
@@ -7164,6 +7272,21 @@ components:
           description: Id; '' for a container of `docker run` on an overlay network.
         state:
           type: string
+          enum:
+            - accepted
+            - assigned
+            - complete
+            - failed
+            - new
+            - orphaned
+            - pending
+            - preparing
+            - ready
+            - rejected
+            - remove
+            - running
+            - shutdown
+            - starting
         desired:
           type: string
         since:
@@ -7377,6 +7500,22 @@ components:
               type: string
             State:
               type: string
+              enum:
+                - ""
+                - accepted
+                - assigned
+                - complete
+                - failed
+                - new
+                - orphaned
+                - pending
+                - preparing
+                - ready
+                - rejected
+                - remove
+                - running
+                - shutdown
+                - starting
             Message:
               type: string
             Excerpts:
@@ -7467,15 +7606,16 @@ components:
     UpgradeRun:
       type: object
       properties:
+        ToVersion:
+          type: string
         State:
           type: string
+          description: "running | failed | interrupted | unconfirmed; unconfirmed: it has stopped before the step that ends the way back"
           enum:
             - failed
             - interrupted
             - running
             - unconfirmed
-        ToVersion:
-          type: string
         NodeID:
           type: string
           description: the node being upgraded, or at which the run stopped
@@ -7488,8 +7628,8 @@ components:
         Nodes:
           type: number
       required:
-        - State
         - ToVersion
+        - State
         - NodeID
         - Cause
         - NodesDone
@@ -7684,8 +7824,10 @@ components:
           type: string
         Phase:
           type: string
+          description: waiting | filling | preparing | stopping | finishing | installing | done | failed
         Kind:
           type: string
+          description: move | promotion | restore
       required:
         - ID
         - ToNodeID
@@ -7721,8 +7863,8 @@ components:
           $ref: "#/components/schemas/VolumeOwner"
         State:
           type: string
-          description: in-use | unused | missing | given-up | incoming | old-copy | standby | staged | outdated | unknown (no service uses it, and its containers are not
-            known)
+          description: "in-use | unused | unknown | missing | given-up | incoming | old-copy | standby | staged | outdated; unknown: no service uses it, and its
+            containers are not known"
         Size:
           type: integer
           format: int64
@@ -7840,7 +7982,7 @@ components:
           description: -1 if it is not known
         Kind:
           type: string
-          description: move | promotion | restore. Unless it is a move, FromNode may be ToNode, or '' if no node had the volumes
+          description: move | promotion | restore; unless it is a move, FromNode may be ToNode, or '' if no node had the volumes
         CreatedAt:
           type: string
         Error:

@@ -7,7 +7,7 @@ import type { NodeConnections } from '../manager/runtime/node-connections.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { DiskReserve } from '../model/node/disks.js';
 import type { LocalStatus } from '../model/status/local-status.js';
-import type { Actor, Diagnosis, Node } from '../model/types.js';
+import type { Actor, Diagnosis, LocalNodeState, Node, NodeAvailability, NodeRole } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
 import type { EngineAccess } from '../worker/engine/engine-requests.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
@@ -70,7 +70,7 @@ export interface LocalNode {
   hasLostManagers?: boolean;
   /** Of a node that is a manager by its role, while that part of it does not run. */
   managerPhase?: 'starting' | 'stopping' | undefined;
-  state: 'inactive' | 'pending' | 'active' | 'error' | 'locked';
+  state: LocalNodeState;
   nodeID: string;
   nodeAddress: string;
   error: string;
@@ -94,7 +94,7 @@ export interface InitRequest {
   defaultAddressPool: readonly string[];
   subnetSize: number;
   forceNewCluster: boolean;
-  availability: 'active' | 'pause' | 'drain';
+  availability: NodeAvailability;
   spec: import('../model/types.js').SwarmSpec;
 }
 export interface LastBackup {
@@ -118,7 +118,7 @@ export interface JoinRequest {
   dataPathAddress: string;
   remoteAddresses: readonly string[]; // tried in turn
   token: string;
-  availability: 'active' | 'pause' | 'drain';
+  availability: NodeAvailability;
 }
 
 export interface ManagerBackend extends Proposer {
@@ -140,7 +140,7 @@ export interface ManagerBackend extends Proposer {
   /** How this manager reaches servers outside the cluster. */
   readonly outside?: OutsideAccess | undefined;
   /** Throws when giving the node this role must be refused (the last manager, quorum). Called before a node's spec is written. */
-  checkRoleChange(node: Node, role: string): void;
+  checkRoleChange(node: Node, role: NodeRole): void;
   /** Removes a node for good: its membership, its certificate's rights, its object. Refused as Docker refuses unless `force`. */
   removeNode(node: Node, force: boolean, actor?: Actor): Promise<void>;
   /** Changes the cluster's settings and replaces tokens and keys, all or nothing. Throws `out-of-sequence` when `version` is not the last. */

@@ -27,3 +27,8 @@ export function memoized<K extends object, V>(compute: (key: K) => V): (key: K) 
   const results = new WeakMap<K, V>();
   return (key) => getOrAdd(results, key, compute);
 }
+
+/** Unlike `includes` on a list of literals, this does not compile with an item that `value` can never be. */
+export function isOneOf<T extends string>(value: T | undefined, items: readonly NoInfer<T>[]): boolean {
+  return value !== undefined && items.includes(value);
+}

@@ -195,6 +195,8 @@ export function volumeNodeReason({ byVolume, candidates }: VolumeRestriction): R
 function unavailability(node: Node): Explanation | undefined {
   if (hasReason(node.Status, 'node-removed')) return explained('removed', reason('node-unavailable', {}, [node]));
   const text =
-    node.Status?.State === 'ready' ? { drain: 'drained', pause: 'paused' }[node.Spec?.Availability ?? ''] : 'down';
+    node.Status?.State === 'ready'
+      ? { active: undefined, drain: 'drained', pause: 'paused' }[node.Spec?.Availability ?? 'active']
+      : 'down';
   return text === undefined ? undefined : explained(text, reason('node-unavailable', {}, [node]));
 }

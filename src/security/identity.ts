@@ -2,9 +2,8 @@ import type * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../model/async/clock.js';
 import { ShoalError } from '../model/errors.js';
 import { isID } from '../model/ids.js';
+import type { NodeRole } from '../model/types.js';
 import type { ValidityPeriod } from './certificates/validity.js';
-
-export type NodeRole = 'worker' | 'manager';
 
 /** A node's identity according to its certificate: CN is the node id, OU the role, O the cluster id. */
 export interface Identity {

@@ -5,7 +5,7 @@ import type { Reason, Task } from '../model/types.js';
 // Most parts of a hundred thousand tasks are equal, and are stored once. This saves most of their memory, and most of the garbage
 // collector's work while tasks are created and change by the thousand.
 
-const states = new Map<string, string>(taskStates.map((state) => [state, state]));
+const states = new Map(taskStates.map((state) => [state, state]));
 const noItems = Object.freeze([]) as readonly unknown[];
 const noLabels: Readonly<Record<string, never>> = Object.freeze({});
 

@@ -1,11 +1,10 @@
 import type { Runtime } from '../model/runtime.js';
-import type { DispatcherClient, GenericResource, TLSInfo } from '../model/types.js';
+import type { DispatcherClient, GenericResource, NodeRole, TLSInfo } from '../model/types.js';
 import type { DataPlane } from '../network/data-plane.js';
 import type { Encryption } from '../network/encryption/encryption.js';
 import type { HttpEntrance } from '../network/http-entrance.js';
 import type { KernelNetworks } from '../network/kernel/kernel-networks.js';
 import type { PeerWatch } from '../network/reachability/peer-watch.js';
-import type { NodeRole } from '../security/identity.js';
 import type { NodeSockets } from './container/docker-socket.js';
 import type { NodeDisks } from './disk-watch.js';
 import type { Engine } from './engine/engine.js';

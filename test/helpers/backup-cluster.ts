@@ -90,7 +90,11 @@ export class BackupCluster extends MovingCluster {
 
   /** Of the first backup; by default that it is done. */
   reportBackup(status: VolumeWorkStatusInit = {}): void {
-    const done = { State: 'done', Snapshots: [{ ID: 'a1'.repeat(32), Size: 3 * 2 ** 20 }], PauseMilliseconds: 300 };
+    const done = {
+      State: 'done' as const,
+      Snapshots: [{ ID: 'a1'.repeat(32), Size: 3 * 2 ** 20 }],
+      PauseMilliseconds: 300,
+    };
     this.reportOf(this.works[0]!, status.State ? status : { ...done, ...status });
     this.lead();
   }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { encodeLogFrame } from '../../src/model/encoding/log-frames.js';
-import type { TaskInit } from '../../src/model/types.js';
+import type { TaskInit, TaskState } from '../../src/model/types.js';
 import { ApiFixture, type FakeEngine, smallSpec } from './api-fixture.js';
 import { type CliEnvironment, cli } from './cli.js';
 import { ManualClock } from './manual-clock.js';
@@ -38,12 +38,12 @@ export class ExecCluster {
   }
 
   /** `tasks`: by ID. Unless they say otherwise, they run in slot 1 on node2. A name like `shop_db` is in that stack. */
-  async addService(name: string, tasks: Record<string, TaskInit & { State?: string }>): Promise<void> {
+  async addService(name: string, tasks: Record<string, TaskInit & { State?: TaskState }>): Promise<void> {
     const Labels = name.includes('_') ? { 'com.docker.stack.namespace': name.split('_')[0]! } : {};
     const { body } = await this.api.call('POST', '/services/create', smallSpec(name, { Labels }));
     for (const [ID, { State = 'running', ...task }] of Object.entries(tasks)) {
       const Status = { State, ContainerStatus: { ContainerID: containerOf(ID) } };
-      const usual = { ServiceID: body.ID, ServiceName: name, NodeID: 'far', Slot: 1, DesiredState: 'running' };
+      const usual = { ServiceID: body.ID, ServiceName: name, NodeID: 'far', Slot: 1, DesiredState: 'running' as const };
       this.api.backend.addTask({ ...usual, Status, ...task, ID });
     }
   }

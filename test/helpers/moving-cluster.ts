@@ -14,7 +14,7 @@ export class MovingCluster extends VolumeCluster {
   override async start(): Promise<this> {
     await super.start();
     for (const id of ['n2', 'n3']) {
-      const Spec = { Role: 'worker', Availability: 'active' };
+      const Spec = { Role: 'worker', Availability: 'active' } as const;
       this.commit(updateIfUnchanged('Node', { ...this.backend.view.get('Node', id)!, Spec }));
     }
     for (const node of ['', 'n2', 'n3']) {
@@ -99,7 +99,12 @@ export class MovingCluster extends VolumeCluster {
   complete(): void {
     const { view } = this.backend;
     const task = view.get('Task', 'task1shop_db')!;
-    const successor = { ...task, ID: 'successor', NodeID: this.change.ToNodeID, Status: { State: 'starting' } };
+    const successor = {
+      ...task,
+      ID: 'successor',
+      NodeID: this.change.ToNodeID,
+      Status: { State: 'starting' as const },
+    };
     this.commit(
       updateIfUnchanged('VolumeChange', { ...this.change, StoppedAt: '2030-01-01T00:00:00Z' }),
       updateIfUnchanged('Task', { ...task, DesiredState: 'shutdown' }),
@@ -110,7 +115,7 @@ export class MovingCluster extends VolumeCluster {
   }
 
   startSuccessor(): void {
-    const Operations = [{ Action: 'observe', Task: { ID: 'successor', Status: { State: 'running' } } }];
+    const Operations = [{ Action: 'observe', Task: { ID: 'successor', Status: { State: 'running' as const } } }];
     this.backend.commit({ Operations, Time: '2030-01-01T00:00:02.500Z' });
   }
 

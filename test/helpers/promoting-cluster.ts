@@ -19,7 +19,7 @@ export class PromotingCluster extends MovingCluster {
   /** A standby of node2, unless `fields` say otherwise. */
   addCopy(ID: string, node: string, fields: VolumeCopyInit = {}): void {
     const Volumes = [{ Name: 'shop_data', Driver: 'local', Labels: stackLabels('shop') }];
-    const standby = { Purpose: 'standby', SourceNodeID: 'n2', StateAt: standbyStateAt };
+    const standby = { Purpose: 'standby' as const, SourceNodeID: 'n2', StateAt: standbyStateAt };
     const VolumeCopy = { ID, Stack: 'shop', Volumes, NodeID: this.nodeID(node), ...standby, ...fields };
     this.commit({ Action: 'create', VolumeCopy });
     this.addVolume(node, copyVolumeName(ID, 'shop_data'), { Labels: { [copyLabel]: ID } });
@@ -51,7 +51,12 @@ export class PromotingCluster extends MovingCluster {
     const work = workOf(view, this.change, 'install')!;
     this.commit(updateIfUnchanged('VolumeWork', { ...work, Status: { State: 'done', HadData } }));
     this.advance();
-    const successor = { ID: 'successor', NodeID: ToNodeID, DesiredState: 'running', Status: { State: 'starting' } };
+    const successor = {
+      ID: 'successor',
+      NodeID: ToNodeID,
+      DesiredState: 'running' as const,
+      Status: { State: 'starting' as const },
+    };
     this.commit({ Action: 'create', Task: { ...view.get('Task', 'task1shop_db'), ...successor } });
   }
 }

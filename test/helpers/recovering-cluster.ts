@@ -15,6 +15,7 @@ import type {
   BackupSnapshotInit,
   Node,
   Task,
+  TaskState,
   TaskStatusInit,
   VolumeDescription,
   VolumeWork,
@@ -40,7 +41,7 @@ class WorkingNodes extends VolumeHarness {
   /** The volumes and directories in which nodes find no files. */
   readonly emptied = new Set<string>();
 
-  override report(task: Task, state: string, more: TaskStatusInit = {}): void {
+  override report(task: Task, state: TaskState, more: TaskStatusInit = {}): void {
     const volumes = task.VolumesWithData?.Volumes.find(({ Name }) => this.emptied.has(Name))?.Name;
     if (state !== 'running' || volumes === undefined) super.report(task, state, more);
     else if (task.Status?.State !== 'starting')
@@ -159,7 +160,14 @@ export class RecoveringCluster extends ApiFixture {
 
   addStandby(NodeID: string): void {
     const fields = { Volumes: [{ Name: 'data', Driver: 'local' }], StateAt: new Date(this.nodes.now).toISOString() };
-    const VolumeCopy = { ID: 'standby', Purpose: 'standby', NodeID, SourceNodeID: 'node1', Size: 1000, ...fields };
+    const VolumeCopy = {
+      ID: 'standby',
+      Purpose: 'standby' as const,
+      NodeID,
+      SourceNodeID: 'node1',
+      Size: 1000,
+      ...fields,
+    };
     this.nodes.commit([{ Action: 'create', VolumeCopy }]);
     this.nodes.createVolume(NodeID, copyVolumeName('standby', 'data'));
     this.settle();

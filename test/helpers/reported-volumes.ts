@@ -42,8 +42,8 @@ export class VolumeCluster extends ApiFixture {
   addTask(name: string, node: string, Slot = 1): void {
     const { ID: ServiceID, Spec, SpecVersion } = this.backend.view.byName('Service', name)!;
     const task = { ID: `task${Slot}${name}`, ServiceID, ServiceName: name, Slot, NodeID: this.nodeID(node) };
-    const Status = { State: 'running', RunningAt: '2030-01-01T00:00:00Z' };
-    const Task = { ...task, Spec: Spec!.TaskTemplate, SpecVersion, DesiredState: 'running', Status };
+    const Status = { State: 'running' as const, RunningAt: '2030-01-01T00:00:00Z' };
+    const Task = { ...task, Spec: Spec!.TaskTemplate, SpecVersion, DesiredState: 'running' as const, Status };
     this.backend.commit({ Operations: [{ Action: 'create', Task }] });
   }
 

@@ -83,7 +83,9 @@ class SmallCluster {
         (a, b) => load(a) - load(b),
       );
       if (NodeID === undefined || load(NodeID) >= (hasHostPort ? 1 : MaxReplicas || replicas)) return;
-      const Status = this.broken.includes(ID) ? { State: 'rejected', Err: 'No such image' } : { State: 'starting' };
+      const Status = this.broken.includes(ID)
+        ? { State: 'rejected' as const, Err: 'No such image' }
+        : { State: 'starting' as const };
       this.tasks.push({
         ID: String(this.#count++),
         Name: `${ID}.${Slot}`,

@@ -5,7 +5,7 @@ import type { Controller } from '../../src/manager/controllers/controller.js';
 import type { Judgement } from '../../src/manager/status/judgement.js';
 import { buildLabels, newestLevel } from '../../src/model/feature-level.js';
 import { seededRandom } from '../../src/model/random.js';
-import type { OperationInit, VolumeCopy, VolumeWork, VolumeWorkStatusInit } from '../../src/model/types.js';
+import type { NodeState, OperationInit, VolumeCopy, VolumeWork, VolumeWorkStatusInit } from '../../src/model/types.js';
 import { copyLabel, copyVolumeName } from '../../src/model/volume/copies.js';
 import type { ObjectKind } from '../../src/store/kinds.js';
 import { LocalProposer } from './local-proposer.js';
@@ -80,7 +80,7 @@ export class StandbyCluster {
     this.create({ Node: { ID, Spec: { Availability: 'active' }, Description, Status: { State: 'ready' } } });
   }
 
-  setState(ID: string, State: string): void {
+  setState(ID: string, State: NodeState): void {
     this.commit({ Action: 'observe', Node: { ID, Status: { State } } });
   }
 
@@ -88,7 +88,7 @@ export class StandbyCluster {
   addService(Name: string, Labels: Labels, volume = `${Name}-data`, more = {}): void {
     const Mounts = [{ Type: 'volume', Source: volume, Target: '/data' }];
     const TaskTemplate = { ContainerSpec: { Image: 'db', Mounts }, ...more };
-    const Status = { State: 'running', RunningAt: new Date(this.now).toISOString() };
+    const Status = { State: 'running' as const, RunningAt: new Date(this.now).toISOString() };
     const task = { ID: `${Name}.1`, ServiceID: Name, ServiceName: Name, Slot: 1, NodeID: 'a', Spec: TaskTemplate };
     this.create(
       { Service: { ID: Name, Spec: { Name, Labels, TaskTemplate, Mode: { Replicated: { Replicas: 1 } } } } },

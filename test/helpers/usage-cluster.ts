@@ -25,7 +25,7 @@ export class UsageCluster extends StackCluster {
     };
     await super.start();
     const { ID, Description, Status } = this.store.get('Node', localNodeID)!;
-    const Node = { ID, Status, Description: { ...Description, Http: { Role: 'proxy' } } };
+    const Node = { ID, Status, Description: { ...Description, Http: { Role: 'proxy' as const } } };
     backend.commit({ Operations: [{ Action: 'observe', Node }] });
     return this;
   }

@@ -1,6 +1,6 @@
 import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import type { ClusterSummary, Problem, ServiceHealth } from '../../model/status/report.js';
-import type { UserChange } from '../../model/types.js';
+import type { CanaryState, NodeAvailability, NodeRole, NodeState, TaskState, UserChange } from '../../model/types.js';
 
 // What the dashboard shows of the cluster, and the stream in which a page gets it: one JSON object a line, first everything, then what changes.
 // Fields that would be empty are left out of rows.
@@ -8,11 +8,11 @@ import type { UserChange } from '../../model/types.js';
 export interface NodeRow {
   id: string;
   name: string;
-  role: 'manager' | 'worker';
+  role: NodeRole;
   /** active | pause | drain */
-  availability: string;
+  availability: NodeAvailability;
   /** unknown | down | ready | disconnected */
-  state: string;
+  state: NodeState;
   /** Why it gets no new tasks, such as `low on disk`. */
   diskTrouble?: string;
   /** Why it is in that state. */
@@ -53,7 +53,7 @@ export interface ServiceRow {
   secrets?: readonly string[];
   configs?: readonly string[];
   /** Present while the update is waiting for canaries. */
-  canaries?: { state: string; tasks: readonly string[] } | undefined;
+  canaries?: { state: CanaryState; tasks: readonly string[] } | undefined;
   updatedAt: string;
   /** The last change by a user; unknown if it was made before 0.3.0. */
   lastChange?: UserChange;
@@ -69,7 +69,7 @@ export interface TaskRow {
   slot?: number;
   /** Id; not set while no node has the task. */
   node?: string;
-  state: string;
+  state: TaskState;
   desired: string;
   /** RFC 3339: when the state last changed. */
   since: string;

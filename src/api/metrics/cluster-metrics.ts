@@ -3,6 +3,7 @@ import type { Judgement } from '../../manager/status/judgement.js';
 import { withReasons } from '../../manager/status/unstored-reasons.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
+import { valuesOf } from '../../model/generated/unions.js';
 import { contains, familyOf, lastAddress, looksLikeIPv6 } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { subnetsOf } from '../../model/network/subnets.js';
@@ -21,12 +22,11 @@ import { waitingReason, waitingReasons } from './waiting-reasons.js';
 /** About a millisecond's work. */
 const tasksPerChunk = 2_000;
 const day_s = 24 * 60 * 60;
-const nodeStates = ['unknown', 'down', 'ready', 'disconnected'];
 
 /** What Docker reports on a node that is no manager, too. */
 export function addEmptyCluster(scrape: Scrape): void {
   scrape.add('swarm_manager_leader', 0);
-  for (const state of nodeStates) scrape.add('swarm_manager_nodes', 0, { state });
+  for (const state of valuesOf.NodeState) scrape.add('swarm_manager_nodes', 0, { state });
   for (const state of taskStates) scrape.add('swarm_manager_tasks_total', 0, { state });
   for (const kind of ['services', 'networks', 'secrets', 'configs'] as const) {
     scrape.add(`swarm_manager_${kind}_total`, 0);
@@ -89,10 +89,10 @@ function addRemaining(scrape: Scrape, owner: 'root' | 'node', remaining_ms: numb
 }
 
 function addNodes(scrape: Scrape, view: View, now_ms: number): void {
-  for (const state of nodeStates) scrape.add('swarm_manager_nodes', 0, { state });
+  for (const state of valuesOf.NodeState) scrape.add('swarm_manager_nodes', 0, { state });
   for (const node of view.list('Node')) {
-    const state = node.Status?.State ?? '';
-    scrape.add('swarm_manager_nodes', 1, { state: nodeStates.includes(state) ? state : 'unknown' });
+    const state = node.Status?.State ?? 'unknown';
+    scrape.add('swarm_manager_nodes', 1, { state: valuesOf.NodeState.includes(state) ? state : 'unknown' });
     const labels = { node_id: node.ID, node: nodeDisplayName(node) };
     const engine_version = node.Description?.Engine?.EngineVersion ?? '';
     scrape.add('shoal_node_info', 1, { ...labels, version: shoalVersionOf(node), engine_version });

@@ -5,6 +5,7 @@ import { currentData } from '../../manager/volumes/replica-data.js';
 import { stayingDataOfNode } from '../../manager/volumes/staying-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
+import { valuesOf } from '../../model/generated/unions.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { flappingOf } from '../../model/node/probation.js';
 import type { Node, OperationInit } from '../../model/types.js';
@@ -36,7 +37,7 @@ export const nodeRoutes: readonly Route[] = [
 async function list(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const filters = parseFilters(context, ['name', 'id', 'label', 'node.label', 'role', 'membership']);
-  filters.checkOneOf('role', ['worker', 'manager']);
+  filters.checkOneOf('role', valuesOf.NodeRole);
   filters.checkOneOf('membership', ['accepted', 'pending']);
   const view = await manager.read();
   const found: Node[] = [];
@@ -70,7 +71,7 @@ function nodeToJSON(manager: ManagerBackend, node: Node, now_ms: number): Record
       ? null
       : {
           Leader: status.leader,
-          Reachability: status.reachable ? 'reachable' : 'unreachable',
+          Reachability: status.reachable ? ('reachable' as const) : ('unreachable' as const),
           Addr: status.address,
         };
   const flapping = flappingOf(node, now_ms);
@@ -86,7 +87,11 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const body = await readRequiredJSON(api, context);
   const given = fromJSON('NodeSpec', body, 'Spec');
-  const spec = { ...given, Role: given.Role.toLowerCase(), Availability: given.Availability.toLowerCase() }; // Docker takes any case
+  const spec = {
+    ...given,
+    Role: given.Role.toLowerCase(),
+    Availability: given.Availability.toLowerCase(),
+  } as typeof given; // Docker takes any case
   const version = versionParameter(context, 'node');
   validateNodeSpec(spec);
   const view = await manager.read();

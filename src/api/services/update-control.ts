@@ -6,7 +6,7 @@ import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
 import { openCanariesOf, untriedCanaries } from '../../model/service/canary-status.js';
-import type { Service } from '../../model/types.js';
+import type { Service, UpdateState } from '../../model/types.js';
 import { type Handler, requireManager, versionParameter } from '../http/request-context.js';
 import { sendEmpty } from '../http/response.js';
 import type { Route } from '../http/router.js';
@@ -63,7 +63,10 @@ export function changeUpdate(next: (service: Service, now: string) => Partial<Se
   };
 }
 
-const pausedStates: Readonly<Record<string, string>> = { updating: 'paused', rollback_started: 'rollback_paused' };
+const pausedStates: Partial<Record<UpdateState | '', UpdateState>> = {
+  updating: 'paused',
+  rollback_started: 'rollback_paused',
+};
 
 function pausedUpdate({ UpdateStatus: status, Spec }: Service): Partial<Service> {
   const State = pausedStates[status?.State ?? ''];
@@ -85,7 +88,7 @@ function pausedUpdate({ UpdateStatus: status, Spec }: Service): Partial<Service>
 
 /** Canaries that had failed are observed anew. */
 function resumedUpdate(service: Service, now: string): Partial<Service> {
-  if (!Object.values(pausedStates).includes(service.UpdateStatus?.State ?? '')) {
+  if (!Object.values(pausedStates).some((state) => state === service.UpdateStatus?.State)) {
     throw new ShoalError('failed-precondition', `the update of service ${service.Spec?.Name} is not paused`);
   }
   const canaries = openCanariesOf(service);

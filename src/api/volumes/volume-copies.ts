@@ -71,7 +71,8 @@ export function moveDetailsOf(view: View, volume: Volume): Partial<VolumeDetails
   );
   const part = inPlace ? { copy: inPlace, of: name } : partOfCopy(view, volume);
   if (part !== undefined) {
-    const State = ['moved', 'replaced'].includes(part.copy.Purpose) ? 'old-copy' : part.copy.Purpose;
+    const { Purpose } = part.copy;
+    const State = Purpose === 'moved' || Purpose === 'replaced' ? 'old-copy' : Purpose;
     return { State, Copy: describeCopy(view, part.copy), CopyOf: part.of ?? '' };
   }
   const changes = [...view.list('VolumeChange')].filter((one) => isUnderWay(one) && volumeNamesOf(one).includes(name));

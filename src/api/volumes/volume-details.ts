@@ -1,5 +1,6 @@
 import { namedVolumesOf } from '../../manager/volumes/task-volumes.js';
 import { complete } from '../../model/encoding/codec.js';
+import { valuesOf } from '../../model/generated/unions.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isFinal } from '../../model/task/task-states.js';
@@ -13,18 +14,7 @@ import type { EngineUsage } from './engine-usage.js';
 import { type MountedNames, mountedNamesOf } from './mounted-names.js';
 import { moveDetailsOf } from './volume-copies.js';
 
-export const volumeStates = [
-  'in-use',
-  'unused',
-  'unknown',
-  'missing',
-  'given-up',
-  'incoming',
-  'old-copy',
-  'standby',
-  'staged',
-  'outdated',
-] as const;
+export const volumeStates = valuesOf.VolumeState;
 
 /** Describes the volumes of a node to a caller. Users that the caller does not see count for the state, and are not named. */
 export class VolumesOfNode {

@@ -1,8 +1,9 @@
+import type { NodeRole } from '../../model/types.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { updateNodes } from './common.js';
 
 /** `shoal node promote` and `shoal node demote`. Nodes that already have the role are reported and skipped. */
-function createRoleCommand(role: 'manager' | 'worker', done: string): CommandSpec {
+function createRoleCommand(role: NodeRole, done: string): CommandSpec {
   return {
     usage: 'NODE [NODE...]',
     flags: [],

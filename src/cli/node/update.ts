@@ -1,3 +1,4 @@
+import { valuesOf } from '../../model/generated/unions.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { listFlag, textFlag } from '../base/command-line/flag.js';
 import { labelCompletions } from '../base/command-line/label-flags.js';
@@ -15,7 +16,7 @@ const labelAddFlag = listFlag('label-add', 'Add or update a node label ("key=val
   values: labelWords.pairs,
 });
 const labelRmFlag = listFlag('label-rm', 'Remove a node label if exists', (key) => key, { values: labelWords.names });
-const roleFlag = textFlag('role', 'Role of the node ("worker", "manager")', { values: ['worker', 'manager'] });
+const roleFlag = textFlag('role', 'Role of the node ("worker", "manager")', { values: valuesOf.NodeRole });
 
 export const nodeUpdate: CommandSpec = {
   usage: '[OPTIONS] NODE',

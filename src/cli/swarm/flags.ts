@@ -1,12 +1,14 @@
 import type { SwarmSpec } from '../../model/api-types.js';
+import { valuesOf } from '../../model/generated/unions.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
+import type { NodeAvailability } from '../../model/types.js';
 import { booleanFlag, type FlagValues, integerFlag, textFlag, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { parseDuration } from '../base/output/units.js';
 import { externalCaFlag, readExternalCAs } from './external-ca.js';
 import { applyClusterLabelFlags, clusterLabelFlags } from './label-sections.js';
 
-export const availabilities = ['active', 'pause', 'drain'];
+export const availabilities = valuesOf.NodeAvailability;
 export const availabilityFlag = textFlag('availability', 'Availability of the node ("active", "pause", "drain")', {
   defaultText: '"active"',
   values: availabilities,
@@ -89,12 +91,12 @@ export async function mergeSpec(
 }
 
 /** Normalizes an availability. Throws for unknown ones. */
-export function checkAvailability(word: string): string {
-  const lower = word.toLowerCase();
-  if (!availabilities.includes(lower)) {
+export function checkAvailability(word: string): NodeAvailability {
+  const availability = availabilities.find((one) => one === word.toLowerCase());
+  if (availability === undefined) {
     throw new Error(`invalid availability ${JSON.stringify(word)}, only active, pause and drain are supported`);
   }
-  return lower;
+  return availability;
 }
 
 /** Appends the default cluster port to an address without one; IPv6 addresses get brackets. */

@@ -1,4 +1,5 @@
 import type { Node, Swarm } from '../../model/api-types.js';
+import type { NodeRole } from '../../model/types.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
@@ -8,8 +9,6 @@ import type { Info } from '../system/info.js';
 
 const quietFlag = booleanFlag('quiet', 'Only display token', { short: 'q' });
 const rotateFlag = booleanFlag('rotate', 'Rotate join token');
-
-type Role = 'worker' | 'manager';
 
 export const swarmJoinToken: CommandSpec = {
   usage: '[OPTIONS] (worker|manager)',
@@ -28,12 +27,12 @@ export const swarmJoinToken: CommandSpec = {
   },
 };
 
-function tokenOf(swarm: Swarm, role: Role): string {
+function tokenOf(swarm: Swarm, role: NodeRole): string {
   return (role === 'worker' ? swarm.JoinTokens?.Worker : swarm.JoinTokens?.Manager) ?? '';
 }
 
 /** Prints the command that adds a node of the role to this cluster. */
-export async function printJoinCommand(context: CommandContext, role: Role): Promise<void> {
+export async function printJoinCommand(context: CommandContext, role: NodeRole): Promise<void> {
   const [swarm, info] = await Promise.all([context.client.get<Swarm>('/swarm'), context.client.get<Info>('/info')]);
   const node = await context.client.get<Node>(objectPath('nodes', info.Swarm?.NodeID ?? 'self'));
   const address = node.ManagerStatus?.Addr;

@@ -1,11 +1,12 @@
 import type { Swarm } from '../../model/api-types.js';
+import type { LocalNodeState } from '../../model/types.js';
 import { humanDuration } from '../base/output/units.js';
 
 /** The `Swarm` of GET /info. */
 export interface SwarmInfo {
   NodeID?: string;
   NodeAddr?: string;
-  LocalNodeState?: string;
+  LocalNodeState?: LocalNodeState;
   ControlAvailable?: boolean;
   Error?: string;
   RemoteManagers?: { NodeID?: string; Addr?: string }[] | null;

@@ -48,7 +48,7 @@ function ageOf({ StateAt }: ApiType<VolumeCopyDetails>, now_ms: number): string 
   return StateAt ? `${humanDuration(Math.max(0, now_ms - Date.parse(StateAt))).toLowerCase()} old` : 'not complete yet';
 }
 
-function describeState({ State = '', DiffersFor = [], Move, Copy }: Volume, now_ms: number): string {
+function describeState({ State = 'unknown', DiffersFor = [], Move, Copy }: Volume, now_ms: number): string {
   if (Move) return `${changes[Move.Kind ?? 'move']} ${Move.ToNode}`;
   if (Copy?.IsDiscarded) return 'Being removed';
   if (Copy?.Purpose === 'standby') return `Standby for ${Copy.SourceNode}, ${ageOf(Copy, now_ms)}`;

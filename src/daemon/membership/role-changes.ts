@@ -1,9 +1,9 @@
 import type { Logger } from 'winston';
 import { ShoalError } from '../../model/errors.js';
 import { newestLevel, oldestLevel } from '../../model/feature-level.js';
+import type { NodeRole } from '../../model/types.js';
 import { shoalVersion } from '../../model/version.js';
 import { callOnce } from '../../security/grpc-calls.js';
-import type { NodeRole } from '../../security/identity.js';
 import { requestRenewal } from '../../security/join/renewal.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { NodeKeyStore } from '../state/node-key-store.js';

@@ -4,8 +4,8 @@ import { basename, join } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { newestLevel, oldestLevel, versionOfLevel } from '../../model/feature-level.js';
 import { isID } from '../../model/ids.js';
+import type { NodeRole } from '../../model/types.js';
 import { shoalVersion } from '../../model/version.js';
-import type { NodeRole } from '../../security/identity.js';
 import { lostFileAdvice, syncDirectory, writeFileAtomically } from '../../security/storage/atomic-file.js';
 
 /** What a node needs to rejoin its cluster: the content of node.json. */

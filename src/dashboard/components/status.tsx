@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live-data.js';
+import type { TaskState } from '../../model/types.js';
 
 /** What a state means for somebody who looks for problems. Each has a shape of its own, for those who do not tell colours apart. */
 export type Tone = 'good' | 'busy' | 'warning' | 'bad' | 'idle';
@@ -40,11 +41,11 @@ const taskTones: Readonly<Record<string, Tone>> = {
   pending: 'warning',
 };
 
-export function taskTone(state: string): Tone {
+export function taskTone(state: TaskState): Tone {
   return taskTones[state] ?? 'busy';
 }
 
-export function TaskStatus({ state, title }: { state: string; title?: string }) {
+export function TaskStatus({ state, title }: { state: TaskState; title?: string }) {
   return (
     <Status tone={taskTone(state)} {...(title && { title })}>
       {state}

@@ -3,7 +3,7 @@ import type { ServiceLoad } from '../../manager/usage/service-load.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
-import type { Reason, ScaleStatus, Service, Task } from '../../model/types.js';
+import type { Reason, ScaleState, ScaleStatus, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { type Assessment, assessLoad } from './assess-load.js';
 import { scaleLabels } from './labels.js';
@@ -89,7 +89,7 @@ function stateOf(
   assessment: Assessment,
   replicas: number,
 ): Omit<ScaleStatus, 'Changes'> {
-  const state = (State: string, Message: string, ...Reasons: Reason[]) => ({ State, Message, Reasons });
+  const state = (State: ScaleState, Message: string, ...Reasons: Reason[]) => ({ State, Message, Reasons });
   if (assessment.replicas > max)
     return state(
       'at-maximum',

@@ -7,6 +7,7 @@ import { detach, quiet } from '../../cli/service/flags/scalar-flags.js';
 import { waitForService } from '../../cli/service/output/progress.js';
 import { getService } from '../../cli/service/requests.js';
 import type { Preview } from '../../model/api-types.js';
+import { isOneOf } from '../../model/collections.js';
 
 const forceFlag = booleanFlag('force', 'Promote the canaries even if they have failed or are not running yet');
 
@@ -20,7 +21,7 @@ export const servicePromote: CommandSpec = {
       CanaryStatus: canaries,
       UpdateStatus: update,
     } = await getService(context, reference);
-    const hasFailed = canaries?.State === 'failed' && ['updating', 'paused'].includes(update?.State ?? 'updating');
+    const hasFailed = canaries?.State === 'failed' && isOneOf(update?.State ?? 'updating', ['updating', 'paused']);
     if ((hasFailed || canaries?.State === 'starting') && !values.get(forceFlag)) {
       const reason = hasFailed ? `have failed (${canaries?.Message})` : 'are not running yet';
       throw new CliError(`the canaries of ${reference} ${reason}; to update all tasks anyway, add --force`);

@@ -13,15 +13,15 @@ import {
   supportedLevelOf,
   versionOfLevel,
 } from '../../model/feature-level.js';
+import { valuesOf } from '../../model/generated/unions.js';
 import { nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
-import type { OperationInit } from '../../model/types.js';
+import type { OperationInit, UpgradeState } from '../../model/types.js';
 import { checkNoControlCharacters, checkOneOf, fail } from '../../model/validate/check.js';
 import type { View } from '../../store/view.js';
 import {
   isRunAlive,
   type KnownNode,
   runLife_ms,
-  runStates,
   type UpgradeOverview,
   upgradeID,
   versionsOfNodes,
@@ -84,13 +84,13 @@ async function recordRun(api: Api, context: RequestContext): Promise<void> {
   const told = {
     RunID: checkedWord('the id of the run', context.params.id!),
     ToVersion: checkedWord('ToVersion', body.string('ToVersion')),
-    State: body.string('State'),
+    State: body.string('State') as UpgradeState,
     NodeID: body.string('NodeID') && checkedWord('NodeID', body.string('NodeID')),
     Cause: body.string('Cause').slice(-cause_max),
     NodesDone: body.integer('NodesDone', 0, count_max),
     Nodes: body.integer('Nodes', 0, count_max),
   };
-  checkOneOf('State', told.State, runStates);
+  checkOneOf('State', told.State, valuesOf.UpgradeState);
   await retryOnConflict(async () => {
     const view = await manager.read();
     if (!isEnabled('cluster-upgrades', view.cluster())) {

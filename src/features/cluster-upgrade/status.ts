@@ -1,5 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
+import type { UpgradeState } from '../../model/types.js';
 import type {} from './problem-codes.js';
 import { isRunAlive, upgradeID } from './run/stored-run.js';
 
@@ -14,7 +15,11 @@ export const clusterUpgradeStatus: FeatureStatus = {
       interrupted: 'The upgrade command was interrupted.',
       unconfirmed: 'That node is the last manager: once it is upgraded, managers cannot be downgraded.',
     };
-    const first = { failed: 'Fix the cause', unconfirmed: 'Check that the cluster is healthy' }[run.State];
+    const firstSteps: Partial<Record<UpgradeState, string>> = {
+      failed: 'Fix the cause',
+      unconfirmed: 'Check that the cluster is healthy',
+    };
+    const first = firstSteps[run.State];
     return [
       newProblem('upgrade-stopped', '', {
         Severity: 'warning',

@@ -2,6 +2,7 @@ import { findClusterProblems, type ManagerFacts } from '../../manager/status/clu
 import type { Clock } from '../../model/async/clock.js';
 import { waitAtMost } from '../../model/async/pause.js';
 import { withTimeLimit } from '../../model/async/time-limit.js';
+import { isOneOf } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
@@ -106,7 +107,7 @@ async function noteClosedPorts(
   clock: Clock,
 ): Promise<void> {
   const isReadable = results.diagnosis.Checks.some(
-    ({ Name, State }) => Name === 'firewall' && ['ok', 'failed'].includes(State),
+    ({ Name, State }) => Name === 'firewall' && isOneOf(State, ['ok', 'failed']),
   );
   if (!client || !isReadable || clusterAddress === '') return;
   const ports = [`${clusterAddress.split(':').at(-1)}/tcp`, `${dataPathPort}/udp`];

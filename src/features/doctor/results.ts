@@ -1,4 +1,4 @@
-import type { Diagnosis, DoctorFinding } from '../../model/types.js';
+import type { Diagnosis, DoctorCheckState, DoctorFinding } from '../../model/types.js';
 
 export const machineChecks = [
   'daemon',
@@ -13,7 +13,6 @@ export const pathChecks = ['cluster-port', 'tunnel', 'encrypted-tunnel', 'mtu'] 
 export const clusterChecks = ['cluster', ...pathChecks, 'clock'] as const;
 export type DoctorCheckName = (typeof machineChecks)[number] | (typeof clusterChecks)[number];
 
-export type DoctorCheckState = 'ok' | 'failed' | 'unknown' | 'skipped';
 export type NewFinding = Pick<DoctorFinding, 'Code' | 'Message' | 'Cause' | 'Fix'> & Partial<DoctorFinding>;
 
 /** Collects a diagnosis. */

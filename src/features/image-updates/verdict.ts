@@ -1,5 +1,5 @@
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
-import type { OperationInit, Service } from '../../model/types.js';
+import type { ImageUpdateState, OperationInit, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { backupsBeforeChange } from '../volume-data/backups/before-change.js';
 import { whyBusy } from './busy.js';
@@ -8,32 +8,7 @@ import { followedImageOf, nextTryOf, rollbackAgainst } from './followed-image.js
 import { type FollowPolicy, followPolicyOf, imageLabels, retryDelay_ms } from './labels.js';
 import { windowOpensAt } from './window.js';
 
-export type ImageVerdictCode =
-  /** Only nodes have its image. */
-  | 'no-registry'
-  /** The registry has not answered since the service got its image. */
-  | 'unchecked'
-  | 'check-failed'
-  | 'up-to-date'
-  /** Later versions exist only with other numbers in the tag's suffix. */
-  | 'other-suffix'
-  /** All that is newer has been rolled back. */
-  | 'rolled-back'
-  /** It was rolled back because a node could not get the image, and is tried again. */
-  | 'pull-failed'
-  | 'too-young'
-  /** It would be updated, but its labels ask only for a report. */
-  | 'reported'
-  /** An update, a rollback, a run or a change of its volumes has to end first. */
-  | 'busy'
-  | 'outside-window'
-  /** A backup is to begin, or has not ended. */
-  | 'backing-up'
-  | 'backup-failed'
-  /** The window has closed before a backup was good. */
-  | 'backup-late'
-  /** The update begins now. */
-  | 'due';
+export type ImageVerdictCode = Exclude<ImageUpdateState, 'off'>;
 
 /** What happens next to a service that follows its image, and why. Times are in milliseconds since 1970. */
 export interface ImageVerdict {

@@ -2,11 +2,11 @@ import { pause, waitAtMost } from '../../model/async/pause.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Explanation } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Task, TaskStatus, ToNode } from '../../model/types.js';
+import type { LeaseAction, Task, TaskStatus, ToNode } from '../../model/types.js';
 import type { Container, MountConfig } from '../../worker/engine/container.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import { TaskLease, unguarded } from './task-lease.js';
-import { type LeaseAction, leaseIDOf } from './terms.js';
+import { leaseIDOf } from './terms.js';
 import { ProcessWatchdog } from './watchdog/process-watchdog.js';
 import type { Watchdog } from './watchdog/watchdog.js';
 

@@ -10,8 +10,6 @@ import type { Task } from '../../model/types.js';
 //
 // None of this depends on what is planned for tasks, or on the time of day.
 
-export type LeaseAction = 'acquire' | 'renew' | 'extend' | 'release';
-
 export const leaseIDOf = ({ ServiceName, Slot }: Task): string => `${ServiceName}.${Slot}`;
 
 /** What a node takes before its daemon restarts. */

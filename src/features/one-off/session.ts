@@ -5,7 +5,7 @@ import { nodeNameByID } from '../../model/node/node-names.js';
 import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, stateOrder } from '../../model/task/task-states.js';
-import type { Task } from '../../model/types.js';
+import type { Task, TaskState } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { isMissingProgram, quotingHint } from '../task-access/exec/start-failure.js';
 import type { ProcessClient } from '../task-access/process/process-client.js';
@@ -60,7 +60,7 @@ const hasEnded = ({ Status }: Task) => isFinal(Status?.State ?? '');
 /** Returns a function that waits for a state of the task. It tells the client what the task waits for, and throws if that will not pass by itself. */
 function progressWatcher(run: StoredRun, client: Client, signal: AbortSignal) {
   let shown = '';
-  return (state: string) =>
+  return (state: TaskState) =>
     run.waitFor((task) => {
       const { view } = run.manager;
       const { State, Err } = task.Status!;

@@ -8,6 +8,7 @@ import { isOlder } from '../../manager/reconcile/slots/task-state.js';
 import { parseTime } from '../../manager/reconcile/time.js';
 import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
 import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../manager/volumes/task-volumes.js';
+import { isOneOf } from '../../model/collections.js';
 import { explained } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../model/service/placement-labels.js';
@@ -114,7 +115,7 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
   const startsFirst = Spec.UpdateConfig?.Order === 'start-first' && template.LeaseMilliseconds === undefined;
   if (replicas === 1 && !startsFirst) return false;
   if (template.RestartPolicy?.Condition === 'none') return false;
-  if (['updating', 'paused', 'rollback_started', 'rollback_paused'].includes(UpdateStatus?.State ?? '')) return false;
+  if (isOneOf(UpdateStatus?.State, ['updating', 'paused', 'rollback_started', 'rollback_paused'])) return false;
   if (Spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return false;
   if (networkAttachmentsOf(Spec).some(({ Target }) => Target === 'host')) return false;
   if (namespaceService(Spec.Labels) !== undefined) return false;

@@ -7,7 +7,7 @@ import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cronjob.js';
 import { type ServiceSchedule, scheduleOf } from '../../model/service/schedule.js';
-import type { OperationInit, Reason, Service } from '../../model/types.js';
+import type { OperationInit, Reason, ScheduledRunState, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { createLeaderLookups, type LeaderLookups } from '../image-updates/lookups/leader-lookups.js';
 import { withImageOfRun } from './run-image.js';
@@ -118,7 +118,7 @@ function planService(
   const plannedAt = schedule.times.latest(decided, now);
   if (plannedAt === undefined) return schedule.times.next(Math.max(decided, now));
   const tasks = [...view.tasksOfService(service.ID)];
-  const leaveOut = (State: string, Message: string, why: Reason) =>
+  const leaveOut = (State: ScheduledRunState, Message: string, why: Reason) =>
     withoutRun(service, tasks, now, plannedAt, { State, Message, Reasons: [why] });
   if (now - plannedAt > schedule.deadline_ms)
     return leaveOut('missed', 'the cluster could not start it within its deadline', reason('run-late', {}));

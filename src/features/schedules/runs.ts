@@ -45,7 +45,7 @@ export function withNextRun(view: View, service: Service, now: number, run: NewR
   const Iteration = isJobMode ? (service.JobStatus?.JobIteration?.Index ?? 0) + 1 : 0;
   const job = service.Spec?.Mode?.ReplicatedJob;
   const Completions = job ? totalCompletions(job) : 0;
-  const started = { StartedAt: rfc3339(now), State: 'running', Iteration, Completions };
+  const started = { StartedAt: rfc3339(now), State: 'running' as const, Iteration, Completions };
   const status = withRun(service, tasks, now, run.plannedAt, started);
   if (isJobMode) {
     const JobStatus = { JobIteration: { Index: Iteration }, LastExecution: rfc3339(now) };
@@ -83,7 +83,9 @@ export function withFailingRunsEnded(service: Service, tasks: readonly Task[], n
     failureAwaitingNodes(service, run, tasks) ?? (keepsAttempts ? undefined : failureAwaitingRestart(run, tasks));
   const Runs = status.Runs.map((run) => {
     const why = run.State === 'running' ? failureOf(run) : undefined;
-    return why ? { ...run, State: 'failed', EndedAt: rfc3339(now), Message: why.text, Reasons: why.reasons } : run;
+    return why
+      ? { ...run, State: 'failed' as const, EndedAt: rfc3339(now), Message: why.text, Reasons: why.reasons }
+      : run;
   });
   return { ...service, ScheduleStatus: { ...status, Runs } };
 }
@@ -113,7 +115,7 @@ function withRun(
   const Runs = before.Runs.map((earlier) => {
     const seen = observedRun(service, earlier, all);
     const isReplaced = seen.State === 'running' && run.State === 'running' && scheduleOf(service)?.overlap !== 'allow';
-    return isReplaced ? { ...seen, State: 'replaced', EndedAt: rfc3339(now) } : seen;
+    return isReplaced ? { ...seen, State: 'replaced' as const, EndedAt: rfc3339(now) } : seen;
   });
   const oldest = Runs.findIndex(({ State }) => State !== 'running');
   if (Runs.length >= runs_max && oldest >= 0) Runs.splice(oldest, 1);

@@ -1,4 +1,5 @@
 import { similarServicesHint } from '../../api/services/similar-services.js';
+import { isOneOf } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { abbreviatedList, nodeNameByID } from '../../model/node/node-names.js';
 import { isNetworkAttachment } from '../../model/task/network-attachment.js';
@@ -50,7 +51,7 @@ export function slotReference(view: View, task: Task): string {
 
 /** A task is `starting` until it is healthy, and a shell is how to find out why it is not. */
 export const hasStartedContainer = ({ Status }: Task) =>
-  ['starting', 'running'].includes(Status?.State ?? '') && Boolean(Status?.ContainerStatus?.ContainerID);
+  isOneOf(Status?.State, ['starting', 'running']) && Boolean(Status?.ContainerStatus?.ContainerID);
 
 export const isOnLiveNode = (view: View, { NodeID }: Task) =>
   (view.get('Node', NodeID)?.Status?.State ?? 'down') !== 'down';

@@ -1,4 +1,4 @@
-import type { VolumeChange } from '../../model/types.js';
+import type { ChangeKind, ChangePhase, VolumeChange } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
 
 // For the API, the commands and the dashboard alike.
@@ -19,7 +19,8 @@ export function lossText(move: { LossMilliseconds?: number | undefined; IsLossOp
   return `at most ${formatSpan(move.LossMilliseconds ?? 0)} of writes are lost${later}`;
 }
 
-export const hasEnded = ({ Phase }: { Phase?: string | undefined }): boolean => Phase === 'done' || Phase === 'failed';
+export const hasEnded = ({ Phase }: { Phase?: ChangePhase | undefined }): boolean =>
+  Phase === 'done' || Phase === 'failed';
 
 const kindWords = {
   move: { noun: 'move', command: 'move', doing: 'moves to', done: 'moved' },
@@ -27,9 +28,7 @@ const kindWords = {
   restore: { noun: 'restore', command: 'restore', doing: 'is restored on', done: 'restored' },
 } as const;
 
-export type ChangeKind = keyof typeof kindWords;
-
-export const wordsOf = ({ Kind }: { Kind?: string | undefined }) => kindWords[Kind as ChangeKind] ?? kindWords.move;
+export const wordsOf = ({ Kind = 'move' }: { Kind?: ChangeKind | undefined }) => kindWords[Kind] ?? kindWords.move;
 
 /** Once a promotion or a restore installs, it is carried through. Only one that is held up on another node than the volumes' can still be given up. */
 export function isBeyondCancelling({ Kind, Phase, Awaits, FromNodeID, ToNodeID }: VolumeChange): boolean {

@@ -1,5 +1,6 @@
 import { timestamp } from '../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
+import { valuesOf } from '../../model/generated/unions.js';
 import { newID } from '../../model/ids.js';
 import { hostPart, unmappedIPv4 } from '../../model/network/ip.js';
 import type { Runtime } from '../../model/runtime.js';
@@ -11,13 +12,14 @@ import type {
   JoinRequest,
   Node,
   NodeInit,
+  NodeRole,
 } from '../../model/types.js';
 import { type VerifiedRequest, verifyRequest } from '../../security/certificates/authority.js';
 import { parseCertificates } from '../../security/certificates/chain.js';
 import type { ClientIdentity } from '../../security/certificates/external-ca.js';
 import { describePeriod, type ValidityPeriod } from '../../security/certificates/validity.js';
 import { unaryHandler } from '../../security/grpc-calls.js';
-import type { Identity, IdentityOf, NodeRole } from '../../security/identity.js';
+import type { Identity, IdentityOf } from '../../security/identity.js';
 import { verifyDeparture } from '../../security/join/former-node.js';
 import { isSameToken } from '../../security/join/tokens.js';
 import { checkJoiningAddress } from '../membership/joining-address.js';
@@ -40,7 +42,7 @@ export interface CertificateAuthorityOptions extends Runtime {
 const expiryOfCertificate = (issued: Pick<IssuedCertificateInit, 'CertificatePEM'>) =>
   new Date(parseCertificates(issued.CertificatePEM ?? '')[0]!.validTo).toISOString();
 
-const availabilities = ['active', 'pause', 'drain'];
+const availabilities = valuesOf.NodeAvailability;
 
 /** The role that a join token grants. Throws Docker's error if the token is not valid for this cluster. */
 function roleOfToken(token: string, cluster: Cluster): NodeRole {

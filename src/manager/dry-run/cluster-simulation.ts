@@ -3,7 +3,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { featureLevelOf } from '../../model/feature-level.js';
 import type { Random } from '../../model/random.js';
 import { isFinal, stateOrder } from '../../model/task/task-states.js';
-import type { OperationInit, Service, Task, UpdateConfig } from '../../model/types.js';
+import type { OperationInit, Service, Task, TaskState, UpdateConfig } from '../../model/types.js';
 import { RejectionError } from '../../store/rejection.js';
 import { Store } from '../../store/store.js';
 import { encodeTransaction } from '../../store/transaction-codec.js';
@@ -137,7 +137,7 @@ export class ClusterSimulation {
     return operations.length > 0;
   }
 
-  #nextState(task: Task): string | undefined {
+  #nextState(task: Task): TaskState | undefined {
     const state = task.Status?.State ?? '';
     const worker = this.store.get('Node', task.NodeID)?.Status?.State;
     if (isFinal(state) || worker !== 'ready') return undefined;

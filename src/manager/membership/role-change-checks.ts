@@ -1,7 +1,7 @@
 import { ShoalError } from '../../model/errors.js';
 import { featureLevelOf, shoalVersionOf, supportedLevelOf, versionOfLevel } from '../../model/feature-level.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import type { Node } from '../../model/types.js';
+import type { Node, NodeRole } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
 /** Managers as Raft sees them, by node id. */
@@ -12,7 +12,7 @@ export type RaftManagers = ReadonlyMap<string, { leader: boolean; reachable: boo
  * a demotion that would leave too few reachable managers to agree is refused. Nor does a node become one whose version cannot read the state: it
  * would try in vain.
  */
-export function checkRoleChange(view: View, managers: RaftManagers, node: Node, role: string): void {
+export function checkRoleChange(view: View, managers: RaftManagers, node: Node, role: NodeRole): void {
   if (node.Spec?.Role === 'worker' && role === 'manager') checkSupportsState(view, node);
   const isDemotion = node.Spec?.Role === 'manager' && role === 'worker';
   if (!isDemotion) return;

@@ -3,7 +3,7 @@ import { timestamp } from '../../model/async/clock.js';
 import { defaultsFields } from '../../model/defaults/versions.js';
 import { newestLevel } from '../../model/feature-level.js';
 import { requestedTunnelSubnet, tunnelSubnetCandidates } from '../../model/network/tunnel-subnet.js';
-import type { OperationInit, RootCA, SwarmSpec, TransactionInit } from '../../model/types.js';
+import type { NodeAvailability, OperationInit, RootCA, SwarmSpec, TransactionInit } from '../../model/types.js';
 import { tlsInfoOf } from '../../security/certificates/tls-info.js';
 import { newJoinToken } from '../../security/join/tokens.js';
 import { newUnlockKey } from '../../security/storage/unlock-key.js';
@@ -16,7 +16,7 @@ export interface BootstrapOptions {
   certificateExpiry: string;
   /** host:port of the first manager. */
   address: string;
-  availability: string;
+  availability: NodeAvailability;
   /** With its defaults filled in. */
   spec: SwarmSpec;
   dataPathPort: number;
@@ -68,7 +68,7 @@ export interface FirstManager {
   /** host:port */
   address: string;
   /** '': active */
-  availability?: string;
+  availability?: NodeAvailability;
   certificateExpiry: string;
 }
 

@@ -6,6 +6,7 @@ import type {
   IssuedCertificate,
   ManagerPeersClient,
   Node,
+  NodeRole,
   StateCopyClient,
   TransactionInit,
 } from '../../model/types.js';
@@ -336,7 +337,7 @@ export class ManagerRuntime {
     await this.raft.readBarrier();
   }
 
-  checkRoleChange(node: Node, role: string): void {
+  checkRoleChange(node: Node, role: NodeRole): void {
     checkRoleChange(this.#store, this.managers(), node, role);
   }
 

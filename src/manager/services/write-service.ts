@@ -105,7 +105,7 @@ function withSwappedSpecs(current: Service, now: number): Service {
     );
   }
   const UpdateStatus = {
-    State: 'rollback_started',
+    State: 'rollback_started' as const,
     Message: 'manually requested rollback',
     StartedAt: new Date(now).toISOString(),
   };

@@ -1,4 +1,4 @@
-import { getOrAdd, groupBy } from '../../model/collections.js';
+import { getOrAdd, groupBy, isOneOf } from '../../model/collections.js';
 import { acceptLabelOf } from '../../model/node/accepted-limitations.js';
 import { limitationRow } from '../../model/node/limitations.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
@@ -38,7 +38,7 @@ function unacceptedLimitations({ Description, Spec, Status }: Node): NodeLimitat
 
 function servicesOn(view: View, node: Node): Service[] {
   const current = [...view.tasksOfNode(node.ID)].filter(({ DesiredState }) =>
-    ['ready', 'running'].includes(DesiredState),
+    isOneOf(DesiredState, ['ready', 'running']),
   );
   return [...new Set(current.map(({ ServiceID }) => ServiceID))].flatMap((id) => view.get('Service', id) ?? []);
 }

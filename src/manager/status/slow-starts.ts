@@ -1,3 +1,4 @@
+import { isOneOf } from '../../model/collections.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import type { Task } from '../../model/types.js';
@@ -55,7 +56,7 @@ export function overdueProblem(
 /** The same for a new task whose predecessor keeps the service up. */
 export function stalledUpdateProblem(slots: ServiceSlots, { Name, Update }: ServiceHealth): Problem | undefined {
   if (!isUpdating(slots.service.UpdateStatus)) return undefined;
-  const isStarting = (task: Task) => isTaskWanted(task) && ['preparing', 'starting'].includes(task.Status?.State ?? '');
+  const isStarting = (task: Task) => isTaskWanted(task) && isOneOf(task.Status?.State, ['preparing', 'starting']);
   const task = slots.tasks.find((one) => isStarting(one) && !slots.isWithin(stateTimeOf(one), start_ms_max));
   if (task === undefined) return undefined;
   return serviceProblem('update-stalled', slots.service, {

@@ -1,11 +1,11 @@
-import type { Task, VolumeChange } from '../../model/types.js';
+import type { ChangePhase, Task, VolumeChange } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 
 // What the planning of tasks asks about moves, promotions and restores of volumes, which src/features/volume-data/ carries out.
 
-const holdingPhases: readonly string[] = ['preparing', 'stopping', 'finishing', 'installing'];
+const holdingPhases: readonly ChangePhase[] = ['preparing', 'stopping', 'finishing', 'installing'];
 
 export function isUnderWay({ Phase }: VolumeChange): boolean {
   return Phase !== 'done' && Phase !== 'failed';

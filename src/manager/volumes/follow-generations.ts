@@ -118,7 +118,13 @@ function setSupersededAside(view: View, NodeID: string, newID: () => string): Op
     const heir = [...view.volumesNamed(nameOfVolume(volumes[0]!))].find(
       (one) => one.Generation === generation && one.NodeID !== NodeID,
     );
-    const copy = { ID: newID(), Purpose: 'outdated', NodeID, IsInPlace: true, Stack: volumes[0]!.Owner?.Stack };
+    const copy = {
+      ID: newID(),
+      Purpose: 'outdated' as const,
+      NodeID,
+      IsInPlace: true,
+      Stack: volumes[0]!.Owner?.Stack,
+    };
     const Volumes = volumes.map(({ Description }) => ({ ...Description, Mountpoint: '' }));
     const Histories = Object.fromEntries(
       volumes.map((one) => [nameOfVolume(one), one.HistoryStartedAt || one.CreatedAt]),
@@ -153,7 +159,9 @@ function recordCopies(view: View, NodeID: string, { Volumes: all, IsIncomplete }
     const [stack, ...otherStacks] = new Set(originals.flat().map(({ Owner }) => Owner?.Stack));
     const Stack = otherStacks.length === 0 ? stack : '';
     // What a change has left behind is older than what it has brought.
-    const kind = /-(old|former|left)$/.test(ID) ? { Purpose: 'replaced' } : { Purpose: 'outdated', MayBeNewer: true };
+    const kind = /-(old|former|left)$/.test(ID)
+      ? { Purpose: 'replaced' as const }
+      : { Purpose: 'outdated' as const, MayBeNewer: true };
     operations.push({ Action: 'create', VolumeCopy: { ID, NodeID, Stack, Volumes, ...kind } });
   }
   return operations;

@@ -9,7 +9,7 @@ import type { View } from '../../store/view.js';
 export function removedNodes(volumes: Iterable<Volume>): Node[] {
   const names = new Map<string, string>();
   for (const { NodeID, RemovedNodeName } of volumes) if (RemovedNodeName) names.set(NodeID, RemovedNodeName);
-  const Status = { State: 'down', Reasons: [reason('node-removed', {})] };
+  const Status = { State: 'down' as const, Reasons: [reason('node-removed', {})] };
   return [...names].map(([ID, Hostname]) => complete('Node', { ID, Description: { Hostname }, Status }));
 }
 

@@ -82,8 +82,21 @@ export function decode<N extends MessageName>(name: N, bytes: Uint8Array): Messa
   return decodeMessage(messageType(name), bytes) as MessageTypes[N];
 }
 
+/** A partial message in which the compiler checks only the fields with a union type (proto/states.proto). */
+export type Draft<T> = T extends string
+  ? string extends T
+    ? unknown
+    : T
+  : T extends number | boolean | Uint8Array
+    ? unknown
+    : T extends (infer Item)[]
+      ? readonly Draft<Item>[]
+      : string extends keyof T
+        ? unknown
+        : { [Key in keyof T]?: Draft<NonNullable<T[Key]>> | null | undefined };
+
 /** A deep copy of a partial message with every default filled in. Properties that are not fields are dropped. */
-export function complete<N extends MessageName>(name: N, value: object): MessageTypes[N] {
+export function complete<N extends MessageName>(name: N, value: object & Draft<MessageTypes[N]>): MessageTypes[N] {
   const type = messageType(name);
   const whole = type.toObject(type.fromObject(value), toPlain) as MessageTypes[N];
   copyExactValuesDeep(value, whole);

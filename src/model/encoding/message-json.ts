@@ -2,7 +2,7 @@ import type protobuf from 'protobufjs';
 import { ShoalError } from '../errors.js';
 import { reason } from '../reasons/reasons.js';
 import { compareCodeUnits } from '../text.js';
-import { complete, type MessageName, type MessageTypes, messageType } from './codec.js';
+import { complete, type Draft, type MessageName, type MessageTypes, messageType } from './codec.js';
 import { exactFieldValue, setInteger } from './int64.js';
 
 type Kind = 'string' | 'bool' | 'integer' | 'number' | 'bytes' | 'message';
@@ -74,7 +74,7 @@ function kindOf(type: string): Kind {
  * field by its path below `where` and says what is allowed.
  */
 export function fromJSON<N extends MessageName>(name: N, body: unknown, where = ''): MessageTypes[N] {
-  return complete(name, readMessage(shapeOf(messageType(name)), body, where));
+  return complete(name, readMessage(shapeOf(messageType(name)), body, where) as object & Draft<MessageTypes[N]>);
 }
 
 function readMessage(shape: Shape, value: unknown, where: string): Record<string, unknown> {

@@ -1,3 +1,4 @@
+import type { TaskState } from '../types.js';
 import type { Problem } from './report.js';
 
 /** What a node knows by itself (`GET /shoal/status/node`). */
@@ -14,7 +15,7 @@ export interface LocalTask {
   ID: string;
   Name: string;
   /** A task state, `restarting`, or `unknown` while the engine is down. */
-  State: string;
+  State: TaskState | '' | 'restarting' | 'unknown';
   /** How often this node has restarted the task without a manager. */
   Restarts: number;
   Details: string;

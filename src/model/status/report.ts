@@ -1,6 +1,6 @@
 // What the daemon says of the cluster (`GET /shoal/status`), and the dashboard, the metrics and `shoal status` show. src/manager/status/ decides it.
 
-import type { Excerpt } from '../types.js';
+import type { Excerpt, TaskState } from '../types.js';
 import type { ProblemCode } from './problem-codes.js';
 
 /** Something that a person should look at. Texts that do not apply are empty. */
@@ -59,7 +59,7 @@ export interface UpdateReport {
   /** Details that `State` and `Culprit` do not give. */
   Message: string;
   /** The task whose failure stopped it, or made it roll back. */
-  Culprit?: { TaskID: string; State: string; Message: string; Excerpts?: Problem['Excerpts'] } | undefined;
+  Culprit?: { TaskID: string; State: TaskState | ''; Message: string; Excerpts?: Problem['Excerpts'] } | undefined;
   /** Present until the update has finished. */
   Progress?: { Ready: number; Desired: number; Message: string } | undefined;
 }

@@ -6,6 +6,7 @@ import { isJob, serviceMode } from '../service/service-mode.js';
 import { byAge, newestTasks, nodesLeftOfRun, slotKeyOf } from '../task/slot-tasks.js';
 import { isFinal, isStopRequested, stateOrder } from '../task/task-states.js';
 import type * as model from '../types.js';
+import type { TaskState, UpdateState } from '../types.js';
 import { shortTime } from '../wording.js';
 import type { Problem } from './report.js';
 
@@ -30,13 +31,13 @@ export interface Rollout {
   /** For a replicated job: tasks in progress, and their limit. */
   Active?: { Count: number; Limit: number };
   /** The present task of each slot or node, unless there are many. */
-  Tasks: readonly { Slot: string; State: string; Err: string; IsEnding: boolean }[];
+  Tasks: readonly { Slot: string; State: TaskState | ''; Err: string; IsEnding: boolean }[];
   /** Whether it has tasks of the present spec, or needs none. */
   IsPlanned: boolean;
   IsReached: boolean;
   /** How long the service must stay converged to count as stable. */
   MonitorMilliseconds: number;
-  Update?: { State?: string | undefined; Message?: string | undefined } | undefined;
+  Update?: { State?: UpdateState | undefined; Message?: string | undefined } | undefined;
   /** What a task is waiting for: any `node`, its own node in a global job (`own-node`), or something in progress (`other`). */
   Waiting?: { For: 'node' | 'own-node' | 'other'; Message: string } | undefined;
   /** The last failure of each slot that has had one. The cluster may no longer have the task. */
@@ -117,7 +118,7 @@ export function mayComplete({ Spec }: Service): boolean {
 
 export const hasTaskFailed = ({ Status }: Task): boolean => Status?.State === 'failed' || Status?.State === 'rejected';
 const isComplete = ({ Status }: Task) => Status?.State === 'complete';
-const isServing = ({ DesiredState = '', Status }: Task) =>
+const isServing = ({ DesiredState, Status }: Task) =>
   !isFinal(DesiredState) && Status?.State === 'running' && !hasReason(Status, 'restarting');
 const bySlot = (a: Task, b: Task) => (a.Slot ?? 0) - (b.Slot ?? 0) || ((a.NodeID ?? '') < (b.NodeID ?? '') ? -1 : 1);
 
@@ -131,8 +132,8 @@ function hasRunToItsEnd(service: Service, newest: readonly Task[], isReachable: 
 /** The tasks of a global service without those of nodes that were told to stop theirs and get no other, as after a drain. */
 function withoutVacatedNodes(tasks: readonly Task[]): Task[] {
   const newest = newestTasks(tasks, true);
-  const isUnplaced = newest.some(({ NodeID, DesiredState = '' }) => !NodeID && !isStopRequested(DesiredState)); // it may be the successor
-  const wasStopped = ({ DesiredState = '', Status }: Task) =>
+  const isUnplaced = newest.some(({ NodeID, DesiredState }) => !NodeID && !isStopRequested(DesiredState)); // it may be the successor
+  const wasStopped = ({ DesiredState, Status }: Task) =>
     isStopRequested(DesiredState) && Status?.State === 'shutdown' && !Status.Err;
   const vacated = new Set(isUnplaced ? [] : newest.filter(wasStopped).map(({ NodeID }) => NodeID));
   return tasks.filter(({ NodeID }) => !vacated.has(NodeID));

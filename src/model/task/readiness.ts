@@ -1,3 +1,4 @@
+import { isOneOf } from '../collections.js';
 import { type Explanation, explained, reason } from '../reasons/reasons.js';
 import {
   containerPortOf,
@@ -102,7 +103,7 @@ export const lacksNeededPort = (task: Task) =>
 
 /** Clients take a service for converged once its tasks run. So for their progress, a task that its update waits for is still starting. */
 export function asShownInProgress(task: Task, service: Service | undefined): Task {
-  const isAwaited = awaitsPorts(task) && ['updating', 'rollback_started'].includes(service?.UpdateStatus?.State ?? '');
+  const isAwaited = awaitsPorts(task) && isOneOf(service?.UpdateStatus?.State, ['updating', 'rollback_started']);
   const why = isAwaited ? explainNotListening(task) : undefined;
   return why ? { ...task, Status: { ...task.Status!, State: 'starting', Err: why.text, Reasons: why.reasons } } : task;
 }

@@ -1,3 +1,4 @@
+import { isOneOf } from '../collections.js';
 import { restartDelay_ms_default } from '../service/policy-defaults.js';
 import type { RestartCount, Task, TaskSpec } from '../types.js';
 
@@ -34,7 +35,7 @@ export function allowsRestart({ condition, maxAttempts }: RestartPolicy, task: T
 
 /** Whether the task ended by itself: false of one that was stopped, interrupted (by its engine's restart, say) or lost with its node. */
 export function hasExited(task: Task): boolean {
-  return ['complete', 'failed', 'rejected'].includes(task.Status?.State ?? '');
+  return isOneOf(task.Status?.State, ['complete', 'failed', 'rejected']);
 }
 
 export function isInWindow({ window_ms }: RestartPolicy, at: string, time: number): boolean {

@@ -1,3 +1,4 @@
+import type { TaskState } from '../types.js';
 import { isStopRequested } from './task-states.js';
 
 /** What the managers' tasks and those of the API's answers have in common. */
@@ -5,8 +6,8 @@ interface SlotTask {
   Slot?: number | undefined;
   NodeID?: string | undefined;
   CreatedAt?: string | undefined;
-  DesiredState?: string | undefined;
-  Status?: { State?: string | undefined } | null | undefined;
+  DesiredState?: TaskState | undefined;
+  Status?: { State?: TaskState | undefined } | null | undefined;
 }
 
 export const byAge = (a: SlotTask, b: SlotTask): number => ((a.CreatedAt ?? '') < (b.CreatedAt ?? '') ? -1 : 1);
@@ -18,7 +19,7 @@ export function slotKeyOf({ Slot = 0, NodeID = '' }: SlotTask, isGlobal: boolean
 
 /** Of each slot the task that is wanted, or else the newest. */
 export function newestTasks<T extends SlotTask>(tasks: readonly T[], isGlobal: boolean): T[] {
-  const isWanted = ({ DesiredState = '' }: T) => Number(!isStopRequested(DesiredState));
+  const isWanted = ({ DesiredState }: T) => Number(!isStopRequested(DesiredState));
   const inOrder = tasks.toSorted((a, b) => isWanted(a) - isWanted(b) || byAge(a, b));
   return [...new Map(inOrder.map((task) => [slotKeyOf(task, isGlobal), task])).values()];
 }
@@ -35,7 +36,7 @@ export function completedSlots(tasks: readonly SlotTask[], isGlobal: boolean): S
 export function nodesLeftOfRun(tasksOfRun: readonly SlotTask[]): string[] {
   const done = completedSlots(tasksOfRun, true);
   const left = newestTasks(tasksOfRun, true).filter(({ NodeID = '' }) => !done.has(NodeID));
-  const awaitsNode = ({ DesiredState = '', Status }: SlotTask) =>
+  const awaitsNode = ({ DesiredState, Status }: SlotTask) =>
     isStopRequested(DesiredState) && Status?.State !== 'failed' && Status?.State !== 'rejected';
   return left.every(awaitsNode) ? left.map(({ NodeID = '' }) => NodeID) : [];
 }

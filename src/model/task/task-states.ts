@@ -1,45 +1,28 @@
-import type { Task } from '../types.js';
+import { valuesOf } from '../generated/unions.js';
+import type { Task, TaskState } from '../types.js';
 
-/**
- * Task states in Docker's order (swarmkit api/types.proto TaskState). A task's observed state only moves forward.
- * `ready`: prepared, and waiting to be started. Everything after `running` is final.
- */
-export const taskStates = [
-  'new',
-  'pending',
-  'assigned',
-  'accepted',
-  'preparing',
-  'ready',
-  'starting',
-  'running',
-  'complete',
-  'shutdown',
-  'failed',
-  'rejected',
-  'remove',
-  'orphaned',
-] as const;
+/** Task states in Docker's order. A task's observed state only moves forward. Everything after `running` is final. */
+export const taskStates = valuesOf.TaskState;
 
 const ranks = new Map<string, number>(taskStates.map((state, rank) => [state, rank]));
 
 /** The position of a state in Docker's order; -1 for an unknown one. */
-export function stateOrder(state: string): number {
+export function stateOrder(state: TaskState | ''): number {
   return ranks.get(state) ?? -1;
 }
 
 const running = stateOrder('running');
 
-export function isFinal(state: string): boolean {
+export function isFinal(state: TaskState | '' = ''): boolean {
   return stateOrder(state) > running;
 }
 
 /** Whether a task with this desired state is to stop. Not with a job's `complete`, which means: run until it ends by itself. */
-export function isStopRequested(desiredState: string): boolean {
+export function isStopRequested(desiredState: TaskState | '' = ''): boolean {
   return stateOrder(desiredState) > stateOrder('complete');
 }
 
-export function isLaterState(next: string, state: string): boolean {
+export function isLaterState(next: TaskState | '', state: TaskState | ''): boolean {
   return stateOrder(next) > stateOrder(state);
 }
 

@@ -1,3 +1,4 @@
+import { valuesOf } from '../generated/unions.js';
 import type { NodeSpec } from '../types.js';
 import { checkNoControlCharacters, checkOneOf, fail, quotedValue } from './check.js';
 import { validateLabels } from './labels.js';
@@ -9,11 +10,11 @@ export function validateNodeSpec(spec: NodeSpec, where = 'Spec'): void {
   if (spec.Name.length > 255) fail(`${where}.Name`, 'must be 255 characters or fewer');
   checkObjectLabels(where, spec.Labels);
   validateLabels(where, 'node', spec.Labels);
-  if (spec.Role === '') fail(`${where}.Role`, 'invalid Role: "", expected one of worker, manager');
-  checkOneOf(`${where}.Role`, spec.Role, ['worker', 'manager'], `invalid Role: ${quotedValue(spec.Role)}`);
-  if (spec.Availability === '') {
+  if (!spec.Role) fail(`${where}.Role`, 'invalid Role: "", expected one of worker, manager');
+  checkOneOf(`${where}.Role`, spec.Role, valuesOf.NodeRole, `invalid Role: ${quotedValue(spec.Role)}`);
+  if (!spec.Availability) {
     fail(`${where}.Availability`, 'invalid Availability: "", expected one of active, pause, drain');
   }
   const words = `invalid Availability: ${quotedValue(spec.Availability)}`;
-  checkOneOf(`${where}.Availability`, spec.Availability, ['active', 'pause', 'drain'], words);
+  checkOneOf(`${where}.Availability`, spec.Availability, valuesOf.NodeAvailability, words);
 }

@@ -1,4 +1,4 @@
-import type { NodeRole } from '../identity.js';
+import type { NodeRole } from '../../model/types.js';
 
 /** Role of a caller. `anonymous`: without a client certificate; it can only present a join token. */
 export type CallerRole = NodeRole | 'anonymous';

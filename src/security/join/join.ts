@@ -1,6 +1,6 @@
 import { createSecureContext } from 'node:tls';
 import { ShoalError } from '../../model/errors.js';
-import type { JoinRequestInit } from '../../model/types.js';
+import type { JoinRequestInit, NodeAvailability } from '../../model/types.js';
 import { createSigningRequest } from '../certificates/authority.js';
 import { ReloadingCredentials } from '../credential-reload.js';
 import { Credentials, type NodeKeyPair } from '../credentials.js';
@@ -38,7 +38,7 @@ function verifyManager(certificate: { subject: unknown }): Error | undefined {
 export async function joinCluster(
   address: string,
   token: string,
-  availability: string,
+  availability: NodeAvailability,
   more: Pick<JoinRequestInit, 'Address' | 'FormerNode'> = {},
 ): Promise<{ keyPair: NodeKeyPair; identity: Identity; publicHost: string }> {
   const expected = parseJoinToken(token).rootDigest;

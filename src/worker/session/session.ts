@@ -14,6 +14,7 @@ import type {
   HelloInit,
   Managers,
   NodeReportInit,
+  NodeRole,
   Routes,
   Task,
   TaskStatus,
@@ -33,7 +34,7 @@ export interface SessionHandlers {
   onManagers(managers: Managers): void;
   onTrust(roots: TrustRoots): void;
   /** The node's desired role. */
-  onRole(role: string): void;
+  onRole(role: NodeRole): void;
   /** The cluster refuses the node. `isRemoval`: it was removed from the cluster. */
   onRefused(reason: string, about: { isRemoval: boolean }): void;
   onState(state: SessionState): void;

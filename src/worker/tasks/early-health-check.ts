@@ -1,5 +1,6 @@
 import { pause } from '../../model/async/pause.js';
 import { messageOf } from '../../model/errors.js';
+import type { TaskState } from '../../model/types.js';
 import type { HealthCheck } from '../engine/container.js';
 import type { TaskContext } from './task-context.js';
 import type { KnownContainer } from './task-step.js';
@@ -24,7 +25,7 @@ export class EarlyHealthCheck {
   ) {}
 
   /** Sees the container before each step of a task in this state. Returns it as healthy once a check has passed. */
-  revise(known: KnownContainer, state: string): KnownContainer {
+  revise(known: KnownContainer, state: TaskState): KnownContainer {
     if (known === 'unknown') return known;
     this.isNeeded = state === 'starting' && known?.health === 'starting';
     if (!this.isNeeded || !known?.healthCheck) return known;

@@ -1,7 +1,7 @@
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { stateOrder } from '../../model/task/task-states.js';
-import type { Task } from '../../model/types.js';
+import type { Task, TaskState } from '../../model/types.js';
 import type { Container, ContainerEnd, ContainerEvent } from '../engine/container.js';
 import type { TaskContext } from './task-context.js';
 import { endByContainer, type TaskEnd } from './task-end.js';
@@ -55,7 +55,7 @@ export class OutsideChanges {
   }
 
   /** Whether the step could run a one-off command again, or in another container than the one that its client is attached to. */
-  wouldRepeat(step: TaskStep, state: string): boolean {
+  wouldRepeat(step: TaskStep, state: TaskState): boolean {
     if (!this.task.OneOff) return false;
     return step === 'start' ? this.mayHaveRun : step === 'create' && stateOrder(state) >= stateOrder('ready');
   }

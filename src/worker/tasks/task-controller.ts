@@ -1,12 +1,13 @@
 import { Backoff } from '../../model/async/backoff.js';
 import { timestamp } from '../../model/async/clock.js';
+import { isOneOf } from '../../model/collections.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import { discoveryTimeByLabels_ms } from '../../model/service/proxy-discovery.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
-import type { Task, TaskStatus } from '../../model/types.js';
+import type { Task, TaskState, TaskStatus } from '../../model/types.js';
 import { localAddressOf } from '../container/ports.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
 import { HttpCheck } from '../readiness/http-check.js';
@@ -463,7 +464,7 @@ export class TaskController {
     if (!this.ended && !this.paused && this.chooseStep() === 'report-running') this.reportState('running');
   }
 
-  private reportState(state: string, why?: Explanation): void {
+  private reportState(state: TaskState, why?: Explanation): void {
     this.report(this.statusAt(state, why));
   }
 
@@ -480,7 +481,7 @@ export class TaskController {
   /** What a task that is being prepared or started waits for: shown where its error would be. */
   private reportProgress(why: Explanation): void {
     const { lasting } = this.stepFailures;
-    if (['preparing', 'starting'].includes(this.status.State))
+    if (isOneOf(this.status.State, ['preparing', 'starting']))
       this.reporter.reportError(lasting?.text.endsWith(why.text) ? lasting : why);
   }
 
@@ -501,7 +502,7 @@ export class TaskController {
     if (!this.ended && !isFinal(this.status.State)) this.report(status);
   }
 
-  private statusAt(state: string, why?: Explanation): TaskStatus {
+  private statusAt(state: TaskState, why?: Explanation): TaskStatus {
     const container = this.known === 'unknown' ? undefined : this.known;
     const { warnings, toleratedFailure, forwarded } = this.taskContainer;
     const { task, lacking } = this.taskContainer.portsAt(container);

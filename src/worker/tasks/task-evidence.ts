@@ -7,7 +7,7 @@ import { messageOf } from '../../model/errors.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { lastLinesOf } from '../../model/task/task-output.js';
 import { splitPair } from '../../model/text.js';
-import type { Task, TaskOutput, TaskStatus } from '../../model/types.js';
+import type { Task, TaskOutput, TaskState, TaskStatus } from '../../model/types.js';
 import type { ContainerEvidence } from '../engine/container-evidence.js';
 import { findCause } from './failure-causes.js';
 import type { StatusReporter } from './status-reporter.js';
@@ -37,7 +37,7 @@ export class TaskEvidence {
   }
 
   /** Whether an end in this state needs an explanation. That includes a program that exits with 0 although it should keep running. */
-  isUnexpected(state: string): boolean {
+  isUnexpected(state: TaskState): boolean {
     if (state !== 'complete') return state !== 'shutdown';
     return !this.task.JobIteration && (this.task.Spec?.RestartPolicy?.Condition || 'any') === 'any';
   }

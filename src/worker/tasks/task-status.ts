@@ -1,6 +1,6 @@
 import { complete } from '../../model/encoding/codec.js';
 import { type Explanation, reason } from '../../model/reasons/reasons.js';
-import type { Reason, Task, TaskStatus } from '../../model/types.js';
+import type { Reason, Task, TaskState, TaskStatus } from '../../model/types.js';
 import { foundImageLabel } from '../container/labels.js';
 import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
 import type { Container } from '../engine/container.js';
@@ -26,7 +26,7 @@ export function buildTaskStatus(
   task: Task,
   before: TaskStatus,
   now: {
-    state: string;
+    state: TaskState;
     why: Explanation | undefined;
     warnings: readonly string[];
     toleratedFailure?: string | undefined;

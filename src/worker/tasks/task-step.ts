@@ -1,5 +1,5 @@
 import { isFinal, stateOrder } from '../../model/task/task-states.js';
-import type { Task } from '../../model/types.js';
+import type { Task, TaskState } from '../../model/types.js';
 import type { Container } from '../engine/container.js';
 
 /** The goal of a task. `unassigned`: the task is no longer assigned. A goal only ever moves forward. */
@@ -45,7 +45,7 @@ export type TaskStep =
  * The next step of a task, from its reported `state`, its `goal`, its container (`known`) and the reason why it cannot continue (`failure`,
  * or ''). Pure, and independent of history: a new agent continues where another one stopped.
  */
-export function nextTaskStep(state: string, goal: TaskGoal, known: KnownContainer, failure: string): TaskStep {
+export function nextTaskStep(state: TaskState, goal: TaskGoal, known: KnownContainer, failure: string): TaskStep {
   if (known === 'unknown') return 'inspect';
   const ending = isFinal(state) || failure !== '' || !shouldRun(goal);
   if (ending) return endingStep(state, goal, known, failure);
@@ -74,7 +74,7 @@ function runningStep(state: 'starting' | 'running', container: Container | undef
   return state === 'starting' && healthy ? 'report-running' : 'wait';
 }
 
-function endingStep(state: string, goal: TaskGoal, container: Container | undefined, failure: string): TaskStep {
+function endingStep(state: TaskState, goal: TaskGoal, container: Container | undefined, failure: string): TaskStep {
   if (container?.phase === 'running') return 'stop';
   if (!isFinal(state)) return failure !== '' ? 'report-failed' : 'report-shutdown';
   if (goal !== 'removed' && goal !== 'unassigned') return 'wait';

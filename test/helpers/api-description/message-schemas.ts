@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
+import { valuesOf } from '../../../src/model/generated/unions.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { base64, type Fields, flag, list, object, reference, type Schema, text } from './schema.js';
 
@@ -17,7 +18,11 @@ export function loadCommentedMessages(): protobuf.Root {
   return root;
 }
 
-export const commentOf = (field: protobuf.Field | undefined) => field?.comment?.replace(/\s+/g, ' ');
+/** The field's values, if proto/states.proto lists them, and its comment. */
+export function commentOf(field: protobuf.Field | undefined): string | undefined {
+  const values = valuesOf[field?.options?.['(values)'] as keyof typeof valuesOf]?.join(' | ');
+  return [values, field?.comment?.replace(/\s+/g, ' ')].filter(Boolean).join('; ') || undefined;
+}
 
 const scalars: Fields = {
   string: text(),

@@ -14,7 +14,7 @@ import { reason } from '../../../src/model/reasons/reasons.js';
 import { allowPrivilegedLabel } from '../../../src/model/service/container-options/node-requirements.js';
 import { isScheduledJob } from '../../../src/model/service/schedule-labels.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
-import type { OperationInit, Service, Task } from '../../../src/model/types.js';
+import type { OperationInit, Service, Task, TaskState } from '../../../src/model/types.js';
 import { requestedDriverOf } from '../../../src/model/volume/storage.js';
 import { ApiFixture, type FakeEngine } from '../api-fixture.js';
 import { ManualClock } from '../manual-clock.js';
@@ -22,7 +22,7 @@ import { localNodeID } from '../memory-backend.js';
 
 /** The image whose tasks fail. */
 export const brokenImage = 'broken:1';
-const states = ['assigned', 'preparing', 'ready', 'starting', 'running', 'complete'];
+const states: TaskState[] = ['assigned', 'preparing', 'ready', 'starting', 'running', 'complete'];
 const workerStep_ms = 100;
 const rounds_max = 5_000;
 
@@ -192,7 +192,7 @@ export class StackCluster {
     this.clock.skip(workerStep_ms);
     const Time = new Date(this.clock.now()).toISOString();
     const Operations = [...this.store.list('Task')].flatMap((task): OperationInit[] => {
-      const State = this.#nextState(task, endsRuns) ?? '';
+      const State = this.#nextState(task, endsRuns);
       const Reasons = State === 'rejected' ? [reason('image-unavailable', { image: '' })] : [];
       const Status = { State, Reasons, Timestamp: Time, Image: this.imageOf(task) };
       return State ? [{ Action: 'observe', Task: { ID: task.ID, Status } }] : [];
@@ -224,7 +224,7 @@ export class StackCluster {
     }
   }
 
-  #nextState({ NodeID, Status, DesiredState, Spec, ServiceID }: Task, endsRuns: boolean): string | undefined {
+  #nextState({ NodeID, Status, DesiredState, Spec, ServiceID }: Task, endsRuns: boolean): TaskState | undefined {
     const state = Status?.State ?? '';
     if (NodeID === '' || isFinal(state)) return undefined;
     if (stateOrder(DesiredState) >= stateOrder('shutdown')) return 'shutdown';

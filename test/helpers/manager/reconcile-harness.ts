@@ -16,6 +16,7 @@ import type {
   ServiceSpecInit,
   SwarmSpecInit,
   Task,
+  TaskState,
   TaskStatusInit,
   TransactionInit,
 } from '../../../src/model/types.js';
@@ -147,7 +148,7 @@ export class ReconcileHarness {
   rollBack(name: string): void {
     const service = this.service(name);
     const UpdateStatus = {
-      State: 'rollback_started',
+      State: 'rollback_started' as const,
       Message: 'manually requested rollback',
       StartedAt: new Date(this.now).toISOString(),
     };
@@ -191,7 +192,7 @@ export class ReconcileHarness {
     for (let round = 0; this.plan(); round++) if (round > 50) throw new Error('planning does not come to an end');
   }
 
-  report(task: Task, state: string, more: TaskStatusInit = {}): void {
+  report(task: Task, state: TaskState, more: TaskStatusInit = {}): void {
     const Status = { State: state, Timestamp: new Date(this.now).toISOString(), ...more };
     this.commit([{ Action: 'observe', Task: { ID: task.ID, Status } }]);
   }
@@ -210,7 +211,7 @@ export class ReconcileHarness {
     return moved;
   }
 
-  #nextState(task: Task): string | undefined {
+  #nextState(task: Task): TaskState | undefined {
     const state = task.Status?.State ?? '';
     if (isFinal(state) || isSpared(task)) return undefined;
     if (task.DesiredState === 'shutdown' || task.DesiredState === 'remove') return 'shutdown';
@@ -218,7 +219,7 @@ export class ReconcileHarness {
     const fate = this.taskOutcome(task);
     if (fate === 'rejected') return 'rejected';
     if (task.DesiredState === 'ready') return state === 'ready' ? undefined : 'ready';
-    return state === 'running' ? undefined : fate;
+    return fate;
   }
 
   /** Plans and works, moving the clock where only time helps, until nothing is left to do. */

@@ -5,7 +5,7 @@ import { complete } from '../../../src/model/encoding/codec.js';
 import { newID } from '../../../src/model/ids.js';
 import { nextJobStatus } from '../../../src/model/service/job-iterations.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
-import type { ScheduledRun, ServiceSpecInit, Task } from '../../../src/model/types.js';
+import type { ScheduledRun, ServiceSpecInit, Task, TaskState } from '../../../src/model/types.js';
 import { ReconcileHarness } from './reconcile-harness.js';
 
 /** With the controller that starts runs, and services as the API stores them. */
@@ -52,7 +52,7 @@ export class ScheduledHarness extends ReconcileHarness {
     return this.runs(name).map(({ PlannedAt, State }) => `${PlannedAt.slice(11, 16) || 'by hand'} ${State}`);
   }
 
-  finish(task: Task, state = 'complete'): void {
+  finish(task: Task, state: TaskState = 'complete'): void {
     this.report(task, state);
   }
 }

@@ -5,7 +5,14 @@ import { applyVolumeReport } from '../../../src/manager/volumes/reported-volumes
 import { namedVolumesOf } from '../../../src/manager/volumes/task-volumes.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { newID } from '../../../src/model/ids.js';
-import type { MountInit, ServiceSpecInit, Task, TaskStatusInit, VolumeDescription } from '../../../src/model/types.js';
+import type {
+  MountInit,
+  ServiceSpecInit,
+  Task,
+  TaskState,
+  TaskStatusInit,
+  VolumeDescription,
+} from '../../../src/model/types.js';
 import { requestedDriverOf } from '../../../src/model/volume/storage.js';
 import { ReconcileHarness } from './reconcile-harness.js';
 
@@ -65,7 +72,7 @@ export class VolumeHarness extends ReconcileHarness {
     super.removeNode(id);
   }
 
-  override report(task: Task, state: string, more: TaskStatusInit = {}): void {
+  override report(task: Task, state: TaskState, more: TaskStatusInit = {}): void {
     if (state !== 'shutdown' && state !== 'rejected') {
       for (const { mount } of namedVolumesOf(this.store, task)) {
         const Labels = mount.VolumeOptions?.Labels ?? {};

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { NodeKeyStore } from '../../../src/daemon/state/node-key-store.js';
+import type { NodeRole } from '../../../src/model/types.js';
 import {
   type Authority,
   createSigningRequest,
@@ -7,7 +8,6 @@ import {
   verifyRequest,
 } from '../../../src/security/certificates/authority.js';
 import { Credentials, type NodeKeyPair } from '../../../src/security/credentials.js';
-import type { NodeRole } from '../../../src/security/identity.js';
 
 export const clusterID = 'cluster00000000000000000a';
 export const nodeID = (number: number) => `node${String(number).padStart(21, '0')}`;

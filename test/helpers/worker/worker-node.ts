@@ -11,6 +11,7 @@ import type {
   SecretInit,
   Task,
   TaskInit,
+  TaskState,
   TaskStatus,
 } from '../../../src/model/types.js';
 import type { Engine } from '../../../src/worker/engine/engine.js';
@@ -106,7 +107,7 @@ export class WorkerNode {
     return task.ID;
   }
 
-  setDesiredState(id: string, desired: string): void {
+  setDesiredState(id: string, desired: TaskState): void {
     const task = this.tasks.get(id);
     if (task !== undefined) this.assign({ ...task, DesiredState: desired });
   }
@@ -122,7 +123,7 @@ export class WorkerNode {
     return status;
   }
 
-  state(id: string): string {
+  state(id: string): TaskState | '' {
     return this.status(id).State;
   }
 

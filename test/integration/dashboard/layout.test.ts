@@ -119,8 +119,11 @@ describe('the dashboard with long names', () => {
         State: 'failed',
         Timestamp: new Date(Date.now() - at * 1000).toISOString(),
         Err: `${cause} #${at}.`,
+      } as const;
+      return {
+        Action: 'create',
+        Task: { ID: `failed${at}`, ServiceID, Slot: 1, DesiredState: 'shutdown' as const, Status },
       };
-      return { Action: 'create', Task: { ID: `failed${at}`, ServiceID, Slot: 1, DesiredState: 'shutdown', Status } };
     });
     backend.commit({ Operations });
     await visit('events?search=denied', '#0.');

@@ -27,7 +27,7 @@ describe('the dashboard in a browser', () => {
     const row = page.getByRole('row', { name: /node-2/ });
     await row.getByText('ready').waitFor();
     const node = fixture.backend.view.get('Node', 'node200000000000000000000')!;
-    for (const State of ['down', 'ready']) {
+    for (const State of ['down', 'ready'] as const) {
       fixture.backend.commit({
         Operations: [{ Action: 'observe', Node: { ID: node.ID, Status: { ...node.Status, State } } }],
       });
@@ -69,8 +69,8 @@ describe('the dashboard in a browser', () => {
     const service = fixture.backend.view.byName('Service', 'shop_report')!;
     const [earlier, later] = ['2026-01-01T03:00:00.000Z', '2026-01-02T03:00:00.000Z'];
     const Runs = [
-      { PlannedAt: earlier, State: 'missed', Message: 'the cluster could not start it' },
-      { PlannedAt: later, StartedAt: later, State: 'running', Iteration: 1, Completions: 1 },
+      { PlannedAt: earlier, State: 'missed' as const, Message: 'the cluster could not start it' },
+      { PlannedAt: later, StartedAt: later, State: 'running' as const, Iteration: 1, Completions: 1 },
     ];
     const ScheduleStatus = { ...service.ScheduleStatus, Iteration: 1, Runs };
     fixture.backend.commit({ Operations: [{ Action: 'update', Service: { ...service, ScheduleStatus } }] });
@@ -78,7 +78,13 @@ describe('the dashboard in a browser', () => {
     const schedule = page.getByRole('region', { name: /^(Schedule|Runs)$/ });
     for (const text of ['0 3 * * *', 'Next run', 'could not start it', 'running'])
       await schedule.getByText(text).waitFor();
-    const run = { ID: 'run', ServiceID: service.ID, Slot: 1, JobIteration: { Index: 1 }, DesiredState: 'complete' };
+    const run = {
+      ID: 'run',
+      ServiceID: service.ID,
+      Slot: 1,
+      JobIteration: { Index: 1 },
+      DesiredState: 'complete' as const,
+    };
     fixture.backend.addTask({ ...run, Status: { State: 'complete', Timestamp: later } });
     await schedule.getByText('complete').waitFor();
   });
@@ -113,8 +119,14 @@ describe('the dashboard in a browser', () => {
   it('shows text from users as text', async () => {
     const { ID } = fixture.backend.view.byName('Service', 'whoami')!;
     const Err = '<img src="x" onerror="alert(1)">';
-    const Status = { State: 'failed', Timestamp: new Date().toISOString(), Err };
-    const task = { ID: 'task0000000000000000000000', ServiceID: ID, Slot: 1, DesiredState: 'shutdown', Status };
+    const Status = { State: 'failed' as const, Timestamp: new Date().toISOString(), Err };
+    const task = {
+      ID: 'task0000000000000000000000',
+      ServiceID: ID,
+      Slot: 1,
+      DesiredState: 'shutdown' as const,
+      Status,
+    };
     fixture.backend.addTask(task);
     await page.goto(`${url}#/events`);
     await page
@@ -138,7 +150,7 @@ describe('the dashboard in a browser', () => {
     const focused = page.locator(':focus');
     while ((await focused.textContent()) !== 'node-3') await page.keyboard.press('Tab');
     const node = [...fixture.backend.view.list('Node')].find(({ Description }) => Description?.Hostname === 'node-3')!;
-    const Status = { ...node.Status, State: 'down' };
+    const Status = { ...node.Status, State: 'down' as const };
     fixture.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: node.ID, Status } }] });
     await page.getByRole('row', { name: /node-3 down/ }).waitFor();
     await page.keyboard.press('Enter');
@@ -150,7 +162,7 @@ describe('the dashboard in a browser', () => {
   it('draws only what is visible of a long table', async () => {
     const { ID: ServiceID } = fixture.backend.view.byName('Service', 'whoami')!;
     const NodeID = 'node200000000000000000000';
-    const Status = { State: 'running', Timestamp: new Date().toISOString() };
+    const Status = { State: 'running' as const, Timestamp: new Date().toISOString() };
     const tasks = Array.from({ length: 3_000 }, (_, at) => ({
       Action: 'create',
       Task: {
@@ -158,7 +170,7 @@ describe('the dashboard in a browser', () => {
         ServiceID,
         Slot: 1_000 + at,
         NodeID,
-        DesiredState: 'running',
+        DesiredState: 'running' as const,
         Status,
       },
     }));
@@ -197,7 +209,7 @@ describe('the dashboard in a browser', () => {
     }
     const first = tabs[1]!;
     const node = fixture.backend.view.get('Node', 'node200000000000000000000')!;
-    const Status = { ...node.Status, State: 'disconnected' };
+    const Status = { ...node.Status, State: 'disconnected' as const };
     fixture.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: node.ID, Status } }] });
     await tabs
       .at(-1)!

@@ -66,7 +66,7 @@ class MovesScenario extends ScriptedScenario {
     );
     await this.pass(15_000);
     const UpdateStatus = {
-      State: 'paused',
+      State: 'paused' as const,
       StartedAt: '',
       CompletedAt: '',
       Message: '',

@@ -2,7 +2,7 @@ import { retryOnConflict, updateIfUnchanged } from '../../../src/manager/replica
 import { complete } from '../../../src/model/encoding/codec.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
-import type { OperationInit, ServiceSpec } from '../../../src/model/types.js';
+import type { NodeAvailability, OperationInit, ServiceSpec } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
 import { processClock, type World } from '../world.js';
 import { Cluster } from './cluster.js';
@@ -97,7 +97,7 @@ export abstract class ScriptedScenario {
     );
   }
 
-  protected setAvailability(hosts: readonly Host[], Availability: string): Promise<void> {
+  protected setAvailability(hosts: readonly Host[], Availability: NodeAvailability): Promise<void> {
     return this.propose(() =>
       hosts.map(({ nodeID }) => {
         const node = this.cluster.leader!.view!.get('Node', nodeID)!;

@@ -6,7 +6,7 @@ import type { CanaryPolicy } from '../../../src/model/service/canary-policy.js';
 
 describe('canaries that fail requests while no other task has had any', () => {
   it('are judged only once another task has had the time to be counted', () => {
-    const CanaryStatus = { State: 'observing', ObservedSince: new Date(0).toISOString() };
+    const CanaryStatus = { State: 'observing' as const, ObservedSince: new Date(0).toISOString() };
     const status = complete('Service', { CanaryStatus }).CanaryStatus!;
     const policy = { duration_ms: 60_000, tolerance: 0.01, minRequests: 0 } as CanaryPolicy;
     const observation = new CanaryObservation(status);

@@ -6,7 +6,7 @@ import { defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { valueProblem } from '../../../src/model/labels/label-row.js';
 import { holdLabels } from '../../../src/model/service/connection-hold.js';
-import type { Route, ServiceSpecInit, TaskSpecInit } from '../../../src/model/types.js';
+import type { Route, ServiceSpecInit, TaskSpecInit, TaskState } from '../../../src/model/types.js';
 import { DataPlaneSync } from '../../../src/network/data-plane-sync.js';
 import { directTaskAddress, type NetworkTopology } from '../../../src/network/routes/network-table.js';
 import { ReconcileHarness } from '../../helpers/manager/reconcile-harness.js';
@@ -102,7 +102,7 @@ describe('the clients of a service with one replica', () => {
     assert.equal(await fates(), 'refused served');
   }
 
-  function end(state = 'failed'): void {
+  function end(state: TaskState = 'failed'): void {
     world.report(world.desiredUp()[0]!, state);
     world.planAll();
   }
@@ -168,7 +168,7 @@ describe('the clients of a service with one replica', () => {
     });
   }
 
-  for (const state of ['failed', 'complete']) {
+  for (const state of ['failed', 'complete'] as const) {
     it(`are refused when the third task in five minutes has ended as ${state}, and wait again later`, async () => {
       await serve();
       const restart = () => {

@@ -3,7 +3,7 @@ import winston from 'winston';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../src/model/errors.js';
 import { NodeLimitations } from '../../../src/model/node/node-limitations.js';
-import type { Route, Routes } from '../../../src/model/types.js';
+import type { HttpRole, Route, Routes } from '../../../src/model/types.js';
 import type { DataPlane } from '../../../src/network/data-plane.js';
 import { DataPlaneSync } from '../../../src/network/data-plane-sync.js';
 import type { NetworkTopology } from '../../../src/network/routes/network-table.js';
@@ -257,7 +257,7 @@ describe('synchronisation of the data plane', () => {
 
 describe('synchronisation of the entrance for HTTP routes', () => {
   const backend = (...tasks: string[]) => ({ ...to(0, ...tasks), ID: 'http/web/80' });
-  const update = (Revision: number, Role: string, ...tasks: string[]) =>
+  const update = (Revision: number, Role: HttpRole, ...tasks: string[]) =>
     complete('Routes', { Revision, Http: { Settings: { Role } }, HttpBackends: { Routes: [backend(...tasks)] } });
   let plane: SlowPlane;
   let proxy: SlowPlane;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../src/model/feature-level.js';
-import type { NodeInit, PlacementInit, TaskInit, TaskSpecInit } from '../../../src/model/types.js';
+import type { NodeAvailability, NodeInit, PlacementInit, TaskInit, TaskSpecInit } from '../../../src/model/types.js';
 import { computePlacement } from '../../../src/scheduler/compute-placement.js';
 import { NodePool } from '../../../src/scheduler/nodes.js';
 import type { PlacementGroup, PlacementRequest } from '../../../src/scheduler/placement.js';
@@ -364,7 +364,7 @@ describe('placement of tasks', () => {
   });
 
   it('counts tasks on full nodes for their branch', () => {
-    const at = (id: string, zone: string, Availability = 'active') =>
+    const at = (id: string, zone: string, Availability: NodeAvailability = 'active') =>
       node(id, { Spec: { Labels: { zone }, Availability } });
     const fleet = new NodePool([at('a1', 'a', 'pause'), at('a2', 'a'), at('b1', 'b')]);
     const Preferences = [{ Spread: { SpreadDescriptor: 'node.labels.zone' } }];

@@ -3,7 +3,15 @@ import fc from 'fast-check';
 import { encode } from '../../../src/model/encoding/codec.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
 import { taskStates } from '../../../src/model/task/task-states.js';
-import type { OperationInit, ServiceInit, Task, TaskInit, TransactionInit } from '../../../src/model/types.js';
+import type {
+  NodeState,
+  OperationInit,
+  ServiceInit,
+  Task,
+  TaskInit,
+  TaskState,
+  TransactionInit,
+} from '../../../src/model/types.js';
 import { objectKinds } from '../../../src/store/kinds.js';
 import { Store } from '../../../src/store/store.js';
 import type { Commit, View } from '../../../src/store/view.js';
@@ -133,7 +141,7 @@ describe('the store', () => {
   it('merges task reports forward only, without touching the version', () => {
     const { store } = new LocalProposer();
     refusal(store, [{ Action: 'create', Task: task('t') }]);
-    const report = (State: string, Message = '') =>
+    const report = (State: TaskState, Message = '') =>
       refusal(store, [{ Action: 'observe', Task: { ID: 't', Status: { State, Message } } }]);
     report('running', 'started');
     report('preparing', 'late');
@@ -159,7 +167,7 @@ describe('the store', () => {
   it('drops reports of a former session about a node', () => {
     const { store } = new LocalProposer();
     refusal(store, [{ Action: 'create', Node: { ID: 'n', Status: { State: 'unknown' } } }]);
-    const say = (State: string, SessionEpoch: number) =>
+    const say = (State: NodeState, SessionEpoch: number) =>
       refusal(store, [{ Action: 'observe', Node: { ID: 'n', Status: { State, SessionEpoch } } }]);
     say('ready', 0);
     const first = store.get('Node', 'n')?.Status?.SessionEpoch as number;

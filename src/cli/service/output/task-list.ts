@@ -77,7 +77,7 @@ function hostPorts(ports: readonly PortConfig[]): string {
 
 /** Sorts by name, then tasks that are to run before the others, then newest first. */
 function compareTasks(a: Task, b: Task, nameOf: (task: Task) => string): number {
-  const rank = ({ DesiredState = '' }: Task) => Number(isStopRequested(DesiredState));
+  const rank = ({ DesiredState }: Task) => Number(isStopRequested(DesiredState));
   return (
     compareNames(nameOf(a), nameOf(b)) ||
     rank(a) - rank(b) ||

@@ -1,4 +1,5 @@
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
+import { isOneOf } from '../../../model/collections.js';
 import { isAutoscaled } from '../../../model/service/autoscaling.js';
 import { useCluster } from '../../data/live-connection.js';
 import { setQuery, useRoute } from '../../data/route.js';
@@ -35,17 +36,17 @@ const actions: readonly Action[] = [
   {
     name: 'promote',
     label: 'Promote canaries',
-    isOffered: ({ canaries }) => ['observing', 'passed'].includes(canaries?.state ?? ''),
+    isOffered: ({ canaries }) => isOneOf(canaries?.state, ['observing', 'passed']),
   },
   {
     name: 'pause',
     label: 'Pause update',
-    isOffered: (service) => ['updating', 'rollback_started'].includes(stateOf(service)),
+    isOffered: (service) => isOneOf(stateOf(service), ['updating', 'rollback_started']),
   },
   {
     name: 'resume',
     label: 'Continue update',
-    isOffered: (service) => ['paused', 'rollback_paused'].includes(stateOf(service)),
+    isOffered: (service) => isOneOf(stateOf(service), ['paused', 'rollback_paused']),
   },
   {
     name: 'scale',

@@ -1,4 +1,5 @@
 import type { ServiceRow } from '../../../api/dashboard/live-data.js';
+import { isOneOf } from '../../../model/collections.js';
 import { pageAddress } from '../../data/route.js';
 import { TaskOutput } from '../logs/task-output.js';
 
@@ -6,7 +7,7 @@ import { TaskOutput } from '../logs/task-output.js';
 export function Shortages({ service }: { service: ServiceRow }) {
   const { Ready, Desired, Shortages: shortages } = service.health;
   // What an update waits for is said with its progress.
-  const isUpdating = ['updating', 'rollback_started'].includes(service.health.Update?.State ?? '');
+  const isUpdating = isOneOf(service.health.Update?.State, ['updating', 'rollback_started']);
   if (isUpdating ? shortages.every(({ Remedy, Excerpts }) => Remedy === '' && !Excerpts) : shortages.length === 0)
     return null;
   return (

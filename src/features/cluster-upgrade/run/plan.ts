@@ -1,7 +1,7 @@
 import { quorumProblem } from '../../../cli/upgrade/checks.js';
 import type { Build } from '../../../model/build.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
-import type { NodeInstallation } from '../../../model/types.js';
+import type { NodeInstallation, NodeRole } from '../../../model/types.js';
 import { isOlderRelease, packageRefusal } from '../transfer/refusal.js';
 import type { KnownNode, UpgradeOverview } from './stored-run.js';
 
@@ -23,7 +23,7 @@ export type NodeFinding =
 export interface PlannedNode {
   ID: string;
   Name: string;
-  Role: 'manager' | 'worker';
+  Role: NodeRole;
   /** That it runs, or has last reported. */
   Version: string;
   /** `wait`: a worker, for managers that are left out. */
@@ -145,7 +145,7 @@ function majorityProblem(nodes: readonly KnownNode[], nextID: string): string | 
   const managers = voters.map(({ ID, Name, Vote }) => ({
     ID,
     Description: { Hostname: Name },
-    ManagerStatus: { Reachability: Vote },
+    ManagerStatus: { Reachability: Vote === 'none' ? undefined : Vote },
   }));
   return quorumProblem(managers, nextID);
 }

@@ -1,5 +1,5 @@
 import { shoalVersionOf } from '../../../model/feature-level.js';
-import type { ClusterUpgrade, Node } from '../../../model/types.js';
+import type { ClusterUpgrade, Node, UpgradeState } from '../../../model/types.js';
 
 // What the command and the daemon tell each other. The daemon may be of any older version that has the feature, so nothing here may change.
 
@@ -7,14 +7,10 @@ export const upgradeID = 'upgrade';
 /** A command renews its run three times within this. */
 export const runLife_ms = 30_000;
 
-export const runStates = ['running', 'failed', 'interrupted', 'unconfirmed'] as const;
-
-export type StoppedState = Exclude<RunRecord['State'], 'running'>;
+export type StoppedState = Exclude<UpgradeState, 'running'>;
 
 /** The body of POST /shoal/upgrade/runs/{id}. */
-export interface RunRecord extends Pick<ClusterUpgrade, 'ToVersion' | 'NodeID' | 'Cause' | 'NodesDone' | 'Nodes'> {
-  State: (typeof runStates)[number];
-}
+export type RunRecord = Pick<ClusterUpgrade, 'State' | 'ToVersion' | 'NodeID' | 'Cause' | 'NodesDone' | 'Nodes'>;
 
 /** A node as the managers know it. */
 export interface KnownNode {

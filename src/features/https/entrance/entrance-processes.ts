@@ -6,6 +6,7 @@ import { Backoff } from '../../../model/async/backoff.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import { packageRoot } from '../../../model/package-root.js';
+import type { HttpRole } from '../../../model/types.js';
 import { type EntranceIdentity, portsOfIdentity } from '../process/control-messages.js';
 import { listeningFailure } from '../process/public-listeners.js';
 import type { ProxyConfiguration } from '../proxy/configuration.js';
@@ -123,7 +124,7 @@ export class EntranceProcesses {
     }
   }
 
-  async #retireIfReplaced(one: ControlledProcess, role: string): Promise<void> {
+  async #retireIfReplaced(one: ControlledProcess, role: HttpRole): Promise<void> {
     if (one === this.current || this.#dismissed.has(one)) return;
     const isDismissed = one.status.identity?.role !== role;
     if (isDismissed) this.#dismissed.add(one);

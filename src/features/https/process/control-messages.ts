@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
+import type { HttpRole } from '../../../model/types.js';
 import type { ProxyLimitations, ProxyTraffic } from '../proxy/configuration.js';
 import type { ConfigurationChange } from './configuration-change.js';
 
@@ -9,7 +10,7 @@ import type { ConfigurationChange } from './configuration-change.js';
 /** What cannot change during the life of a process. */
 export interface EntranceIdentity {
   build: string;
-  role: string;
+  role: HttpRole;
   /** '' is all of the node's. */
   address: string;
   /** 0: none. */

@@ -1,5 +1,6 @@
 import type { Server } from 'node:net';
 import type { Clock } from '../../../model/async/clock.js';
+import type { HttpRole } from '../../../model/types.js';
 import type { ConnectionServer, ProxyConfiguration, ProxyTraffic } from '../proxy/configuration.js';
 import { type ConfigurationChange, changedConfiguration } from './configuration-change.js';
 import {
@@ -115,7 +116,7 @@ export class EntranceService {
     for (const server of this.#listeners.servers.splice(0)) server.close();
   }
 
-  async #createServer(role: string): Promise<ConnectionServer> {
+  async #createServer(role: HttpRole): Promise<ConnectionServer> {
     const { clock, lines } = this.options;
     if (role !== 'proxy') return new TcpForwarder({ clock, log: this.#log });
     // Only here, so that a node that forwards does not load the proxy's code.

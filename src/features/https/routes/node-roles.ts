@@ -1,7 +1,5 @@
-import type { Node } from '../../../model/types.js';
+import type { HttpRole, Node } from '../../../model/types.js';
 import { httpNodeLabels } from '../labels.js';
-
-export type HttpRole = 'proxy' | 'forward' | 'off';
 
 /** Managers hold all keys already. Other nodes get them only by their label, which they cannot set themselves. */
 export function httpRoleOf({ Spec }: Pick<Node, 'Spec'>): HttpRole {

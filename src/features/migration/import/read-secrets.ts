@@ -5,6 +5,7 @@ import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { readLogFrames } from '../../../cli/service/output/log-frames.js';
 import type { Secret, Service, Task } from '../../../model/api-types.js';
+import { isOneOf } from '../../../model/collections.js';
 import { stderrStream } from '../../../model/encoding/log-frames.js';
 import { migrationLabels } from '../labels.js';
 import type { DockerHost } from './docker-host.js';
@@ -139,7 +140,7 @@ class Helper {
       });
       const { State = 'new', Err = '', ContainerStatus } = task?.Status ?? {};
       if (State === 'running' && ContainerStatus?.ContainerID) return ContainerStatus.ContainerID;
-      if (['failed', 'rejected', 'complete', 'shutdown'].includes(State))
+      if (isOneOf(State, ['failed', 'rejected', 'complete', 'shutdown']))
         throw new CliError(`the container that reads secrets did not start: ${Err || State}`);
       lastState = `${State}${Err && `: ${Err}`}`;
       await this.#context.sleep(pause_ms, signal);

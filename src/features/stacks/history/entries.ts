@@ -25,7 +25,7 @@ export function deploymentsOf(view: View, stack: string): Deployment[] {
 export function newEntry(view: View, stack: string, random: Random, fields: Partial<Deployment>): Deployment {
   const number = (deploymentsOf(view, stack).at(-1)?.Number ?? 0) + 1;
   const Spec = { Name: `${stack}/${number}`, Labels: { [stackLabel]: stack } };
-  const Outcome = { State: 'pending' };
+  const Outcome = { State: 'pending' as const };
   return complete('Deployment', { ...fields, ID: newID(random), Spec, Number: number, Outcome });
 }
 

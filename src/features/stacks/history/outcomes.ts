@@ -5,6 +5,7 @@ import { differenceBetween } from '../../../manager/reconcile/updates/spec-match
 import { judgeRollout } from '../../../manager/status/judge-service.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { culpritOf, judgeSpec, probation_ms, type SpecOutcome } from '../../../manager/status/spec-outcome.js';
+import { isOneOf } from '../../../model/collections.js';
 import { isOwnImageUpdate } from '../../../model/service/image-following.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -19,7 +20,7 @@ import { isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';
 const states = ['failed', 'superseded', 'pending', 'unknown', 'succeeded'] as const;
 type Finding = Omit<SpecOutcome, 'state'> & { state: (typeof states)[number] };
 
-const isUndecided = (entry: Deployment) => ['pending', 'unknown'].includes(outcomeStateOf(entry));
+const isUndecided = (entry: Deployment) => isOneOf(outcomeStateOf(entry), ['pending', 'unknown']);
 
 /** Whether the outcome of an image update, or of a stack's latest deployment, can still change. */
 export function isOutcomeOpen(entry: Deployment, now_ms: number): boolean {

@@ -1,6 +1,7 @@
+import { isOneOf } from '../../../model/collections.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
-import type { Deployment } from '../../../model/types.js';
+import type { Deployment, DeploymentState } from '../../../model/types.js';
 
 const names_max = 8;
 const doneWords = { create: 'created', update: 'updated', replace: 'replaced', remove: 'removed' };
@@ -10,9 +11,10 @@ export const automaticAuthor = { Kind: 'automatic', Name: 'image update', User: 
 export const isImageUpdate = ({ Author }: Deployment | ApiType<Deployment>): boolean =>
   Author?.Kind === automaticAuthor.Kind;
 
-export const outcomeStateOf = ({ Outcome }: Deployment | ApiType<Deployment>): string => Outcome?.State ?? 'unknown';
+export const outcomeStateOf = ({ Outcome }: Deployment | ApiType<Deployment>): DeploymentState =>
+  Outcome?.State ?? 'unknown';
 
-export const mayHaveWorked = (entry: Deployment): boolean => ['succeeded', 'unknown'].includes(outcomeStateOf(entry));
+export const mayHaveWorked = (entry: Deployment): boolean => isOneOf(outcomeStateOf(entry), ['succeeded', 'unknown']);
 
 /** Such as `failed (shop_web.1 failed with exit code 1)`. */
 export function describeOutcome(entry: Deployment | ApiType<Deployment>): string {

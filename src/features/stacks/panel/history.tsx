@@ -8,6 +8,7 @@ import { requestJSON } from '../../../dashboard/data/api.js';
 import { actorText } from '../../../dashboard/data/format.js';
 import { useCluster } from '../../../dashboard/data/live-connection.js';
 import { mayAct } from '../../../dashboard/data/session.js';
+import { isOneOf } from '../../../model/collections.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { Deployment, StackHistory } from '../../../model/types.js';
 import { isImageUpdate, outcomeStateOf, summaryOf } from '../history/summary.js';
@@ -35,7 +36,7 @@ export function History({ stack }: { stack: string }) {
     );
   };
   const current = deployments.findLast(
-    (one) => !isImageUpdate(one) || !['failed', 'superseded'].includes(outcomeStateOf(one)),
+    (one) => !isImageUpdate(one) || !isOneOf(outcomeStateOf(one), ['failed', 'superseded']),
   );
   const rollback = (deployment: ShownDeployment) =>
     deployment === current && changed.length === 0 ? (

@@ -1,5 +1,6 @@
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
+import { isOneOf } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
@@ -88,7 +89,7 @@ export function messageOfChange(view: View, change: VolumeChange): string {
     finishing: 'last pass',
     installing: 'putting the data in place',
   };
-  const last_ms = Kind === 'move' && ['filling', 'preparing'].includes(Phase) ? PassMilliseconds : 0;
+  const last_ms = Kind === 'move' && isOneOf(Phase, ['filling', 'preparing']) ? PassMilliseconds : 0;
   const pause = last_ms ? `; expected pause: a restart and ${formatSeconds(last_ms)}` : '';
   const awaits = shownText(view, change.Awaits, change);
   return `${doing[Phase] ?? Phase}${awaits === '' ? '' : ` (${awaits})`}${pause}`;
@@ -128,7 +129,7 @@ function startingReplica(view: View, change: VolumeChange, use: VolumeUse): Star
   const failed = tasks.find(
     ({ NodeID, Status, CreatedAt }) =>
       NodeID === nodeID &&
-      ['failed', 'rejected'].includes(Status?.State ?? '') &&
+      isOneOf(Status?.State, ['failed', 'rejected']) &&
       Date.parse(CreatedAt) >= Date.parse(change.CreatedAt),
   );
   const status = (failed ?? wanted[0])?.Status;

@@ -39,7 +39,7 @@ export async function drainWithVolumes(api: Api, context: RequestContext): Promi
     const view = await manager.read();
     if (!keepsData) requireMoves(view);
     const node = resolveReference(view, 'Node', context.params.id!);
-    const Spec = { ...node.Spec!, Availability: 'drain' };
+    const Spec = { ...node.Spec!, Availability: 'drain' as const };
     const drain = updateIfUnchanged('Node', { ...node, Spec });
     return {
       view,

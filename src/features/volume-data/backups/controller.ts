@@ -159,7 +159,7 @@ export function withRun(view: View, record: VolumeBackup, service: Service, fiel
 
 function creationOf(work: VolumeWork): OperationInit[] {
   const { CopyID: ID, Stack, Volumes, NodeID } = work;
-  const staged = { Action: 'create', VolumeCopy: { ID, Purpose: 'staged', Stack, Volumes, NodeID } };
+  const staged = { Action: 'create', VolumeCopy: { ID, Purpose: 'staged' as const, Stack, Volumes, NodeID } };
   return [...(ID === '' ? [] : [staged]), { Action: 'create', VolumeWork: work }];
 }
 

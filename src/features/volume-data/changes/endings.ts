@@ -67,7 +67,9 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
       );
   }
   const StateAt = new Date(now).toISOString();
-  const kind = replacesData(change) ? { Purpose: 'outdated' } : { Purpose: 'moved', Size: sent?.TotalBytes ?? 0 };
+  const kind = replacesData(change)
+    ? { Purpose: 'outdated' as const }
+    : { Purpose: 'moved' as const, Size: sent?.TotalBytes ?? 0 };
   const old = { ID: oldCopyID(change), StateAt, HeirNodeID: ToNodeID, ...kind };
   operations.push(...releaseLostVolumes(view, change));
   if (FromNodeID !== ToNodeID && !isSourceGone(view, change))
@@ -96,7 +98,9 @@ function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
     .filter(({ ID }) => ID !== change.CopyID)
     .map((copy) => {
       const isNewer = replacesData(change) && (mayBeNewer || !(Date.parse(copy.StateAt) <= Date.parse(change.StateAt)));
-      const fields = isNewer ? { Purpose: 'outdated', HeirNodeID: change.ToNodeID } : { SourceNodeID: change.ToNodeID };
+      const fields = isNewer
+        ? { Purpose: 'outdated' as const, HeirNodeID: change.ToNodeID }
+        : { SourceNodeID: change.ToNodeID };
       return updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
     });
 }
@@ -114,7 +118,7 @@ export function failChange(view: View, change: VolumeChange, now: number, why: s
   if (mayBeInstalled || (create !== undefined && create.Status?.State !== 'failed')) {
     // Until the target has said that the volumes are new, they may be somebody's own.
     const expiry = create?.Status?.State === 'done' ? {} : { ExpiresAt: '' };
-    const left = { ID: `${change.ID}-left`, Purpose: 'replaced', StateAt: change.StateAt, ...expiry };
+    const left = { ID: `${change.ID}-left`, Purpose: 'replaced' as const, StateAt: change.StateAt, ...expiry };
     operations.push(...leaveInPlace(view, change, now, left, change.ToNodeID));
   }
   if (mayBeInstalled) operations.push(keepFormer(view, change, now));

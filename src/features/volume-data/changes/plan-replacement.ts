@@ -91,7 +91,7 @@ export function planRestore(view: View, request: VolumeRestoreRequest, now_ms: n
   const { from, stack: Stack, restore: Restore, stateAt: StateAt } = request;
   const wanted = request.to ?? (from?.Status?.State === 'ready' ? from : undefined);
   const Volumes = request.volumes.map((volume) => ({ ...volume, Mountpoint: '' }));
-  const fields = { Kind: 'restore', Stack, Volumes, CopyID: newID(random), StateAt, Restore };
+  const fields = { Kind: 'restore' as const, Stack, Volumes, CopyID: newID(random), StateAt, Restore };
   const change = replacementOf(view, fields, from, wanted ? [wanted] : candidateNodes(view, []), now_ms, random);
   if (typeof change !== 'string') return change;
   throw new ShoalError('failed-precondition', `cannot restore ${listOf(fields)}: ${change}`);

@@ -1,6 +1,6 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
-import type { Node, OperationInit, VolumeChange, VolumeWorkInit } from '../../../model/types.js';
+import type { ChangePhase, Node, OperationInit, VolumeChange, VolumeWorkInit } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
@@ -47,7 +47,7 @@ export function updateChange({ change }: Stage, fields: Partial<VolumeChange>): 
   return [updateIfUnchanged('VolumeChange', { ...change, ...fields })];
 }
 
-export function enter(stage: Stage, Phase: string, fields: Partial<VolumeChange> = {}): OperationInit[] {
+export function enter(stage: Stage, Phase: ChangePhase, fields: Partial<VolumeChange> = {}): OperationInit[] {
   return updateChange(stage, { Phase, PhaseAt: new Date(stage.now).toISOString(), Awaits: '', ...fields });
 }
 

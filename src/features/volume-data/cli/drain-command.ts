@@ -107,7 +107,7 @@ async function drain(
     answer = await context.client.post(objectPath('shoal/nodes', reference, 'drain'), { query, body });
   } catch (thrown) {
     if (!lacksMoves(thrown) && !(thrown instanceof DaemonError && thrown.code === 'not-supported')) throw thrown;
-    const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' });
+    const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' as const });
     await updateNodes(context, [reference], drained, () => reference, dryRun);
     return {};
   }

@@ -6,7 +6,8 @@ import { oneLine } from '../../../cli/base/output/table.js';
 import { formatBytes } from '../../../cli/base/output/units.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { getNode } from '../../../cli/node/common.js';
-import { type ChangeKind, hasEnded } from '../move-words.js';
+import type { ChangeKind } from '../../../model/types.js';
+import { hasEnded } from '../move-words.js';
 import { explainOldDaemon, type Move, pathOfMove, patiently } from './move-client.js';
 import { failureText, planText, successText, titleOfMove } from './move-texts.js';
 

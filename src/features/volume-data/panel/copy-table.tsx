@@ -54,7 +54,7 @@ export function CopyAge({ copy: { Purpose, StateAt, CreatedAt = '' } }: { copy: 
   );
 }
 
-function purposeOf({ Purpose = '', SourceNode }: ShownCopy) {
+function purposeOf({ Purpose = 'incoming', SourceNode }: ShownCopy) {
   if (Purpose === 'outdated') return <Status tone="warning">outdated</Status>;
   return Purpose === 'standby' ? `standby for ${SourceNode}` : (purposes[Purpose] ?? Purpose);
 }

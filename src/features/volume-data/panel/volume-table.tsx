@@ -3,6 +3,7 @@ import { Status, type Tone } from '../../../dashboard/components/status.js';
 import { Table } from '../../../dashboard/components/table.js';
 import { useCluster } from '../../../dashboard/data/live-connection.js';
 import { mayAct } from '../../../dashboard/data/session.js';
+import { isOneOf } from '../../../model/collections.js';
 import { wordsOf } from '../move-words.js';
 import { LastGoodBackup } from './backup-table.js';
 import { CopyAge } from './copy-table.js';
@@ -29,16 +30,16 @@ export function VolumeTable(props: {
   const cluster = useCluster();
   const services = new Map(cluster.list('services').map((service) => [service.name, service]));
   const down = new Set(cluster.list('nodes').flatMap(({ id, state }) => (state === 'down' ? id : [])));
-  const stateOf = ({ State = '', NodeID = '', Move }: ShownVolume): readonly [Tone, string] => {
+  const stateOf = ({ State = 'unknown', NodeID = '', Move }: ShownVolume): readonly [Tone, string] => {
     if (Move) return ['busy', `${wordsOf(Move).doing} ${Move.ToNode}`];
     return down.has(NodeID) && State !== 'given-up' ? ['bad', 'node is down'] : (states[State] ?? ['idle', State]);
   };
   const backupOf = ({ Name = '', NodeID }: ShownVolume) =>
     props.backups.find((one) => one.NodeID === NodeID && one.Volumes?.includes(Name));
   const actionsOf = (volume: ShownVolume) => {
-    const { Name = '', Node, NodeID = '', Storage, State = '', Move, Standbys = [] } = volume;
+    const { Name = '', Node, NodeID = '', Storage, State, Move, Standbys = [] } = volume;
     if (Move || Storage !== 'local') return null;
-    const [backup, isAtHand] = [backupOf(volume), !down.has(NodeID) && !['missing', 'given-up'].includes(State)];
+    const [backup, isAtHand] = [backupOf(volume), !down.has(NodeID) && !isOneOf(State, ['missing', 'given-up'])];
     const mayPromote = Standbys.some(({ IsPromotable, IsSourceLost }) => IsPromotable && IsSourceLost);
     const promote = () => props.onPromote({ name: Name, nodeID: NodeID });
     const button = (text: string, object: string, act: (volume: ShownVolume) => void) => (

@@ -67,7 +67,7 @@ export function adoptRepository(
 
 /** The nodes stay, as down, so that tasks wait for their data. They lose their addresses, so that nothing calls them. */
 export function markNodesLost(view: View): OperationInit[] {
-  const Status = { State: 'down' };
+  const Status = { State: 'down' } as const;
   return [
     ...[...view.list('Node')].map(({ ID }) => ({ Action: 'observe', ID, Node: { ID, Status } })),
     ...removeAll(view, 'VolumeChange', 'VolumeWork', 'VolumeCopy', 'Lease', 'ClusterUpgrade', 'ManagerReport'),

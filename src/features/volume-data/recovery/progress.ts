@@ -3,7 +3,7 @@ import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { messageOf } from '../../../model/errors.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
-import type { LostData, LostNode, Node, Recovery, VolumeChange } from '../../../model/types.js';
+import type { LostData, LostDataState, LostNode, Node, Recovery, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { describeMove } from '../api/describe-move.js';
 import { historiesOfSnapshot } from '../backups/history.js';
@@ -12,7 +12,7 @@ import { planRestore } from '../changes/plan-replacement.js';
 export const recoveryID = 'recovery';
 
 interface Progress {
-  State: 'waiting' | 'restoring' | 'blocked' | 'failed' | 'unreadable' | 'no-backup' | 'done';
+  State: LostDataState;
   Message: string;
   /** The restore that can begin now. */
   next?: VolumeChange;

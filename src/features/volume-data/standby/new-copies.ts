@@ -94,7 +94,7 @@ function order(planning: Planning, group: KeptGroup, node: Node, Failures: numbe
 }
 
 function refuse(planning: Planning, group: KeptGroup, known: VolumeWork | undefined, Err: string): OperationInit[] {
-  const Status = { State: 'failed', Err };
+  const Status = { State: 'failed' as const, Err };
   if (known !== undefined)
     return known.Status?.Err === Err ? [] : [updateIfUnchanged('VolumeWork', { ...known, Status })];
   const { Stack, Volumes } = describe(planning, group);

@@ -43,7 +43,7 @@ function endOf({ view }: Planning, group: KeptGroup, work: VolumeWork): Operatio
   if (peer === undefined || copy?.NodeID !== peer.ID || !isDeepStrictEqual(volumeNamesOf(work), group.names))
     return removeWork(work);
   if (peer.Status?.State !== 'down') return undefined;
-  const Status = { ...work.Status, State: 'failed', Err: `${nodeNameByID(view, peer.ID)} is down` };
+  const Status = { ...work.Status, State: 'failed' as const, Err: `${nodeNameByID(view, peer.ID)} is down` };
   return updateIfUnchanged('VolumeWork', { ...work, Status });
 }
 

@@ -15,6 +15,8 @@ import type {
   VolumeWork,
   VolumeWorkReport,
   VolumeWorkStatus,
+  WorkState,
+  WorkStep,
 } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
 import { accessFor } from '../backups/access.js';
@@ -28,7 +30,12 @@ const snapshots_max = 1_000;
 /** A status becomes an entry of Raft's log, whatever its node has sent. */
 function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
   const { State, Err, Step, Warning, Snapshots } = status;
-  const texts = { State: truncate(State), Err: truncate(Err), Step: truncate(Step), Warning: truncate(Warning) };
+  const texts = {
+    State: truncate(State) as WorkState,
+    Err: truncate(Err),
+    Step: truncate(Step) as WorkStep,
+    Warning: truncate(Warning),
+  };
   const Expired = status.Expired.slice(0, snapshots_max);
   const findings = { Damage: truncate(status.Damage), Output: status.Output.slice(-output_max) };
   return { ...status, ...texts, ...findings, Snapshots: Snapshots.slice(-snapshots_max), Expired };

@@ -204,7 +204,7 @@ export class ReconcileQueue {
 function affectsPlan(before: Task | undefined, after: Task | undefined, awaitingProgress: boolean): boolean {
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
   if (after.SparedAs !== undefined) return true; // its stand-in may be waiting for it to serve
-  const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''];
+  const [was, is] = [before.Status?.State ?? '', after.Status?.State ?? ''] as const;
   if (isFinal(was) !== isFinal(is) || lacksHttpPort(before) !== lacksHttpPort(after)) return true;
   if (after.Status?.LocalRestarts) return true; // an update may have failed, or waits for it to be healthy again
   if (after.Http?.Ports.some(({ FormerPort }) => FormerPort !== 0) && lacksNeededPort(after)) return true;

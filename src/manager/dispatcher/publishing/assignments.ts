@@ -9,7 +9,15 @@ import { registryOf } from '../../../model/service/image-name.js';
 import { restartsLocally } from '../../../model/task/local-restarts.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
-import type { AssignmentsInit, Config, NetworkAttachment, Secret, Task, TaskSpec } from '../../../model/types.js';
+import type {
+  AssignmentsInit,
+  Config,
+  NetworkAttachment,
+  Secret,
+  Task,
+  TaskSpec,
+  TaskState,
+} from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
 /** Whether the node must be sent the change. Status reports came from there, and are not sent back. */
@@ -24,7 +32,7 @@ export function isBeingStopped(before: Task | undefined, after: Task | undefined
 
 /** What is remembered of a task that was sent: the fields that may change, and those that name other objects. Less than the task itself. */
 interface SentTask {
-  desiredState: string;
+  desiredState: TaskState;
   index: number;
   spec: TaskSpec | null;
   attachments: readonly NetworkAttachment[];

@@ -101,10 +101,10 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
       ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
-      ...(movesNowhere && { DesiredState: 'ready' }),
-      ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' }),
+      ...(movesNowhere && { DesiredState: 'ready' as const }),
+      ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' as const }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),
-      ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' }),
+      ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' as const }),
     };
     if (place.displaces) displaceTasks(unplacedTask.reconciler, place.displaces);
     if (unplacedTask.isNew) Object.assign(unplacedTask.task, placement, { Status: status });
@@ -337,10 +337,9 @@ function pendingStatus(context: ReconcileContext, { text, reasons }: Explanation
   return { ...emptyStatus(context), State: 'pending', Message: 'pending task scheduling', Err: text, Reasons: reasons };
 }
 
-function emptyStatus(context: ReconcileContext): TaskStatus {
+function emptyStatus(context: ReconcileContext): Omit<TaskStatus, 'State'> {
   return {
     Timestamp: new Date(context.now).toISOString(),
-    State: '',
     Message: '',
     Err: '',
     Reasons: [],

@@ -57,7 +57,7 @@ export function recordCanaries(reconciler: ServiceReconciler): void {
   else if (!doAllRun) writeStatus(reconciler, { ...status, ...untriedCanaries });
   else {
     const begun = open.State === 'starting' && {
-      State: 'observing',
+      State: 'observing' as const,
       ObservedSince: new Date(reconciler.now).toISOString(),
     };
     writeStatus(reconciler, { ...status, ...begun, Share: policy.share_percent });
@@ -115,7 +115,7 @@ function nextStatus(reconciler: ServiceReconciler, open: OpenCanaries, policy: C
   if (isRolledBack || (hasChanged && differenceBetween(open.StableSpec, taskTemplate, true) !== 'other')) {
     // They keep their ids, and so get no connections until they are replaced.
     const cancelled = open.State !== 'failed' && {
-      State: 'cancelled',
+      State: 'cancelled' as const,
       Message: 'the update was reverted',
       Reasons: [],
     };

@@ -1,3 +1,4 @@
+import { isOneOf } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
@@ -75,7 +76,7 @@ export class ExpectedPorts {
   /** A change that also adds replicas gets those before its update has a status. */
   #isInUpdate(): boolean {
     const { service, slots, specMatch } = this.reconciler;
-    if (service.UpdateStatus !== null) return ['updating', 'paused'].includes(service.UpdateStatus.State);
+    if (service.UpdateStatus !== null) return isOneOf(service.UpdateStatus.State, ['updating', 'paused']);
     this.#hasOutdatedTask ??= [...slots.values()].some(
       ({ runningTask }) => runningTask && !specMatch.hasPresentSpec(runningTask),
     );

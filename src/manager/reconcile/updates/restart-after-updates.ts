@@ -1,3 +1,4 @@
+import { isOneOf } from '../../../model/collections.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import type { Service } from '../../../model/types.js';
@@ -50,7 +51,7 @@ function leadsTo(view: View, service: Service, target: Service): boolean {
 
 /** Whether the other service has finished an update that began while tasks of this one ran already. */
 function wasUpdatedSince({ service, slots }: ServiceReconciler, { SpecVersion, UpdateStatus }: Service): boolean {
-  if (SpecVersion <= service.SpecVersion || !['completed', 'rollback_completed'].includes(UpdateStatus?.State ?? ''))
+  if (SpecVersion <= service.SpecVersion || !isOneOf(UpdateStatus?.State, ['completed', 'rollback_completed']))
     return false;
   const began = parseTime(UpdateStatus?.StartedAt) ?? 0;
   return [...slots.values()].some(({ live }) =>

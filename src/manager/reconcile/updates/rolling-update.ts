@@ -341,7 +341,7 @@ function rollBack(reconciler: ServiceReconciler, cause: Explanation): void {
       };
   const UpdateStatus = {
     ...updateInProgress(new Date(now).toISOString()),
-    State: 'rollback_started',
+    State: 'rollback_started' as const,
     Message: `update rolled back due to ${cause.text}`,
     Reasons: cause.reasons,
   };

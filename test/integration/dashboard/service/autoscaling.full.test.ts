@@ -18,7 +18,7 @@ describe('an autoscaled service in the dashboard', () => {
   it('has its range, state and changes, and no button to scale it', async () => {
     const Spec = { ...smallSpec('auto'), Labels: { 'shoal.scale.max': '5', 'shoal.scale.cpu': '0.5' } };
     const ScaleStatus = {
-      State: 'at-maximum',
+      State: 'at-maximum' as const,
       Changes: [{ At: new Date().toISOString(), From: 2, To: 5, Reason: '4 CPUs' }],
     };
     dashboard.api.backend.commit({ Operations: [{ Action: 'create', Service: { ID: 'auto', Spec, ScaleStatus } }] });

@@ -50,7 +50,7 @@ describe('changes in the dashboard', () => {
     await dialog().getByText('1 task will be replaced').waitFor();
     await dialog().getByText('does not respond while its only task is replaced').waitFor();
     const service = api.backend.view.byName('Service', 'whoami')!;
-    const UpdateStatus = { State: 'completed', Message: 'update completed' };
+    const UpdateStatus = { State: 'completed' as const, Message: 'update completed' };
     api.backend.commit({
       Operations: [{ Action: 'update', ID: service.ID, Service: { ...service, UpdateStatus } }],
     });
@@ -83,7 +83,7 @@ describe('changes in the dashboard', () => {
     await alice.getByRole('dialog').getByRole('button', { name: 'Restart' }).click();
     await alice.getByText(/ago by alice$/).waitFor();
     const service = api.backend.view.byName('Service', 'whoami')!;
-    const UpdateStatus = { State: 'completed', Message: 'update completed' };
+    const UpdateStatus = { State: 'completed' as const, Message: 'update completed' };
     api.backend.commit({ Operations: [{ Action: 'update', Service: { ...service, UpdateStatus } }] });
     await alice.reload();
     await alice.getByText(/ago by alice$/).waitFor();

@@ -116,7 +116,7 @@ class CanaryScenario extends ScriptedScenario {
 
   private async drain(): Promise<void> {
     const { nodeID } = this.oneOf(this.cluster.hosts);
-    for (const Availability of ['drain', 'active']) {
+    for (const Availability of ['drain', 'active'] as const) {
       await this.propose(() => {
         const node = this.cluster.leader!.view!.get('Node', nodeID)!;
         return [updateIfUnchanged('Node', { ...node, Spec: { ...node.Spec!, Availability } })];
@@ -152,7 +152,7 @@ class CanaryScenario extends ScriptedScenario {
         return this.finishUpdate();
       }
       const UpdateStatus = {
-        State: 'rollback_started',
+        State: 'rollback_started' as const,
         StartedAt: '',
         CompletedAt: '',
         Message: '',

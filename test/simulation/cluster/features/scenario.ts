@@ -193,7 +193,11 @@ class FeaturesScenario extends ScriptedScenario {
     this.tell(`${host.name} joins`);
     host.server = serverOfVersion;
     host.engine.registry = this.stack.registry;
-    const Node = { ID: host.nodeID, Spec: { Role: 'worker', Availability: 'active' }, Status: { State: 'unknown' } };
+    const Node = {
+      ID: host.nodeID,
+      Spec: { Role: 'worker', Availability: 'active' },
+      Status: { State: 'unknown' },
+    } as const;
     await this.propose(() => [{ Action: 'create', Node }]);
     await this.pass(100); // until all managers know it
     host.start();

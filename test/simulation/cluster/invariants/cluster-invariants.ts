@@ -160,7 +160,7 @@ export class ClusterInvariants {
       if (isLaterState(is?.DesiredState ?? 'remove', 'complete') && !this.endingSince.has(id)) {
         this.endingSince.set(id, this.world.now_ms);
       }
-      const [from, to] = [was?.Status?.State ?? '', is?.Status?.State ?? ''];
+      const [from, to] = [was?.Status?.State ?? '', is?.Status?.State ?? ''] as const;
       if (was === undefined || is === undefined || from === to) continue;
       assert.ok(isLaterState(to, from) && !isFinal(from), `entry ${index}: task ${id} goes from ${from} to ${to}`);
       const wasInterrupted = this.hosts.some(({ engine }) => engine.interrupted.has(id));

@@ -55,7 +55,7 @@ export abstract class MachinesScenario extends DataScenario {
   protected async switchOn(host: Host): Promise<void> {
     if (this.view.get('Node', host.nodeID) === undefined) {
       this.leave(host);
-      const Spec = { Role: 'worker', Availability: 'active', Labels: {} };
+      const Spec = { Role: 'worker', Availability: 'active', Labels: {} } as const;
       await this.propose(() => [{ Action: 'create', Node: { ID: host.nodeID, Spec, Status: { State: 'unknown' } } }]);
     }
     host.powerOn();

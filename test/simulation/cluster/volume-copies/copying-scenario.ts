@@ -221,7 +221,11 @@ export abstract class CopyingScenario extends FaultyScenario {
     Object.assign(worker, { nodeID: ID });
     worker.engine.prune();
     this.cluster.checks.volumes.giveUp(this.volume); // it knows nodes, and the histories know machines
-    const Node = { ID, Spec: { Role: 'worker', Availability: 'active', Labels: {} }, Status: { State: 'unknown' } };
+    const Node = {
+      ID,
+      Spec: { Role: 'worker', Availability: 'active', Labels: {} },
+      Status: { State: 'unknown' },
+    } as const;
     await this.propose(() => [{ Action: 'create', Node }]);
     worker.powerOn();
   }

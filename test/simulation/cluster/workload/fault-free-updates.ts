@@ -3,7 +3,13 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { newID } from '../../../../src/model/ids.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
-import type { OperationInit, Service, ServiceInit, ServiceSpec } from '../../../../src/model/types.js';
+import type {
+  NodeAvailability,
+  OperationInit,
+  Service,
+  ServiceInit,
+  ServiceSpec,
+} from '../../../../src/model/types.js';
 import { validateServiceSpec } from '../../../../src/model/validate/service.js';
 import type { View } from '../../../../src/store/view.js';
 import { simulatedInfo } from '../../../helpers/worker/simulated-engine.js';
@@ -115,7 +121,7 @@ export class FaultFreeUpdates {
     await this.setAvailability(nodeID, 'active');
   }
 
-  private setAvailability(nodeID: string, Availability: string): Promise<void> {
+  private setAvailability(nodeID: string, Availability: NodeAvailability): Promise<void> {
     return this.once(`a node is not made ${Availability}`, async (leader, view) => {
       const node = view.get('Node', nodeID)!;
       return this.propose(leader, { Action: 'update', Node: { ...node, Spec: { ...node.Spec, Availability } } });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type Clock, timestamp } from '../../../../src/model/async/clock.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { newID } from '../../../../src/model/ids.js';
-import type { Node, OperationInit, Service, ServiceSpec } from '../../../../src/model/types.js';
+import type { Node, NodeAvailability, OperationInit, Service, ServiceSpec } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 import { processClock, type World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
@@ -152,7 +152,7 @@ export class User {
   private async rollBack(host: Host, service: Service): Promise<void> {
     const fate = this.fates.get(service.Spec?.Name ?? '') as Fate;
     const change = Number(service.PreviousSpec?.Labels.change);
-    const UpdateStatus = { State: 'rollback_started', StartedAt: timestamp(this.clock) };
+    const UpdateStatus = { State: 'rollback_started' as const, StartedAt: timestamp(this.clock) };
     const JobStatus = nextRun(service);
     fate.possible.set(change, 'update');
     const outcome = await this.propose(host, {
@@ -180,7 +180,7 @@ export class User {
   private async moveNode(host: Host, view: View): Promise<void> {
     const node = this.world.pick([...view.list('Node')]) as Node;
     if (this.wishes !== undefined && this.world.oneIn(2)) return this.setLabels(host, node, this.wishes.labels());
-    await this.setAvailability(host, node, this.world.pick(['active', 'active', 'pause', 'drain']) as string);
+    await this.setAvailability(host, node, this.world.pick(['active', 'active', 'pause', 'drain'] as const)!);
   }
 
   private async setLabels(host: Host, node: Node, Labels: Record<string, string>): Promise<void> {
@@ -191,7 +191,7 @@ export class User {
     });
   }
 
-  private async setAvailability(host: Host, node: Node, Availability: string): Promise<void> {
+  private async setAvailability(host: Host, node: Node, Availability: NodeAvailability): Promise<void> {
     const before = this.availabilities.get(node.ID) ?? new Set([node.Spec?.Availability ?? '']);
     this.availabilities.set(node.ID, new Set(before).add(Availability));
     const outcome = await this.propose(host, {

@@ -138,7 +138,7 @@ describe('the volumes that a token for the stack shop may mount', () => {
       ServiceName: 'shop_reader',
       Slot: 1,
       Spec: Spec!.TaskTemplate,
-      DesiredState: 'running',
+      DesiredState: 'running' as const,
     };
     api.backend.commit({
       Operations: [{ Action: 'create', Task: { ID: 'waiting', ...waiting, Status: { State: 'pending' } } }],

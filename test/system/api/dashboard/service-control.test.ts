@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import type { TaskState, UpdateState } from '../../../../src/model/types.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { localNodeID } from '../../../helpers/memory-backend.js';
@@ -21,7 +22,7 @@ describe('what the API has for the page of a service', () => {
   const shown = async () => (await api.call('GET', `/services/${id}`)).body;
   const post = async (action: string, query = '') =>
     api.call('POST', `/shoal/services/web/${action}?version=${(await shown()).Version.Index}${query}`);
-  const setUpdate = (State: string) =>
+  const setUpdate = (State: UpdateState) =>
     api.backend.commit({
       Operations: [
         { Action: 'update', ID: id, Service: { ...api.backend.view.get('Service', id)!, UpdateStatus: { State } } },
@@ -71,12 +72,12 @@ describe('what the API has for the page of a service', () => {
 
   it('tells how many replicas a service had, with short losses', async () => {
     const counts = async () => (await api.call('GET', '/shoal/services/web/replicas')).body.counts;
-    const setState = (ID: string, State: string) =>
+    const setState = (ID: string, State: TaskState) =>
       api.backend.commit({ Operations: [{ Action: 'observe', Task: { ID, Status: { State } } }] });
     const started = clock.now();
     await clock.advance(minute_ms);
     for (const [at, ID] of ['one', 'two'].entries()) {
-      const Status = { State: 'running' };
+      const Status = { State: 'running' as const };
       api.backend.addTask({ ID, ServiceID: id, NodeID: localNodeID, Slot: at + 1, DesiredState: 'running', Status });
     }
     await clock.advance(minute_ms);

@@ -52,7 +52,7 @@ describe('a shell in a task, for browsers', () => {
     await api.addEngine();
     engine = await api.addEngine('far');
     const { body } = await api.call('POST', '/services/create', smallSpec('web'));
-    const task = { ServiceID: body.ID, NodeID: 'far', DesiredState: 'running' };
+    const task = { ServiceID: body.ID, NodeID: 'far', DesiredState: 'running' as const };
     const ContainerStatus = { ContainerID: container };
     api.backend.addTask({ ID: 'running', ...task, Slot: 1, Status: { State: 'running', ContainerStatus } });
     api.backend.addTask({ ID: 'failed', ...task, Slot: 2, Status: { State: 'failed', ContainerStatus } });

@@ -71,7 +71,7 @@ describe('connections that break at any moment', function () {
       ['task1', api.backend.local().nodeID, here],
       ['task2', 'node2', there],
     ] as const) {
-      const Status = { State: 'running', ContainerStatus: { ContainerID } };
+      const Status = { State: 'running' as const, ContainerStatus: { ContainerID } };
       api.backend.addTask({ ID, ServiceID: body.ID, NodeID, Status });
     }
   });

@@ -4,6 +4,7 @@ import http from 'node:http';
 import { LogMerge } from '../../../../src/api/logs/log-merge.js';
 import { type LogMessage, LogParser } from '../../../../src/api/logs/log-parser.js';
 import { encodeLogFrame, stderrStream, stdoutStream } from '../../../../src/model/encoding/log-frames.js';
+import type { TaskState } from '../../../../src/model/types.js';
 import { ApiFixture, type FakeEngine, smallSpec } from '../../../helpers/api-fixture.js';
 import { ManualClock, settled } from '../../../helpers/manual-clock.js';
 import { localNodeID } from '../../../helpers/memory-backend.js';
@@ -181,7 +182,7 @@ describe('the logs endpoints', () => {
   });
   afterEach(() => api.stop());
 
-  const task = (ID: string, NodeID: string, State = 'running', TTY = false) =>
+  const task = (ID: string, NodeID: string, State: TaskState = 'running', TTY = false) =>
     api.backend.addTask({
       ID,
       ServiceID: service,

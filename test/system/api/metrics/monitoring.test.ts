@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { MetricsRegistry } from '../../../../src/api/metrics/metrics-registry.js';
+import type { ScheduledRunState } from '../../../../src/model/types.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 import { localNodeID } from '../../../helpers/memory-backend.js';
@@ -91,7 +92,7 @@ describe('monitoring', () => {
     backend.addTask({ ID: 'waits', ServiceID: 'web', DesiredState: 'running', Status: { State: 'pending', Reasons } });
     const diskLow = async () => [...(await scrape())].find(([name]) => name.startsWith('shoal_node_disk_low'))?.[1];
     assert.equal(await diskLow(), 0);
-    const Status = { State: 'ready', Reasons: [{ Code: 'disk-low' }] };
+    const Status = { State: 'ready' as const, Reasons: [{ Code: 'disk-low' }] };
     await backend.manager()!.propose({ Operations: [{ Action: 'observe', Node: { ID: localNodeID, Status } }] });
     assert.equal(await diskLow(), 1);
     const series = await scrape();
@@ -109,7 +110,7 @@ describe('monitoring', () => {
   it('reports services whose last run failed', async () => {
     const { backend } = fixture;
     backend.initCluster();
-    const job = (Name: string, ...states: string[]) => ({
+    const job = (Name: string, ...states: ScheduledRunState[]) => ({
       Action: 'create',
       Service: {
         ID: Name,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { ContainerNetworks } from '../../../../src/api/backend.js';
 import { newNetwork } from '../../../../src/api/networks/networks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import type { TaskState } from '../../../../src/model/types.js';
 import { ApiFixture, type FakeEngine, smallSpec } from '../../../helpers/api-fixture.js';
 
 const filters = (value: unknown) => encodeURIComponent(JSON.stringify(value));
@@ -315,7 +316,7 @@ describe('networks', () => {
       Status: { Addr: `10.9.9.${ID}` },
       Description: { Hostname: `host${ID}` },
     });
-    const task = (ID: string, NodeID: string, State = 'running') => {
+    const task = (ID: string, NodeID: string, State: TaskState = 'running') => {
       const NetworksAttachments = [{ Network: { ID: made.Id }, Addresses: [`10.0.0.${ID}/24`] }];
       return { ID, NodeID, ServiceName: 'web', Status: { State }, NetworksAttachments };
     };
@@ -347,7 +348,7 @@ describe('networks', () => {
     const task = {
       ID: 'task1',
       ServiceName: 'constructor',
-      Status: { State: 'running' },
+      Status: { State: 'running' as const },
       NetworksAttachments: [{ Network: { ID: made.Id }, Addresses: ['10.0.0.2/24'] }],
     };
     api.backend.proposer.commit({ Operations: [{ Action: 'create', Task: complete('Task', task) }] });

@@ -79,7 +79,11 @@ describe('an autoscaled service, through the API', () => {
       await create();
       await update(specWith(usual));
       const service = api.backend.view.byName('Service', 'web')!;
-      const CanaryStatus = { State: 'observing', StableSpec: limited.TaskTemplate, SpecVersion: service.SpecVersion };
+      const CanaryStatus = {
+        State: 'observing' as const,
+        StableSpec: limited.TaskTemplate,
+        SpecVersion: service.SpecVersion,
+      };
       api.backend.commit({ Operations: [{ Action: 'update', Service: { ...service, CanaryStatus } }] });
     });
 

@@ -135,7 +135,7 @@ describe('the image that a service is pinned to', () => {
   it('is not added to a service of an earlier version until its tasks are replaced anyway; a deployment tells of a later build', async () => {
     await create();
     build('a');
-    const task = { ID: 't1', ServiceID: stored().ID, Status: { State: 'running' } };
+    const task = { ID: 't1', ServiceID: stored().ID, Status: { State: 'running' as const } };
     for (const [age_ms, warnings] of [
       [-60_000, undefined],
       [60_000, 1],

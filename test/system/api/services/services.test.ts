@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { apiVersion } from '../../../../src/api/http/api-version.js';
 import { asPlannedWrite } from '../../../../src/model/service/background-writes.js';
+import type { TaskState } from '../../../../src/model/types.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 
 const filters = (value: unknown) => encodeURIComponent(typeof value === 'string' ? value : JSON.stringify(value));
@@ -187,8 +188,8 @@ describe('the services endpoint', () => {
   it('counts what runs, when asked for the status', async () => {
     const id = await create(smallSpec('web', { Mode: { Replicated: { Replicas: 3 } } }));
     api.backend.addNode({ ID: 'gone', Status: { State: 'down' } }, 'node2');
-    const task = (ID: string, NodeID: string, State: string) =>
-      api.backend.addTask({ ID, ServiceID: id, NodeID, DesiredState: 'running', Status: { State } });
+    const task = (ID: string, NodeID: string, State: TaskState) =>
+      api.backend.addTask({ ID, ServiceID: id, NodeID, DesiredState: 'running' as const, Status: { State } });
     task('t1', 'local0000000000000000node', 'running');
     task('t2', 'gone', 'running');
     task('t3', 'local0000000000000000node', 'starting');
@@ -219,7 +220,13 @@ describe('the services endpoint', () => {
     const id = await create(smallSpec('web'));
     const { Version, Spec } = (await api.call('GET', `/services/${id}`)).body;
     const { SpecVersion = 0 } = api.backend.view.get('Service', id) ?? {};
-    const task = { ServiceID: id, NodeID: 'self', SpecVersion, Spec: Spec.TaskTemplate, DesiredState: 'running' };
+    const task = {
+      ServiceID: id,
+      NodeID: 'self',
+      SpecVersion,
+      Spec: Spec.TaskTemplate,
+      DesiredState: 'running' as const,
+    };
     api.backend.addTask({ ID: 'task', ...task, Status: { State: 'running' } });
     const isUpToDate = async () => {
       const query = filters({ service: ['web'], '_up-to-date': ['true'] });
@@ -238,7 +245,7 @@ describe('the services endpoint', () => {
 
   it('counts as desired of a global job what has not completed, as Docker does', async () => {
     const id = await create(smallSpec('job', { Mode: { GlobalJob: {} } }));
-    for (const [ID, State] of Object.entries({ t1: 'complete', t2: 'complete', t3: 'running' })) {
+    for (const [ID, State] of Object.entries({ t1: 'complete', t2: 'complete', t3: 'running' } as const)) {
       const NodeID = 'local0000000000000000node';
       api.backend.addTask({ ID, ServiceID: id, NodeID, JobIteration: {}, DesiredState: 'complete', Status: { State } });
     }
@@ -269,7 +276,7 @@ describe('the services endpoint', () => {
       const before = api.backend.view.byName('Service', 'web')!;
       const Time = '2040-01-01T00:00:00.000Z';
       const UpdateStatus = {
-        State: 'completed',
+        State: 'completed' as const,
         StartedAt: Time,
         CompletedAt: Time,
         Message: '',

@@ -21,15 +21,15 @@ describe('a service with a local volume, through the API', () => {
     assert.deepEqual([early.status, early.body.message], [400, 'no task of db waits for a volume']);
     const task = { ServiceID: body.ID, ServiceName: 'db', Slot: 1, Spec: spec.TaskTemplate };
     const RunningAt = '2030-01-01T00:00:00Z';
-    const Status = { State: 'running', RunningAt };
-    const before = { ...task, ID: 'before', NodeID: 'lost', DesiredState: 'shutdown', Status };
+    const Status = { State: 'running' as const, RunningAt };
+    const before = { ...task, ID: 'before', NodeID: 'lost', DesiredState: 'shutdown' as const, Status };
     api.backend.commit({
       Operations: [
         { Action: 'create', Node: { ID: 'lost', Status: { State: 'down' } } },
         { Action: 'create', Task: before },
       ],
     });
-    const after = { ...task, ID: 'after', DesiredState: 'running', Status: { State: 'pending' } };
+    const after = { ...task, ID: 'after', DesiredState: 'running' as const, Status: { State: 'pending' as const } };
     api.backend.commit({ Operations: [{ Action: 'create', Task: after }] });
     assert.equal((await update()).status, 200);
     const [location] = [...api.backend.proposer.store.list('VolumeLocation')];

@@ -6,7 +6,7 @@ import type { ManagerRuntime } from '../../../../src/manager/runtime/manager-run
 import { systemClock, timestamp } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { serviceClient } from '../../../../src/model/encoding/rpc.js';
-import type { Node } from '../../../../src/model/types.js';
+import type { Node, NodeRole } from '../../../../src/model/types.js';
 import { Credentials } from '../../../../src/security/credentials.js';
 import { callOnce } from '../../../../src/security/grpc-calls.js';
 import { loadNodeKeyFile } from '../../../../src/security/storage/node-key-file.js';
@@ -40,8 +40,8 @@ for (const agreement of hasAllCases ? ['Raft', 'agreement without Raft'] : ['Raf
     const nodeOf = async (asked: Daemon, subject: Daemon): Promise<Node> =>
       (await asked.manager()!.read()).get('Node', subject.local().nodeID)!;
 
-    const setRole = (asked: Daemon, subject: Daemon, role: string) => setRoleOf(asked, subject.local().nodeID, role);
-    const setRoleOf = async (asked: Daemon, nodeID: string, role: string) => {
+    const setRole = (asked: Daemon, subject: Daemon, role: NodeRole) => setRoleOf(asked, subject.local().nodeID, role);
+    const setRoleOf = async (asked: Daemon, nodeID: string, role: NodeRole) => {
       const node = (await asked.manager()!.read()).get('Node', nodeID)!;
       asked.manager()!.checkRoleChange(node, role);
       await asked.manager()!.propose({

@@ -85,7 +85,13 @@ describe('the single points of failure', () => {
   });
 
   it('include a volume until its standby copy is complete', async () => {
-    const copy = { ID: 'copy', Purpose: 'standby', SourceNodeID: 'n2', NodeID: 'n3', Volumes: [{ Name: 'shop_data' }] };
+    const copy = {
+      ID: 'copy',
+      Purpose: 'standby' as const,
+      SourceNodeID: 'n2',
+      NodeID: 'n3',
+      Volumes: [{ Name: 'shop_data' }],
+    };
     api.commit({ Action: 'create', VolumeCopy: copy });
     assert.ok(await find('volume-unprotected', 'shop_db'));
     api.commit({ Action: 'update', VolumeCopy: { ...copy, StateAt: new Date().toISOString() } });

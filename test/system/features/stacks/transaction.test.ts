@@ -320,7 +320,7 @@ describe('the deployment of a stack', () => {
     const EndpointSpec = { Ports: [{ PublishedPort: 80, TargetPort: 80 }] };
     await api.call('POST', '/services/create', { Name: 'bank_web', TaskTemplate, EndpointSpec, ...ofStack('bank') });
     const { ID: ServiceID, SpecVersion, Spec } = api.backend.view.byName('Service', 'bank_web')!;
-    const running = { DesiredState: 'running', Status: { State: 'running' } };
+    const running = { DesiredState: 'running', Status: { State: 'running' } } as const;
     api.backend.addTask({
       ID: 'task',
       ServiceID,

@@ -32,7 +32,7 @@ describe('shoal cp through the API', () => {
     api.backend.initCluster().addNode({ ID: 'far' }, 'node2');
     engine = await api.addEngine('far');
     const ServiceID = (await api.call('POST', '/services/create', smallSpec('db'))).body.ID;
-    const Status = { State: 'running', ContainerStatus: { ContainerID: 'c'.repeat(64) } };
+    const Status = { State: 'running' as const, ContainerStatus: { ContainerID: 'c'.repeat(64) } };
     addTask = (Slot, NodeID = 'far') =>
       api.backend.addTask({
         ID: `task${Slot}`,

@@ -22,7 +22,7 @@ describe('the task that shoal exec chooses', () => {
       replaced: { NodeID: 'lost', DesiredState: 'shutdown' },
       crashed: { State: 'failed', DesiredState: 'shutdown' },
     });
-    const Status = { State: 'running', ContainerStatus: { ContainerID: containerOf('own') } };
+    const Status = { State: 'running' as const, ContainerStatus: { ContainerID: containerOf('own') } };
     backend.addTask({ ID: 'attachment', NodeID: 'far', Spec: { Runtime: 'attachment' }, Status });
   });
   after(() => cluster.api.stop());

@@ -78,7 +78,7 @@ describe('the usage history', () => {
 
   it('polls 5,000 nodes at five a second, over few connections', async () => {
     const { backend } = cluster.api;
-    const nodes = Array.from({ length: 4_997 }, (_, at) => ({ ID: `n${at}`, Status: { State: 'ready' } }));
+    const nodes = Array.from({ length: 4_997 }, (_, at) => ({ ID: `n${at}`, Status: { State: 'ready' as const } }));
     backend.commit({ Operations: nodes.map((Node) => ({ Action: 'create', Node })) });
     const { usage } = backend;
     let [connects, open_max] = [0, 0];

@@ -79,7 +79,7 @@ describe('copies of a volume', () => {
   it('are offered when data is given up', async () => {
     api.setState('node2', 'down');
     const task = api.backend.view.get('Task', 'task1shop_db')!;
-    const waiting = { ...task, ID: 'waiting', NodeID: '', Status: { State: 'pending' } };
+    const waiting = { ...task, ID: 'waiting', NodeID: '', Status: { State: 'pending' as const } };
     api.commit(updateIfUnchanged('Task', { ...task, DesiredState: 'shutdown' }), { Action: 'create', Task: waiting });
     assert.match((await api.shoal('service update -d --start-empty shop_db')).err, offer);
   });

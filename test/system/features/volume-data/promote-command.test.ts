@@ -144,7 +144,7 @@ describe('shoal volume promote', () => {
     api.setState('node2', 'down');
     await api.shoal(`${promote} -d`);
     api.stopTasks();
-    const Status = { State: 'failed', Err: 'no answer', IsUndecided: true };
+    const Status = { State: 'failed' as const, Err: 'no answer', IsUndecided: true };
     api.commit(updateIfUnchanged('VolumeWork', { ...workOf(api.backend.view, api.change, 'install')!, Status }));
     api.commit(updateIfUnchanged('VolumeChange', { ...api.change, Awaits: 'a retry' }));
     const { code } = await api.shoalWithSteps(`${promote} --cancel`, [() => api.advance()]);

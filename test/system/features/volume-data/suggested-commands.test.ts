@@ -250,7 +250,7 @@ describe('the command that a message about volumes suggests', () => {
     await deployOnSlowNodes();
     const VolumeCopy = {
       ID: 'found',
-      Purpose: 'outdated',
+      Purpose: 'outdated' as const,
       NodeID: 'node3',
       MayBeNewer: true,
       Volumes: [{ Name: 'data' }],

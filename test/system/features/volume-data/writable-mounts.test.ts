@@ -272,7 +272,7 @@ describe('writable mounts without a plain named volume', () => {
     api.setLevel('node3', 4);
     addAnonymous();
     const Volumes = ['shop_data', stable].map((Name) => ({ Name, Driver: 'local' }));
-    const copy = { ID: 'copy', Purpose: 'standby', Stack: 'shop', NodeID: 'n3', SourceNodeID: 'n2', Volumes };
+    const copy = { ID: 'copy', Purpose: 'standby' as const, Stack: 'shop', NodeID: 'n3', SourceNodeID: 'n2', Volumes };
     api.commit({ Action: 'create', VolumeCopy: { ...copy, StateAt: new Date(api.now).toISOString() } });
     api.observeNode('node2', { Status: { State: 'down' } });
     const { code, err } = await api.shoal('volume promote -d shop_data');
@@ -363,7 +363,7 @@ describe('writable mounts without a plain named volume', () => {
   itInFull('that are emptied are given up by a token of their own stack only', async () => {
     await runApp([bind], managed);
     const task = (id = 'next') => api.backend.view.get('Task', id)!;
-    const Status = { State: 'preparing', Reasons: [reason('volume-empty', { volumes: directory })] };
+    const Status = { State: 'preparing' as const, Reasons: [reason('volume-empty', { volumes: directory })] };
     const VolumesWithData = { Volumes: [{ Name: directory }] };
     api.commit({ Action: 'create', Task: { ...task('task1shop_app'), ID: 'next', Status, VolumesWithData } });
     for (const stack of ['blog', 'shop']) {
@@ -377,7 +377,7 @@ describe('writable mounts without a plain named volume', () => {
     await runApp([bind], managed);
     const task = (id = 'next') => api.backend.view.get('Task', id)!;
     const Reasons = [reason('volume-unchecked', {}), reason('step-retried', { step: 'create' })];
-    const Status = { State: 'preparing', Err: 'cannot create its container: EIO', Reasons };
+    const Status = { State: 'preparing' as const, Err: 'cannot create its container: EIO', Reasons };
     const VolumesWithData = { Volumes: [{ Name: directory }] };
     api.commit({ Action: 'create', Task: { ...task('task1shop_app'), ID: 'next', Status, VolumesWithData } });
     const problems: Problem[] = (await api.call('GET', '/shoal/status')).body.Problems;

@@ -8,13 +8,14 @@ import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { serviceClient, serviceDefinition } from '../../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../../src/model/errors.js';
+import type { NodeRole } from '../../../../src/model/types.js';
 import { ClusterListener } from '../../../../src/security/access/cluster-listener.js';
 import { type Authority, createAuthority } from '../../../../src/security/certificates/authority.js';
 import type { ValidityPeriod } from '../../../../src/security/certificates/validity.js';
 import { ReloadingCredentials } from '../../../../src/security/credential-reload.js';
 import { Credentials, type NodeKeyPair } from '../../../../src/security/credentials.js';
 import { callOnce, unaryHandler } from '../../../../src/security/grpc-calls.js';
-import { allowAllPeers, demotionReasonFor, type NodeRole } from '../../../../src/security/identity.js';
+import { allowAllPeers, demotionReasonFor } from '../../../../src/security/identity.js';
 import { clusterID, issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
 
 const log = winston.createLogger({ silent: true });

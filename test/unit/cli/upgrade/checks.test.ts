@@ -9,7 +9,7 @@ const managers = (...reachable: boolean[]) =>
   reachable.map((is, at) => ({
     ID: `n${at}`,
     Description: { Hostname: `node${at}` },
-    ManagerStatus: { Reachability: is ? 'reachable' : 'unreachable' },
+    ManagerStatus: { Reachability: is ? 'reachable' : 'unreachable' } as const,
   }));
 
 describe('a restart for an upgrade', () => {

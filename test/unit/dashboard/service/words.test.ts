@@ -6,9 +6,10 @@ import { timelineOf } from '../../../../src/dashboard/data/timeline.js';
 import { describePreview, hasInterruption } from '../../../../src/dashboard/service/changes/preview-words.js';
 import { rollbackLabel, rollbackWarning } from '../../../../src/dashboard/service/changes/rollback.js';
 import { describeSpecChange } from '../../../../src/dashboard/service/overview/spec-change.js';
+import type { NodeState, TaskState } from '../../../../src/model/types.js';
 
 const since = '2030-01-01T10:00:00Z';
-const node = (name: string, state = 'ready'): NodeRow => ({
+const node = (name: string, state: NodeState = 'ready'): NodeRow => ({
   id: name,
   name,
   role: 'worker',
@@ -27,7 +28,7 @@ const web: ServiceRow = {
   health: { ID: 'web', Name: 'web', State: 'running', IsUp: true, Ready: 3, Desired: 3, Shortages: [] },
   updatedAt: since,
 };
-const task = (slot: number, state: string, more: Partial<TaskRow> = {}): TaskRow => ({
+const task = (slot: number, state: TaskState, more: Partial<TaskRow> = {}): TaskRow => ({
   id: `${slot}-${state}`,
   service: 'web',
   slot,
@@ -133,7 +134,7 @@ describe('the page of a service says in words', () => {
     const replaced = (slot: number, Step: number, Order = 'stop-first') => ({
       Service: 'web',
       Name: `web.${slot}`,
-      Action: 'replace',
+      Action: 'replace' as const,
       FromNode: 'node-1',
       ToNode: 'node-1',
       Order,
@@ -164,8 +165,8 @@ describe('the page of a service says in words', () => {
   });
 
   it('that a service with one task does not answer while that is replaced', () => {
-    const only = { Service: 'web', Name: 'web.1', Action: 'replace', Order: 'stop-first' };
-    const other = { Service: 'web', Name: 'web.2', Action: 'keep' };
+    const only = { Service: 'web', Name: 'web.1', Action: 'replace' as const, Order: 'stop-first' };
+    const other = { Service: 'web', Name: 'web.2', Action: 'keep' as const };
     assert.equal(hasInterruption({ Tasks: [only] }, 'web'), true);
     assert.equal(hasInterruption({ Tasks: [only, other] }, 'web'), false);
     assert.equal(hasInterruption({ Tasks: [{ ...only, Order: 'start-first' }] }, 'web'), false);

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { LeaseKeeper } from '../../../../src/features/leases/node.js';
 import { TaskLease } from '../../../../src/features/leases/task-lease.js';
-import type { LeaseAction } from '../../../../src/features/leases/terms.js';
 import type { Guard, Watchdog } from '../../../../src/features/leases/watchdog/watchdog.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import type { LeaseAction } from '../../../../src/model/types.js';
 import type { Container } from '../../../../src/worker/engine/container.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { assignedTask, silentLog } from '../../../helpers/worker/worker-node.js';

@@ -3,6 +3,7 @@ import { createNotificationController } from '../../../../src/features/notificat
 import { describeNotifications } from '../../../../src/features/notifications/inspect.js';
 import type { Service } from '../../../../src/model/api-types.js';
 import { ShoalError } from '../../../../src/model/errors.js';
+import type { NodeAvailability } from '../../../../src/model/types.js';
 import { type FakeReceiver, NotifyingCluster } from '../../../helpers/notifications/notifying-cluster.js';
 
 describe('what receivers are told', () => {
@@ -199,7 +200,7 @@ describe('what receivers are told', () => {
   });
 
   it('is the end of a shared problem although one of its services waits as it did before', async () => {
-    const setAll = (Availability: string) => {
+    const setAll = (Availability: NodeAvailability) => {
       for (const node of ['node1', 'node2', 'node3']) cluster.world.setNode(node, { Availability });
     };
     cluster.world.create('stuck', 1, { TaskTemplate: nowhere });

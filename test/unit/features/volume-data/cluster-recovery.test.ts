@@ -19,7 +19,7 @@ import {
 import { recoveryID } from '../../../../src/features/volume-data/recovery/progress.js';
 import { RepositoryReader } from '../../../../src/features/volume-data/recovery/repository-reader.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import type { BackupSnapshot, BackupSnapshotInit, MountInit } from '../../../../src/model/types.js';
+import type { BackupSnapshot, BackupSnapshotInit, MountInit, WorkState } from '../../../../src/model/types.js';
 import { Store } from '../../../../src/store/store.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
@@ -97,7 +97,7 @@ class RecoveringCluster extends VolumeHarness {
     return hasPlanned;
   }
 
-  finishWork(State = 'done'): void {
+  finishWork(State: WorkState = 'done'): void {
     for (;;) {
       const work = [...this.store.list('VolumeWork')].find(({ Status, NodeID }) => !Status && NodeID.startsWith('new'));
       if (work === undefined) return;

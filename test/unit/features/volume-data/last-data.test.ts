@@ -2,25 +2,32 @@ import assert from 'node:assert/strict';
 import { advanceChange } from '../../../../src/features/volume-data/changes/advance.js';
 import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
 import { buildLabels, newestLevel } from '../../../../src/model/feature-level.js';
-import type { OperationInit, VolumeChangeInit, VolumeCopyInit } from '../../../../src/model/types.js';
+import type {
+  ChangePhase,
+  NodeState,
+  OperationInit,
+  VolumeChangeInit,
+  VolumeCopyInit,
+  WorkState,
+} from '../../../../src/model/types.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
 
 const now = Date.parse('2027-01-01T00:00:00Z');
 const Time = new Date(now).toISOString();
 const Volumes = [{ Name: 'data', Driver: 'local' }];
 
-const node = (ID: string, State: string, Hostname = ID) => ({
+const node = (ID: string, State: NodeState, Hostname = ID) => ({
   Node: { ID, Description: { Hostname, Engine: { Labels: buildLabels() } }, Status: { State } },
 });
 const volume = (NodeID: string, fields = {}) => ({
   Volume: { ID: NodeID, NodeID, Description: Volumes[0], ...fields },
 });
-const work = (action: string, State: string) => ({ VolumeWork: { ID: `move.${action}`, Status: { State } } });
-const move = (Phase: string, fields: VolumeChangeInit = {}) => ({
+const work = (action: string, State: WorkState) => ({ VolumeWork: { ID: `move.${action}`, Status: { State } } });
+const move = (Phase: ChangePhase, fields: VolumeChangeInit = {}) => ({
   VolumeChange: { ID: 'move', CopyID: 'copy', Volumes, FromNodeID: 'a', ToNodeID: 'b', Phase, ...fields },
 });
 const oldCopy = (fields: VolumeCopyInit = {}) => ({
-  VolumeCopy: { ID: 'old', Purpose: 'moved', NodeID: 'a', Volumes, ExpiresAt: Time, ...fields },
+  VolumeCopy: { ID: 'old', Purpose: 'moved' as const, NodeID: 'a', Volumes, ExpiresAt: Time, ...fields },
 });
 
 function clusterWith(...objects: OperationInit[]) {

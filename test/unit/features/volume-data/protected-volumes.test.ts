@@ -61,7 +61,7 @@ describe('the volumes that are protected from pruning', () => {
   });
 
   it('include every kept copy until it is discarded, in older clusters too', () => {
-    for (const Purpose of ['standby', 'moved', 'replaced', 'outdated']) {
+    for (const Purpose of ['standby', 'moved', 'replaced', 'outdated'] as const) {
       const cluster = clusterWith();
       cluster.setOnLoss('start-empty');
       const VolumeCopy = { ID: 'c', Purpose, NodeID: 'node2', Volumes: [{ Name: 'data' }] };

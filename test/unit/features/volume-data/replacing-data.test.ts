@@ -43,7 +43,7 @@ class DataCluster extends VolumeHarness {
 
   addStandby(NodeID: string, age_s: number) {
     const StateAt = new Date(this.now - age_s * 1000).toISOString();
-    const VolumeCopy = { ID: NodeID, Purpose: 'standby', Volumes, NodeID, SourceNodeID: 'node1', StateAt };
+    const VolumeCopy = { ID: NodeID, Purpose: 'standby' as const, Volumes, NodeID, SourceNodeID: 'node1', StateAt };
     this.commit([{ Action: 'create', VolumeCopy }]);
     return this.store.get('VolumeCopy', NodeID)!;
   }

@@ -107,7 +107,7 @@ describe('the node of a standby copy', () => {
   it('is the one that a move has left the data on, if that sets it aside soon', () => {
     const afterMove = () => {
       const cluster = new StandbyCluster();
-      const left = { ID: 'old', Purpose: 'moved', NodeID: 'c', HeirNodeID: 'a', IsInPlace: true };
+      const left = { ID: 'old', Purpose: 'moved' as const, NodeID: 'c', HeirNodeID: 'a', IsInPlace: true };
       cluster.create(
         { VolumeCopy: { ...left, Volumes: [{ Name: 'db-data' }] } },
         { VolumeWork: { ID: 'old.set-aside', Action: 'set-aside' } },
@@ -214,7 +214,7 @@ describe('the rounds of a standby copy', () => {
 
   it('wait for a task that is starting, for five minutes at most', () => {
     const cluster = protectedCluster();
-    const Task = { ...cluster.store.get('Task', 'db.1')!, ID: 'next', Status: { State: 'starting' } };
+    const Task = { ...cluster.store.get('Task', 'db.1')!, ID: 'next', Status: { State: 'starting' as const } };
     cluster.create({ Task });
     cluster.wait(5 * minute_ms - 1);
     assert.equal(cluster.works[0]!.Round, 1);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { featureLevelController } from '../../../../src/manager/controllers/feature-level.js';
 import { buildLabels, featureLevelOf, newestLevel } from '../../../../src/model/feature-level.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import type { TransactionInit } from '../../../../src/model/types.js';
+import type { NodeRole, TransactionInit } from '../../../../src/model/types.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
 
 describe("the cluster's feature level", () => {
@@ -12,7 +12,7 @@ describe("the cluster's feature level", () => {
     local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c' } }] }, 2);
   });
 
-  const report = (ID: string, Labels: Record<string, string>, Role = 'manager') => {
+  const report = (ID: string, Labels: Record<string, string>, Role: NodeRole = 'manager') => {
     if (local.store.get('Node', ID) === undefined)
       local.commit({ Operations: [{ Action: 'create', Node: { ID, Spec: { Role } } }] }, 2);
     const Node = { ID, Description: { Hostname: ID, Engine: { EngineVersion: '28.0', Labels } } };

@@ -178,7 +178,10 @@ describe('the membership controller', () => {
   it('updates the address of a member', () => {
     const world = build([{ role: 'manager', isMember: true, hasID: true, isUp: true }]);
     const node = world.nodes.get(nodeID(1))!;
-    world.nodes.set(node.ID, { ...node, ManagerStatus: { Leader: false, Reachability: '', Addr: '10.1.1.1:2377' } });
+    world.nodes.set(node.ID, {
+      ...node,
+      ManagerStatus: { Leader: false, Reachability: 'unknown', Addr: '10.1.1.1:2377' },
+    });
     assert.deepEqual(world.plan().groupChange, {
       action: 'add-member',
       member: { id: 1, nodeID: nodeID(1), address: '10.1.1.1:2377' },

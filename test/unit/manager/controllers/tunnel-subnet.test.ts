@@ -3,7 +3,7 @@ import { formerSubnetIdle_ms, planTunnelSubnet } from '../../../../src/manager/c
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { newestLevel } from '../../../../src/model/feature-level.js';
 import { knownTunnelSubnets, tunnelSubnetCandidates } from '../../../../src/model/network/tunnel-subnet.js';
-import type { Cluster, Network, Node, NodeTunnel } from '../../../../src/model/types.js';
+import type { Cluster, Network, Node, NodeState, NodeTunnel } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 
 const legacy = '100.96.0.0/14';
@@ -23,7 +23,7 @@ class World {
     this.cluster = complete('Cluster', { ID: 'c', FeatureLevel: newestLevel, TunnelSubnet, Spec: { Labels } });
   }
 
-  addNode(ID: string, { uses = [] as string[], isOld = false, State = 'ready' } = {}): void {
+  addNode(ID: string, { uses = [] as string[], isOld = false, State = 'ready' as NodeState } = {}): void {
     const Tunnel = isOld ? null : { Subnets: [], InUse: [], Absent: false };
     const HostNetwork = isOld ? null : { Subnets: uses, SummaryRoutes: [] };
     this.nodes.push(complete('Node', { ID, Status: { State }, Description: { Hostname: ID, Tunnel, HostNetwork } }));

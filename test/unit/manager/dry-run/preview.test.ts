@@ -109,7 +109,7 @@ describe('a dry run', () => {
     world.create('agent', 0, { Mode: { Global: {} } });
     world.settle();
     const node = world.running('web')[0]!.NodeID;
-    const drained = { ...world.node(node), Spec: { ...world.node(node).Spec, Availability: 'drain' } };
+    const drained = { ...world.node(node), Spec: { ...world.node(node).Spec, Availability: 'drain' as const } };
     const seen = await ask({ Action: 'update', Node: drained });
     const of = (name: string) => seen.Tasks.filter(({ Service }) => Service === name);
     assert.deepEqual(actions(of('web')).sort(), ['keep', 'replace']);
@@ -233,7 +233,7 @@ describe('a dry run', () => {
       parallelism?: number;
       startFirst?: boolean;
       node?: number;
-    }) {
+    }): OperationInit {
       const { kind, to: Replicas, parallelism: Parallelism } = what;
       if (kind === 'job') {
         const Mode = { ReplicatedJob: { MaxConcurrent: 2, TotalCompletions: 5 } };

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { checkRemoval, checkRoleChange } from '../../../../src/manager/membership/role-change-checks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
-import type { Node } from '../../../../src/model/types.js';
+import type { Node, NodeRole, NodeState } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 
-const node = (ID: string, Role: string, State = 'ready'): Node =>
+const node = (ID: string, Role: NodeRole, State: NodeState = 'ready'): Node =>
   complete('Node', { ID, Spec: { Role, Availability: 'active' }, Status: { State } });
 
 /** Whether `a` may be demoted when the managers are these, and all but the ones named are reachable. */

@@ -122,7 +122,7 @@ function happen(world: ReconcileHarness, one: Event): void {
     case 'rollback': {
       const found = world.service(one.service);
       if (found === undefined || found.PreviousSpec === null) return;
-      const UpdateStatus = { State: 'rollback_started', StartedAt: new Date(world.now).toISOString() };
+      const UpdateStatus = { State: 'rollback_started' as const, StartedAt: new Date(world.now).toISOString() };
       const Service = { ...found, Spec: found.PreviousSpec, PreviousSpec: found.Spec, UpdateStatus };
       world.commit([{ Action: 'update', Service }]);
       return;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { judgeRollout, judgeService } from '../../../../src/manager/status/judge-service.js';
 import { reason } from '../../../../src/model/reasons/reasons.js';
-import type { ServiceSpecInit, TaskStatusInit } from '../../../../src/model/types.js';
+import type { ServiceSpecInit, TaskState, TaskStatusInit } from '../../../../src/model/types.js';
 import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
 
 describe('why a service does not work', () => {
@@ -17,7 +17,7 @@ describe('why a service does not work', () => {
   const codes = () => judged().problems.map(({ Code }) => Code);
   const shownLines = () => judged().problems[0]?.Excerpts?.flatMap(({ Lines }) => Lines);
   const newest = () => world.desiredUp().sort((a, b) => b.CreatedIndex - a.CreatedIndex)[0]!;
-  function endAfter(seconds: number, line: string, state = 'failed', more: TaskStatusInit = {}): void {
+  function endAfter(seconds: number, line: string, state: TaskState = 'failed', more: TaskStatusInit = {}): void {
     world.advanceClock(seconds * 1000);
     world.report(newest(), state, { Output: { Log: [line] }, ...more });
     world.settle();

@@ -70,7 +70,7 @@ describe('a limitation of a node', () => {
     const [proposer, clock] = [new LocalProposer(), new ManualClock()];
     const { store } = proposer;
     proposer.propose = async (transaction) => proposer.commit(transaction, store.featureLevel);
-    const Node = { ID: 'node', Status: { State: 'ready', SessionEpoch: 1 } };
+    const Node = { ID: 'node', Status: { State: 'ready' as const, SessionEpoch: 1 } };
     proposer.commit({
       Operations: [
         { Action: 'create', Cluster: { ID: 'cluster', FeatureLevel: 4 } },

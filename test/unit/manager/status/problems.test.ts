@@ -3,7 +3,14 @@ import type { ManagerFacts } from '../../../../src/manager/status/cluster-proble
 import { judgeService } from '../../../../src/manager/status/judge-service.js';
 import { StatusBoard } from '../../../../src/manager/status/status-board.js';
 import type { ReasonCode } from '../../../../src/model/reasons/codes.js';
-import type { ServiceInit, TaskInit, TaskStatusInit } from '../../../../src/model/types.js';
+import type {
+  CanaryState,
+  ServiceInit,
+  TaskInit,
+  TaskState,
+  TaskStatusInit,
+  UpdateState,
+} from '../../../../src/model/types.js';
 import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
 
 const day_ms = 86_400_000;
@@ -34,10 +41,10 @@ describe('the status of a cluster', () => {
     world.commit([{ Action: 'update', Service: { ...world.service('web'), ...fields } }]);
 
   /** A task of `web` as it is now, whatever the leader would make of it. */
-  function add(Slot: number, State: string, status: TaskStatusInit = {}, more: TaskInit = {}): string {
+  function add(Slot: number, State: TaskState, status: TaskStatusInit = {}, more: TaskInit = {}): string {
     const { ID: ServiceID, SpecVersion, Spec } = world.service('web');
     const ID = `task${world.store.index}`;
-    const DesiredState = State === 'failed' ? 'shutdown' : 'running';
+    const DesiredState: TaskState = State === 'failed' ? 'shutdown' : 'running';
     const Status = { State, Timestamp: new Date(world.now).toISOString(), ...status };
     const NodeID = State === 'pending' ? '' : 'node1';
     const Task = { ID, ServiceID, SpecVersion, Spec: Spec!.TaskTemplate, Slot, NodeID, DesiredState, Status, ...more };
@@ -195,7 +202,7 @@ describe('the status of a cluster', () => {
       ['starting', 'volume-in-use', /same volume concurrently/],
       ['rejected', 'volume-missing', /disk is mounted/],
       ['rejected', 'image-unavailable', /image name/],
-    ] satisfies [string, ReasonCode, RegExp][]) {
+    ] satisfies [TaskState, ReasonCode, RegExp][]) {
       add(1, state, { Err: 'in the words of another version', Reasons: [{ Code }] });
       assert.match(shortages()[0]!, advice);
       assert.match(shortages()[0]!, /in the words of another version/);
@@ -224,7 +231,7 @@ describe('the status of a cluster', () => {
 
   it('names the task that stopped an update, also when the named one has left the history', () => {
     world.create('web', 2);
-    const culprit = (State: string, Code?: ReasonCode, task = '') => {
+    const culprit = (State: UpdateState, Code?: ReasonCode, task = '') => {
       const Reasons = Code ? [{ Code, Facts: { task } }] : [];
       amend({ UpdateStatus: { State, StartedAt, Message: 'some words', Reasons } });
       return health().Update?.Culprit?.Message ?? health().Update?.Message;
@@ -256,12 +263,12 @@ describe('the status of a cluster', () => {
       amend(fields);
       return problems().map(({ Code }) => Code);
     };
-    const canaries = (State: string) => ({ State, StableSpec: world.service('web').Spec!.TaskTemplate });
+    const canaries = (State: CanaryState) => ({ State, StableSpec: world.service('web').Spec!.TaskTemplate });
     assert.deepEqual(codesWith({ UpdateStatus: { State: 'updating' }, CanaryStatus: canaries('observing') }), []);
     for (const Reasons of [[{ Code: 'unmeasured' }], [{ Code: 'requests-uncounted' }]]) {
       const fields = {
         CanaryStatus: { ...canaries('observing'), Reasons },
-        ScaleStatus: { State: 'unmeasured', Reasons },
+        ScaleStatus: { State: 'unmeasured' as const, Reasons },
       };
       assert.deepEqual(codesWith(fields).sort(), ['canaries-unmeasured', 'load-unmeasured']);
     }

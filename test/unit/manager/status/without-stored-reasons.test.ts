@@ -57,7 +57,7 @@ describe('a cluster whose feature level stores no reasons', () => {
     world.create('db', 1, mounting([volumeMount('data')]));
     world.settle();
     const node = world.node(world.running('db')[0]!.NodeID);
-    const drain = [{ Action: 'update', Node: { ...node, Spec: { ...node.Spec, Availability: 'drain' } } }];
+    const drain = [{ Action: 'update', Node: { ...node, Spec: { ...node.Spec, Availability: 'drain' as const } } }];
     const { Tasks } = await previewChange(world.store, drain, world.now, world.random);
     assert.equal(Tasks.find(({ Action }) => Action === 'wait')?.Reasons[0]?.Code, 'volume-node');
     world.commit(drain);

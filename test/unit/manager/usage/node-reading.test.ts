@@ -4,7 +4,7 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import type { NodeUsageReportInit, TaskInit } from '../../../../src/model/types.js';
 
 describe('the reading of a node', () => {
-  const Status = { State: 'running', ContainerStatus: { ContainerID: 'c', PID: 1 } };
+  const Status = { State: 'running' as const, ContainerStatus: { ContainerID: 'c', PID: 1 } };
   const traffic = (Requests: number, Since = 1, ofDaemon = 1) => ({
     Traffic: { Since: ofDaemon, Services: [{ ServiceID: 'web', Since, Requests }] },
   });

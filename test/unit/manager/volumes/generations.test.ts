@@ -53,7 +53,13 @@ class RestoredCluster extends VolumeHarness {
   }
 
   recordCopy(NodeID: string, fields = {}): void {
-    const VolumeCopy = { ID: 'c', Purpose: 'outdated', NodeID, Volumes: names.map((Name) => ({ Name })), ...fields };
+    const VolumeCopy = {
+      ID: 'c',
+      Purpose: 'outdated' as const,
+      NodeID,
+      Volumes: names.map((Name) => ({ Name })),
+      ...fields,
+    };
     this.commit([{ Action: 'create', VolumeCopy }]);
     this.addCopy(NodeID, 'c');
   }
@@ -208,7 +214,13 @@ describe('managers that are restored to an earlier time', () => {
     const cluster = new RestoredCluster();
     cluster.recordCopy('node2', { Purpose: 'standby', SourceNodeID: 'node1', StateAt: HistoryStartedAt });
     cluster.restore('has ended', ['node1']);
-    const fields = { ID: 'r', Kind: 'restore', FromNodeID: 'node1', ToNodeID: 'node3', Volumes: [{ Name: 'data' }] };
+    const fields = {
+      ID: 'r',
+      Kind: 'restore' as const,
+      FromNodeID: 'node1',
+      ToNodeID: 'node3',
+      Volumes: [{ Name: 'data' }],
+    };
     const change = complete('VolumeChange', { ...fields, StateAt: '2021-01-01T00:00:00.000Z' });
     const write = completeChange(cluster.store, change, cluster.now).find(({ VolumeCopy }) => VolumeCopy?.ID === 'c');
     assert.equal(write?.VolumeCopy?.Purpose, 'outdated');
@@ -280,7 +292,7 @@ describe('managers that are restored to an earlier time', () => {
   it('keep the standby of data that a restore has replaced, and copies that they did not know', () => {
     const cluster = new RestoredCluster();
     const standby = {
-      Purpose: 'standby',
+      Purpose: 'standby' as const,
       SourceNodeID: 'node1',
       StateAt: '2029-01-01T00:00:00Z',
       Volumes: names.map((Name) => ({ Name })),

@@ -7,7 +7,7 @@ describe('two thirds of the nodes that are marked down 40 s apart', () => {
   it('are a mass silence only in a cluster whose heartbeat period may have been lengthened', () => {
     const cluster = complete('Cluster', { Spec: { Labels: { [massSilenceLabels.period.name]: '10m' } } });
     const thirds = [
-      { Status: { State: 'ready' } },
+      { Status: { State: 'ready' as const } },
       ...[0, 40_000].map((at) => ({ SilentAt: new Date(at).toISOString() })),
     ];
     const nodes = (length: number) => Array.from({ length }, (_, at) => complete('Node', thirds[at % 3]!));

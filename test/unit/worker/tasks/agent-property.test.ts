@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
+import type { TaskState } from '../../../../src/model/types.js';
 import { labelNames } from '../../../../src/worker/container/labels.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { scaled } from '../../../helpers/seeds.js';
 import { type EngineCall, SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { assignedTask, taskID, WorkerNode } from '../../../helpers/worker/worker-node.js';
 
-const desiredStates = ['ready', 'running', 'shutdown', 'remove'];
+const desiredStates: TaskState[] = ['ready', 'running', 'shutdown', 'remove'];
 const kinds = {
   polite: {},
   stubborn: { Command: ['sleep', '1000000'] },
@@ -50,7 +51,7 @@ class World {
       const command = this.node.tasks.get(id)?.Spec?.ContainerSpec?.Command ?? kinds.short.Command;
       if (states.includes('complete')) assert.deepEqual(command, kinds.short.Command, `${id} cannot complete`);
       for (let at = 1; at < states.length; at++) {
-        const [before, after] = [states[at - 1] as string, states[at] as string];
+        const [before, after] = [states[at - 1] as TaskState, states[at] as TaskState];
         assert.ok(isLaterState(after, before) || after === before, `${id} went from ${before} to ${after}`);
         assert.ok(!isFinal(before) || after === before, `${id} went on after ${before}`);
       }
@@ -115,7 +116,7 @@ const acts: fc.Arbitrary<[name: string, act: Act]> = fc.oneof(
     arbitrary: fc.tuple(number, fc.constantFrom(...desiredStates)).map(([n, desired]): [string, Act] => [
       `want ${n} ${desired}`,
       (world) => {
-        const now = world.node.tasks.get(taskID(n))?.DesiredState ?? '';
+        const now = world.node.tasks.get(taskID(n))?.DesiredState ?? 'new';
         if (desiredStates.indexOf(desired) > desiredStates.indexOf(now)) world.node.setDesiredState(taskID(n), desired);
       },
     ]),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ShoalError } from '../../../../src/model/errors.js';
-import type { ContainerSpecInit } from '../../../../src/model/types.js';
+import type { ContainerSpecInit, TaskState } from '../../../../src/model/types.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js';
@@ -24,7 +24,7 @@ describe('what is done to a task from outside', () => {
     node.assignAll();
     await clock.advance(1_000);
   }
-  async function assign(DesiredState = 'running', spec: ContainerSpecInit = {}): Promise<string> {
+  async function assign(DesiredState: TaskState = 'running', spec: ContainerSpecInit = {}): Promise<string> {
     const id = node.assign(assignedTask(node.tasks.size + 1, node.id, spec, { DesiredState }));
     await clock.advance(1_000);
     return id;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { complete } from '../../../../src/model/encoding/codec.js';
+import type { TaskState } from '../../../../src/model/types.js';
 import { StatusReportBatcher } from '../../../../src/worker/tasks/status-report-batcher.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
@@ -13,8 +14,8 @@ describe('batches of status reports', () => {
       () => engine.isBusy,
       (reports) => sent.push(reports.map(({ taskID, status }) => `${taskID} ${status.State}`).join(', ')),
     );
-    const add = (id: string, State: string, ...Addresses: string[]) =>
-      batch.add(id, complete('TaskStatus', { State, Addresses: Addresses.map((Addr) => ({ Addr })) }));
+    const add = (id: string, State: TaskState, ...Addresses: string[]) =>
+      batch.add(id, complete('TaskStatus', { State, Addresses: Addresses.map((Host) => ({ Host })) }));
     return { clock, sent, batch, engine, add };
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { isFinal, stateOrder, taskStates } from '../../../../src/model/task/task-states.js';
+import type { TaskState } from '../../../../src/model/types.js';
 import type { Container } from '../../../../src/worker/engine/container.js';
 import {
   goalOf,
@@ -34,38 +35,43 @@ const running = container({ phase: 'running', started: true });
 const exited = container({ phase: 'exited', started: true });
 
 describe('the next step of a task', () => {
-  const cases: [state: string, goal: (typeof taskGoals)[number], seen: KnownContainer, fault: string, step: string][] =
-    [
-      ['assigned', 'running', undefined, '', 'report-accepted'],
-      ['accepted', 'running', undefined, '', 'report-preparing'],
-      ['preparing', 'running', undefined, '', 'create'],
-      ['preparing', 'running', created, '', 'report-ready'],
-      ['ready', 'ready', created, '', 'wait'],
-      ['ready', 'running', created, '', 'report-starting'],
-      ['ready', 'ready', undefined, '', 'create'],
-      ['ready', 'ready', running, '', 'report-starting'],
-      ['starting', 'running', created, '', 'start'],
-      ['starting', 'running', running, '', 'report-running'],
-      ['starting', 'running', container({ phase: 'running', started: true, health: 'starting' }), '', 'wait'],
-      ['starting', 'running', exited, '', 'report-exited'],
-      ['starting', 'running', undefined, '', 'report-lost'],
-      ['running', 'running', running, '', 'wait'],
-      ['running', 'running', exited, '', 'report-exited'],
-      ['running', 'running', undefined, '', 'report-lost'],
-      ['running', 'running', 'unknown', '', 'inspect'],
-      ['running', 'stopped', running, '', 'stop'],
-      ['running', 'stopped', exited, '', 'report-shutdown'],
-      ['running', 'running', running, 'ill', 'stop'],
-      ['running', 'running', exited, 'ill', 'report-failed'],
-      ['preparing', 'running', undefined, 'no image', 'report-failed'],
-      ['preparing', 'stopped', undefined, '', 'report-shutdown'],
-      ['shutdown', 'stopped', exited, '', 'wait'],
-      ['shutdown', 'removed', exited, '', 'remove'],
-      ['shutdown', 'removed', undefined, '', 'wait'],
-      ['shutdown', 'unassigned', undefined, '', 'release'],
-      ['orphaned', 'running', running, '', 'stop'],
-      ['failed', 'running', exited, '', 'wait'],
-    ];
+  const cases: [
+    state: TaskState,
+    goal: (typeof taskGoals)[number],
+    seen: KnownContainer,
+    fault: string,
+    step: string,
+  ][] = [
+    ['assigned', 'running', undefined, '', 'report-accepted'],
+    ['accepted', 'running', undefined, '', 'report-preparing'],
+    ['preparing', 'running', undefined, '', 'create'],
+    ['preparing', 'running', created, '', 'report-ready'],
+    ['ready', 'ready', created, '', 'wait'],
+    ['ready', 'running', created, '', 'report-starting'],
+    ['ready', 'ready', undefined, '', 'create'],
+    ['ready', 'ready', running, '', 'report-starting'],
+    ['starting', 'running', created, '', 'start'],
+    ['starting', 'running', running, '', 'report-running'],
+    ['starting', 'running', container({ phase: 'running', started: true, health: 'starting' }), '', 'wait'],
+    ['starting', 'running', exited, '', 'report-exited'],
+    ['starting', 'running', undefined, '', 'report-lost'],
+    ['running', 'running', running, '', 'wait'],
+    ['running', 'running', exited, '', 'report-exited'],
+    ['running', 'running', undefined, '', 'report-lost'],
+    ['running', 'running', 'unknown', '', 'inspect'],
+    ['running', 'stopped', running, '', 'stop'],
+    ['running', 'stopped', exited, '', 'report-shutdown'],
+    ['running', 'running', running, 'ill', 'stop'],
+    ['running', 'running', exited, 'ill', 'report-failed'],
+    ['preparing', 'running', undefined, 'no image', 'report-failed'],
+    ['preparing', 'stopped', undefined, '', 'report-shutdown'],
+    ['shutdown', 'stopped', exited, '', 'wait'],
+    ['shutdown', 'removed', exited, '', 'remove'],
+    ['shutdown', 'removed', undefined, '', 'wait'],
+    ['shutdown', 'unassigned', undefined, '', 'release'],
+    ['orphaned', 'running', running, '', 'stop'],
+    ['failed', 'running', exited, '', 'wait'],
+  ];
   for (const [state, goal, seen, fault, step] of cases) {
     const there =
       typeof seen === 'object'
@@ -97,7 +103,7 @@ describe('the next step of a task', () => {
   });
 
   it('follows DesiredState, where a job’s complete means running', () => {
-    const goal = (DesiredState: string) => goalOf(assignedTask(1, 'n', {}, { DesiredState }));
+    const goal = (state: string) => goalOf(assignedTask(1, 'n', {}, { DesiredState: state as TaskState }));
     assert.deepEqual(['ready', 'running', 'complete', 'shutdown', 'remove', 'orphaned', ''].map(goal), [
       'ready',
       'running',

@@ -22,7 +22,7 @@ export function offerChallenge(
   if (typeof url !== 'string' || typeof Token !== 'string' || !/^[\w-]{1,256}$/.test(Token))
     throw new LostOrder(`the CA offers no ${Type} challenge for ${Name}`);
   const KeyAuthorization = keyAuthorization(Token, account.KeyPEM);
-  const Order = { ...order, Stage: 'offered', ChallengeURL: url };
+  const Order = { ...order, Stage: 'offered' as const, ChallengeURL: url };
   if (Type !== 'dns-01') return { change: { Order, Challenge: { Token, KeyAuthorization, Name, Type } } };
   return { change: { Order, Record: { Name: challengeRecordName(Name), Value: base64Digest(KeyAuthorization) } } };
 }
@@ -33,7 +33,7 @@ export async function prepareChallenge(
   order: AcmeOrder,
   { access, nodeAddresses, now, waits }: OrderStepInput & { access: AcmeAccess },
 ): Promise<AcmeOutcome> {
-  const prepared = { ...order, Stage: 'prepared' };
+  const prepared = { ...order, Stage: 'prepared' as const };
   if (!Challenge) {
     if (!Record || !access.changeDNS) throw new LostOrder('the challenge of the order is no longer available');
     await access.changeDNS('present', Record);

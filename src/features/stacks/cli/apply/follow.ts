@@ -54,7 +54,7 @@ export async function followDeployment(
 }
 
 /** In the words of Docker's client, which is silent about secrets and configs that exist. It has no rollback of them. */
-function describeStep({ Kind, Name, Action = '', ID }: DeployStep, isRollback: boolean): string {
+function describeStep({ Kind, Name, Action = 'none', ID }: DeployStep, isRollback: boolean): string {
   const [removing, creating] = [`Removing ${Kind} ${Name}\n`, `Creating ${Kind} ${Name}\n`];
   if (Kind !== 'service' && Action === 'update' && isRollback) return `Rolling back ${Kind} ${Name}\n`;
   if (Kind !== 'service') return Action === 'create' ? creating : '';

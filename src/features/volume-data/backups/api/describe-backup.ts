@@ -1,6 +1,12 @@
 import { complete } from '../../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../../model/node/node-names.js';
-import type { BackupRun, BackupRunInfo, VolumeBackup, VolumeBackupInfo } from '../../../../model/types.js';
+import type {
+  BackupRun,
+  BackupRunInfo,
+  BackupRunState,
+  VolumeBackup,
+  VolumeBackupInfo,
+} from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { dumpWarnings, leftOutWarnings } from '../../mounts/left-out.js';
 import { latestTasksOf } from '../../mounts/writable-mounts.js';
@@ -47,7 +53,7 @@ function describeRun(view: View, run: BackupRun): BackupRunInfo {
   });
 }
 
-function stateOf(view: View, run: BackupRun): [state: string, message: string] {
+function stateOf(view: View, run: BackupRun): [state: BackupRunState, message: string] {
   if (run.SnapshotID !== '') return ['done', 'saved'];
   if (run.EndedAt !== '') return ['failed', run.IsCancelled ? 'cancelled' : 'failed'];
   if (run.WorkID === '') return ['waiting', run.Awaits === '' ? 'waiting' : `waiting for ${run.Awaits}`];

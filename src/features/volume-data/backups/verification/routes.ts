@@ -13,7 +13,7 @@ import { ShoalError } from '../../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../../model/feature-level.js';
 import { newID } from '../../../../model/ids.js';
 import { isRehearsal } from '../../../../model/recovery.js';
-import type { BackupCheck, BackupCheckInfo, BackupCheckRun } from '../../../../model/types.js';
+import type { BackupCheck, BackupCheckInfo, BackupCheckRun, BackupRunState } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { percentOf } from '../../move-words.js';
@@ -137,7 +137,13 @@ async function inspectRun(api: Api, context: RequestContext): Promise<void> {
 
 function describeRun(view: View, check: BackupCheck, run: BackupCheckRun): BackupCheckInfo {
   const Subject = checkSubjectOf(view, check);
-  const info = (State: string, Message: string) => ({ ID: run.ID, Subject, State, Message, Output: run.Output });
+  const info = (State: BackupRunState, Message: string) => ({
+    ID: run.ID,
+    Subject,
+    State,
+    Message,
+    Output: run.Output,
+  });
   if (run.EndedAt === '') {
     if (run.WorkID === '') return info('waiting', run.StartedAt ? 'backing up again' : 'waiting for its turn');
     const { Step, DoneBytes = 0, TotalBytes = 0, IsLockedOut } = view.get('VolumeWork', run.WorkID)?.Status ?? {};

@@ -158,8 +158,8 @@ describe('the status of HTTP routes', () => {
         SpecVersion,
       };
       const state = {
-        DesiredState: 'running',
-        Status: { State: 'running', Addresses },
+        DesiredState: 'running' as const,
+        Status: { State: 'running' as const, Addresses },
         Http: { Ports: [{ Port: 80 }] },
       };
       api.backend.commit({ Operations: [{ Action: 'create', Task: { ...task, ...state } }] });

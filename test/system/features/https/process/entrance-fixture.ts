@@ -86,7 +86,7 @@ export function useEntrances() {
 
     desired(settings: Partial<HttpSettings> = {}): DesiredHttp {
       const all = {
-        Role: 'proxy',
+        Role: 'proxy' as const,
         ...fixture.ports,
         ForwardingKey: forwardingKey,
         TicketKey: Buffer.alloc(48, 1),

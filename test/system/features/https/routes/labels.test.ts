@@ -3,6 +3,7 @@ import { HostRouter } from '../../../../../src/features/https/proxy/routing/rout
 import { httpPortsOf, httpRoutesOf } from '../../../../../src/features/https/routes/http-routes.js';
 import { httpRoleOf } from '../../../../../src/features/https/routes/node-roles.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
+import type { NodeRole } from '../../../../../src/model/types.js';
 import { cli } from '../../../../helpers/cli.js';
 import { routedRequest } from '../../../../helpers/routed-request.js';
 import { htpasswdLine, RoutesApi } from '../../../../helpers/routes-api.js';
@@ -174,7 +175,7 @@ describe('the labels shoal.http.*', () => {
   });
 
   it('make managers proxies and let workers forward, unless a node has its own', () => {
-    const roleOf = (Role: string, Labels = {}) => httpRoleOf(complete('Node', { Spec: { Role, Labels } }));
+    const roleOf = (Role: NodeRole, Labels = {}) => httpRoleOf(complete('Node', { Spec: { Role, Labels } }));
     assert.deepEqual([roleOf('manager'), roleOf('worker')], ['proxy', 'forward']);
     assert.deepEqual(
       [roleOf('manager', { 'shoal.http': 'off' }), roleOf('worker', { 'shoal.http': 'proxy' })],

@@ -118,7 +118,7 @@ describe('idle managers', () => {
     await fallIdle();
     two.deliverReport = () => undefined;
     await cluster.pass(3_000);
-    const Status = { State: 'down', Message: 'heartbeat failure' };
+    const Status = { State: 'down' as const, Message: 'heartbeat failure' };
     await cluster.commit([{ Action: 'observe', Node: { ID: two.nodeID, Status } }]);
     await stopTask();
     await cluster.pass(500);

@@ -64,7 +64,7 @@ describe('overloaded managers', () => {
   it('send large assignments in several batches, until every node has its tasks', async () => {
     const manager = cluster.managers[0]!;
     const nodes = [await cluster.connected(manager), await cluster.connected(manager)];
-    const taskOf = (at: number) => ({ ID: `task${at}`, NodeID: nodes[at % 2]!.id, DesiredState: 'running' });
+    const taskOf = (at: number) => ({ ID: `task${at}`, NodeID: nodes[at % 2]!.id, DesiredState: 'running' as const });
     await cluster.commit(Array.from({ length: 2_000 }, (_, at) => ({ Action: 'create', Task: taskOf(at) })));
     await cluster.until(() => nodes.every(({ desired }) => Object.keys(desired).length === 1_000));
   });

@@ -5,7 +5,7 @@ import { complete } from '../../../../../src/model/encoding/codec.js';
 import { serviceClient } from '../../../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../../../src/model/errors.js';
 import { restartWindow_ms } from '../../../../../src/model/node/restart-window.js';
-import type { FromNodeInit, TaskInit } from '../../../../../src/model/types.js';
+import type { FromNodeInit, TaskInit, TaskState } from '../../../../../src/model/types.js';
 import { logLines } from '../../../../helpers/log-lines.js';
 import { TestCluster, type TestManager, type TestNode } from '../../../../helpers/manager/dispatcher-cluster.js';
 
@@ -17,7 +17,7 @@ const task = (id: string, NodeID: string, over: TaskInit = {}): TaskInit => ({
   Status: { State: 'assigned' },
   ...over,
 });
-const status = (State: string, over: object = {}) => ({
+const status = (State: TaskState, over: object = {}) => ({
   Timestamp: '2030-01-01T00:00:00.000Z',
   State,
   Message: '',
@@ -149,7 +149,7 @@ describe('sessions of nodes with managers', () => {
     node.session.report([
       { taskID: 'other', status: status('failed') },
       { taskID: 'gone', status: status('failed') },
-      { taskID: 'mine', status: status('no state at all') },
+      { taskID: 'mine', status: status('no state at all' as TaskState) },
       { taskID: 'mine', status: status('starting', { Addresses: Array(5_000).fill({ Host: '10.0.0.1', Port: 1 }) }) },
       { taskID: 'mine', status: status('running', { Message: 'x'.repeat(100_000), Timestamp: 'yesterday' }) },
     ]);
@@ -162,7 +162,7 @@ describe('sessions of nodes with managers', () => {
   });
 
   it('process messages that a node sent just before it disconnected', async () => {
-    for (const state of ['starting', 'shutdown']) {
+    for (const state of ['starting', 'shutdown'] as const) {
       const node = await cluster.connected(one);
       const id = `last-${state}`;
       await cluster.commit([{ Action: 'create', Task: task(id, node.id) }]);
@@ -605,7 +605,7 @@ describe('sessions of nodes with managers', () => {
 
   it('are reopened by a node that was marked down by mistake', async () => {
     const node = await cluster.connected(one);
-    const Status = { ...nodeStatus(node), State: 'down', Message: 'heartbeat failure' };
+    const Status = { ...nodeStatus(node), State: 'down' as const, Message: 'heartbeat failure' };
     await cluster.commit([{ Action: 'observe', Node: { ID: node.id, Status } }]);
     assert.equal(nodeStatus(node)?.State, 'down');
     await cluster.until(() => nodeStatus(node)?.State === 'ready');

@@ -80,7 +80,7 @@ describe('the queue of services to plan', () => {
     world.create('web', 500);
     const plan = () => planUntilNothingIsDue(queue, world);
     assert.equal(plan(), 2, 'one that plans, and one that finds nothing more to do');
-    for (const state of ['accepted', 'preparing', 'ready', 'starting', 'running']) {
+    for (const state of ['accepted', 'preparing', 'ready', 'starting', 'running'] as const) {
       for (const task of world.tasks()) world.report(task, state);
       assert.equal(plan(), 0, state);
     }

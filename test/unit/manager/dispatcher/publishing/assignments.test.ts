@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { AssignmentLedger, isEmptyAssignment } from '../../../../../src/manager/dispatcher/publishing/assignments.js';
 import { stateOrder } from '../../../../../src/model/task/task-states.js';
-import type { Assignments, AssignmentsInit, OperationInit, Task, TaskInit } from '../../../../../src/model/types.js';
+import type {
+  Assignments,
+  AssignmentsInit,
+  OperationInit,
+  Task,
+  TaskInit,
+  TaskState,
+} from '../../../../../src/model/types.js';
 import { LocalProposer } from '../../../../helpers/local-proposer.js';
 
 describe('the assignments of a node', () => {
@@ -151,7 +158,7 @@ describe('the assignments of a node', () => {
     held.includes(task.ID) && stateOrder(task.DesiredState) > stateOrder('running') ? 'running' : task.DesiredState;
 
   function operationOf(
-    one: { id: string; NodeID?: string; DesiredState?: string; secrets?: string[]; report?: string },
+    one: { id: string; NodeID?: string; DesiredState?: TaskState; secrets?: string[]; report?: TaskState },
     exists: boolean,
   ): OperationInit | undefined {
     const { id: ID, NodeID, DesiredState, secrets, report } = one;

@@ -7,12 +7,12 @@ import { ReportCommitter } from '../../../../../src/manager/dispatcher/reports/r
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { type ErrorCode, ShoalError } from '../../../../../src/model/errors.js';
 import { stateOrder, taskStates } from '../../../../../src/model/task/task-states.js';
-import type { OperationInit, TransactionInit } from '../../../../../src/model/types.js';
+import type { OperationInit, TaskState, TransactionInit } from '../../../../../src/model/types.js';
 import { logLines } from '../../../../helpers/log-lines.js';
 import { ManualClock, settled } from '../../../../helpers/manual-clock.js';
 import { silentLog } from '../../../../helpers/worker/worker-node.js';
 
-const seen = (State: string, Message = '') => complete('TaskStatus', { State, Message });
+const seen = (State: TaskState, Message = '') => complete('TaskStatus', { State, Message });
 
 describe('reports of nodes', () => {
   it('are buffered with every state that a task went through once, in order', () => {

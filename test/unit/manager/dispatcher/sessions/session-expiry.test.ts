@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { SessionExpiry } from '../../../../../src/manager/dispatcher/sessions/session-expiry.js';
 import { trackFormerAddress } from '../../../../../src/manager/membership/moved-manager.js';
+import type { NodeState } from '../../../../../src/model/types.js';
 import { LocalProposer } from '../../../../helpers/local-proposer.js';
 
 describe('nodes that are marked down', () => {
-  const view = (SessionManager: string, SessionEpoch = 5, State = 'ready') => {
+  const view = (SessionManager: string, SessionEpoch = 5, State: NodeState = 'ready') => {
     const local = new LocalProposer();
     local.commit({
       Operations: [{ Action: 'create', Node: { ID: 'n', Status: { State, SessionManager, SessionEpoch } } }],

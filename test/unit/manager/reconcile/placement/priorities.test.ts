@@ -141,7 +141,7 @@ describe('priorities of services', () => {
     cluster.addNode('node2');
     start('batch', 0, 1, 1);
     cluster.addNode('small', { Description: { Resources: { NanoCPUs: 1e9 } } });
-    const Node = { ...cluster.node('node1'), Spec: { Availability: 'drain' } };
+    const Node = { ...cluster.node('node1'), Spec: { Availability: 'drain' as const } };
     const { Tasks } = await previewChange(cluster.store, [{ Action: 'update', Node }], cluster.now, cluster.random);
     assert.deepEqual(
       Tasks.map(({ Name, ToNode, Reason }) => [Name, ToNode, Reason]),

@@ -92,7 +92,7 @@ describe('when most nodes go silent at once', () => {
     const ID = running()[0]!.NodeID;
     lose();
     const standIns = idsOf(running());
-    const Status = { ...cluster.node(ID).Status, State: 'ready', HasUncheckedTasks: true };
+    const Status = { ...cluster.node(ID).Status, State: 'ready' as const, HasUncheckedTasks: true };
     cluster.commit([{ Action: 'observe', Node: { ID, Status } }]);
     pass(0);
     pass(60_000);

@@ -856,7 +856,7 @@ describe('a rolling update', () => {
       world.planAll();
     };
     to('web:2', 2);
-    for (const state of ['ready', 'shutdown']) {
+    for (const state of ['ready', 'shutdown'] as const) {
       for (const task of fresh()) {
         world.report(state === 'ready' ? task : world.store.get('Task', task.ReplacesTaskID)!, state);
       }

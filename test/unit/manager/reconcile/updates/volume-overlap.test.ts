@@ -227,7 +227,7 @@ describe('start-first with a volume', () => {
     start([data]);
     const service = cluster.service('db');
     const Spec = { ...service.Spec, TaskTemplate: { ...service.Spec?.TaskTemplate, ForceUpdate: 1 } };
-    const rollback = { Spec: { ...Spec, UpdateConfig: {} }, UpdateStatus: { State: 'rollback_started' } };
+    const rollback = { Spec: { ...Spec, UpdateConfig: {} }, UpdateStatus: { State: 'rollback_started' as const } };
     for (const change of [{ Spec }, rollback]) {
       const operation = { Action: 'update', Service: { ...service, ...change } };
       const { Tasks } = await previewChange(cluster.store, [operation], cluster.now, cluster.random);
