@@ -2,17 +2,21 @@ import assert from 'node:assert/strict';
 import type { LabelRow } from '../../src/model/labels/label-row.js';
 import { isNameOf, rowsOn } from '../../src/model/labels/label-table.js';
 import { driftIncidents, harmlessIncidents } from '../helpers/deployments/stack-history.js';
-import { round, testDeployments } from './deployments.js';
-import { seedRange } from './run-seeds.js';
+import { round } from './deployments.js';
+import { seedRange, simulateEach } from './run-seeds.js';
 
-/** Each has found a bug once. */
-const notable = [10];
+describe('generated stacks of fixed seeds', function () {
+  this.timeout(3_600_000);
+  let seen: Set<string>;
 
-describe('generated stacks of fixed seeds', () => {
-  const { storedLabels, seen } = testDeployments([...seedRange(1, round), ...notable]);
+  before(async () => {
+    const dealt = await simulateEach('deployments', seedRange(1, round));
+    const onceFailed = await simulateEach('deployments', [10], '0.1');
+    seen = new Set([...dealt.keys(), ...onceFailed.keys()]);
+  });
 
   it('have every shoal.* label of services', () => {
-    const isStored = (row: LabelRow) => [...storedLabels].some((name) => isNameOf(row, name));
+    const isStored = (row: LabelRow) => [...seen].some((name) => isNameOf(row, name));
     assert.deepEqual(
       rowsOn('service')
         .filter((row) => !isStored(row))

@@ -1,6 +1,8 @@
-import { testDeployments } from './deployments.js';
-import { scaledSeeds } from './run-seeds.js';
+import { simulateSeeds } from './run-seeds.js';
 
-describe('generated stacks', () => {
-  testDeployments(scaledSeeds(0.4));
+describe('generated stacks', function () {
+  this.timeout(3_600_000);
+
+  it('are deployed as their dry runs say, not changed by a second deployment, and rolled back', () =>
+    simulateSeeds('deployments', { short: 1, full: 4 }, []));
 });

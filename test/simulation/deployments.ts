@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { messageOf } from '../../src/model/errors.js';
+import { defaultsFields } from '../../src/model/defaults/versions.js';
 import { seededRandom } from '../../src/model/random.js';
 import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
 import { commonFeatures, composeFeatures, droppedFeatures, labelFeatures } from '../helpers/deployments/features.js';
@@ -12,6 +12,7 @@ import {
   letHappen,
   meaningOfStack,
 } from '../helpers/deployments/stack-history.js';
+import type { Defaults } from './defaults.js';
 
 /** All features are dealt out among this many seeds. */
 export const round = 8;
@@ -20,64 +21,63 @@ const features = { ...labelFeatures, ...commonFeatures, ...droppedFeatures, ...c
 
 const lastNumber = ({ cluster }: CheckedDeployer) => [...cluster.store.list('Deployment')].at(-1)!.Number;
 
-/** Declares a test for each seed. Returns what they have met, once they have run. */
-export function testDeployments(seeds: readonly number[]) {
-  const storedLabels = new Set<string>();
-  /** Incidents, and the first words of effects. */
+/** Returns what it has met: incidents, the first words of effects, and the labels of services. */
+async function deployVersions(
+  seed: number,
+  deployer: CheckedDeployer,
+  log: (line: string) => void,
+): Promise<Set<string>> {
   const seen = new Set<string>();
-
-  async function deployVersions(seed: number, deployer: CheckedDeployer, log: (line: string) => void): Promise<void> {
-    const random = seededRandom(seed);
-    const dealt = Object.keys(features).filter((_, at) => at % round === seed % round);
-    const stack = new GeneratedStack(random, features, dealt);
-    const resolve = `--resolve-image=${['always', 'never'][random.below(2)]}`;
-    /** What the stack was after each deployment, by its number. */
-    const meanings = new Map<number, unknown>();
-    const note = (what: readonly string[]) => {
-      for (const one of what) seen.add(one);
-      log(what.join(', '));
-    };
-    for (let version = 1; version <= versions; stack.change(seed * (versions - 1) + version++)) {
-      const flags = [resolve, ...(random.below(2) === 0 ? ['--prune'] : [])];
-      log(
-        `version ${version}: ${flags.join(' ')} ${JSON.stringify(JSON.parse(stack.files()['compose.yml']!).services)}`,
-      );
-      deployer.write(stack.files());
-      const { isRefused, objects, tasks, warnings } = await deployer.deploy(...flags);
-      assert.equal(isRefused, stack.isFaulty, warnings.join('\n'));
-      note(isRefused ? ['refusal'] : objects.map((line) => line.replace(/ \S+$/, '')));
-      if (isRefused) continue;
-      note([...tasks.map((line) => line.split(' ')[0]!), ...(warnings.length > 0 ? ['warning'] : [])]);
-      for (const { Spec } of deployer.cluster.services()) for (const label in Spec!.Labels) storedLabels.add(label);
-      await assertAsIfNew(deployer, flags);
-      meanings.set(lastNumber(deployer), meaningOfStack(deployer.cluster));
-      await deployer.deployUnchanged(...flags);
-      const incidents = await letHappen(harmlessIncidents, deployer, random);
-      note(incidents);
-      if (incidents.length > 0) await deployer.deployUnchanged(...flags);
-      note(await letHappen(driftIncidents, deployer, random));
-    }
-    const [number, meaning] = [...meanings][random.below(meanings.size)]!;
-    log(`rollback to ${number}`);
-    const { isRefused, warnings } = await deployer.rollBack(`--to=${number}`);
-    assert.ok(!isRefused, warnings.join('\n'));
-    assert.deepEqual(meaningOfStack(deployer.cluster), meaning);
+  const random = seededRandom(seed);
+  const dealt = Object.keys(features).filter((_, at) => at % round === seed % round);
+  const stack = new GeneratedStack(random, features, dealt);
+  const resolve = `--resolve-image=${['always', 'never'][random.below(2)]}`;
+  /** What the stack was after each deployment, by its number. */
+  const meanings = new Map<number, unknown>();
+  const note = (what: readonly string[]) => {
+    for (const one of what) seen.add(one);
+    log(what.join(', '));
+  };
+  for (let version = 1; version <= versions; stack.change(seed * (versions - 1) + version++)) {
+    const flags = [resolve, ...(random.below(2) === 0 ? ['--prune'] : [])];
+    log(`version ${version}: ${flags.join(' ')} ${JSON.stringify(JSON.parse(stack.files()['compose.yml']!).services)}`);
+    deployer.write(stack.files());
+    const { isRefused, objects, tasks, warnings } = await deployer.deploy(...flags);
+    assert.equal(isRefused, stack.isFaulty, warnings.join('\n'));
+    note(isRefused ? ['refusal'] : objects.map((line) => line.replace(/ \S+$/, '')));
+    if (isRefused) continue;
+    note([...tasks.map((line) => line.split(' ')[0]!), ...(warnings.length > 0 ? ['warning'] : [])]);
+    for (const { Spec } of deployer.cluster.services()) for (const label in Spec!.Labels) seen.add(label);
+    await assertAsIfNew(deployer, flags);
+    meanings.set(lastNumber(deployer), meaningOfStack(deployer.cluster));
+    await deployer.deployUnchanged(...flags);
+    const incidents = await letHappen(harmlessIncidents, deployer, random);
+    note(incidents);
+    if (incidents.length > 0) await deployer.deployUnchanged(...flags);
+    note(await letHappen(driftIncidents, deployer, random));
   }
+  const [number, meaning] = [...meanings][random.below(meanings.size)]!;
+  log(`rollback to ${number}`);
+  const { isRefused, warnings } = await deployer.rollBack(`--to=${number}`);
+  assert.ok(!isRefused, warnings.join('\n'));
+  assert.deepEqual(meaningOfStack(deployer.cluster), meaning);
+  return seen;
+}
 
-  for (const seed of seeds) {
-    it(`are deployed as their dry runs say, not changed by a second deployment, and rolled back: seed ${seed}`, async () => {
-      const cluster = await new StackCluster(seed).start();
-      const story: string[] = [];
-      try {
-        await deployVersions(seed, new CheckedDeployer(cluster), (line) => story.push(line));
-      } catch (thrown) {
-        const replay = `TEST_SEED=${seed} npx mocha dist/test/simulation/deployments.test.js`;
-        throw new Error(`replay it: ${replay}\n${messageOf(thrown)}\n\n${story.join('\n')}`, { cause: thrown });
-      } finally {
-        await cluster.api.stop();
-      }
-    });
+/** A generated stack is deployed in several versions, and rolled back. */
+export async function simulateDeployments(seed: number, { version, labels }: Defaults) {
+  const cluster = await new StackCluster(seed).start();
+  const story: string[] = [];
+  try {
+    const stored = cluster.store.cluster()!;
+    const Cluster = { ...stored, ...defaultsFields(version), Spec: { ...stored.Spec, Labels: labels } };
+    cluster.api.backend.commit({ Operations: [{ Action: 'update', Cluster }] });
+    const seen = await deployVersions(seed, new CheckedDeployer(cluster), (line) => story.push(line));
+    return Object.fromEntries([...seen].map((what) => [what, 1]));
+  } catch (error) {
+    if (error instanceof Error) error.message += `\n\n${story.join('\n')}`;
+    throw error;
+  } finally {
+    await cluster.api.stop();
   }
-
-  return { storedLabels, seen };
 }

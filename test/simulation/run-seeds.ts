@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../src/model/errors.js';
-import { firstSeed, scaled } from '../helpers/seeds.js';
+import { firstSeed, hasAllCases, scaled } from '../helpers/seeds.js';
+import { type Story, storyOfSeed } from './cluster/stories.js';
+import { defaultsOfSeed, newClusterDefaults, parseDefaults } from './defaults.js';
+import { describeFailure } from './replay.js';
 import { type ScenarioName, scenarios } from './scenarios.js';
 
 /** What scenarios have counted, by name. */
@@ -10,8 +13,17 @@ type Sums = Map<string, number>;
 export const seedRange = (first: number, count: number): number[] =>
   Array.from({ length: count }, (_, at) => first + at);
 
-/** `scaled(count)` seeds from `firstSeed` on. A count below 1 is for costly ones: it is rounded up after scaling. */
-export const scaledSeeds = (count: number): number[] => seedRange(firstSeed, Math.ceil(scaled(count)));
+/** How many seeds a test runs in `npm test`, and in `npm run test:full`. */
+interface SeedCounts {
+  short: number;
+  full: number;
+}
+
+/** The TEST_SCALE that `npm run test:full` gives simulations by default. */
+const fullScale = 10;
+
+const scaledSeeds = ({ short, full }: SeedCounts): number[] =>
+  seedRange(firstSeed, hasAllCases ? Math.ceil(scaled(full) / fullScale) : short);
 
 export function addCounts(sums: Sums, result: object): void {
   for (const [what, value] of Object.entries(result)) {
@@ -20,7 +32,11 @@ export function addCounts(sums: Sums, result: object): void {
 }
 
 /** Runs one seed, which an unhandled rejection fails too. Stack traces are off by default: they cost more than the rest of an error. */
-export async function simulateSeed(scenario: ScenarioName, seed: number, { hasStacks = false } = {}): Promise<object> {
+export async function simulateSeed(
+  scenario: ScenarioName,
+  seed: number,
+  { defaults = defaultsOfSeed(seed), hasStacks = false } = {},
+): Promise<object> {
   const rejections: unknown[] = [];
   const record = (reason: unknown) => rejections.push(reason);
   const { stackTraceLimit } = Error;
@@ -28,21 +44,23 @@ export async function simulateSeed(scenario: ScenarioName, seed: number, { hasSt
   process.on('unhandledRejection', record);
   try {
     // Rejections and signals are reported between two turns of the event loop, and a simulation may take none.
-    const result = await scenarios[scenario](seed).finally(nextTurn);
+    const result = await scenarios[scenario](seed, defaults).finally(nextTurn);
     if (rejections.length === 0) return result;
     const [cause] = rejections;
-    const replay = `replay it: npm run simulate -- ${scenario} --seed ${seed}`;
-    throw new Error(`seed ${seed}: unhandled rejection: ${messageOf(cause)}\n${replay}`, { cause });
+    throw Object.assign(new Error(`unhandled rejection: ${messageOf(cause)}`), { stack: (cause as Error)?.stack });
+  } catch (cause) {
+    throw new Error(describeFailure({ scenario, seed, defaults }, messageOf(cause)), { cause });
   } finally {
     process.off('unhandledRejection', record);
     Error.stackTraceLimit = stackTraceLimit;
   }
 }
 
-/** Runs exactly these seeds. */
-export async function simulateEach(scenario: ScenarioName, seeds: readonly number[]): Promise<Sums> {
+/** Runs exactly these seeds. One that once failed needs the `defaults` of its replay command: with others it is another run. */
+export async function simulateEach(scenario: ScenarioName, seeds: readonly number[], defaults?: string): Promise<Sums> {
+  const options = defaults === undefined ? {} : { defaults: parseDefaults(defaults) };
   const sums: Sums = new Map();
-  for (const seed of seeds) addCounts(sums, await simulateSeed(scenario, seed));
+  for (const seed of seeds) addCounts(sums, await simulateSeed(scenario, seed, options));
   return sums;
 }
 
@@ -50,11 +68,15 @@ export async function simulateEach(scenario: ScenarioName, seeds: readonly numbe
 const coveringSeeds = 24;
 
 /**
- * Runs `scaledSeeds(count)`, and asserts that each of `expected` was counted. These seeds may lack one by chance, so
+ * Runs seeds from `firstSeed` on, and asserts that each of `expected` was counted. These seeds may lack one by chance, so
  * fixed seeds follow until none is missing: the assertion fails only if the scenario has stopped producing it.
  */
-export async function simulateSeeds(scenario: ScenarioName, count: number, expected: readonly string[]): Promise<void> {
-  const seeds = scaledSeeds(count);
+export async function simulateSeeds(
+  scenario: ScenarioName,
+  counts: SeedCounts,
+  expected: readonly string[],
+): Promise<void> {
+  const seeds = scaledSeeds(counts);
   const sums = await simulateEach(scenario, seeds);
   const missing = () => expected.filter((what) => !sums.get(what));
   for (let seed = 1; seed <= coveringSeeds && missing().length > 0; seed++) {
@@ -69,4 +91,12 @@ export async function assertRepeatable(scenario: ScenarioName): Promise<void> {
   const replay = `SIMULATION_TRACE=1 npm run simulate -- ${scenario} --seed ${firstSeed}`;
   const run = () => simulateSeed(scenario, firstSeed);
   assert.deepEqual(await run(), await run(), `two runs of seed ${firstSeed} differ\nreplay it: ${replay}`);
+}
+
+/** Declares a test for each story of the scenario. It runs only once, and therefore with the newest defaults. */
+export function testStories(scenario: ScenarioName, stories: readonly Story[]): void {
+  for (const seed of seedRange(firstSeed, stories.length))
+    it(storyOfSeed(stories, seed).title, () =>
+      simulateSeed(scenario, seed, { defaults: newClusterDefaults, hasStacks: true }),
+    );
 }

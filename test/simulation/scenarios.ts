@@ -7,12 +7,16 @@ import { simulateLeases } from './cluster/leases/scenario.js';
 import { simulateMassSilence } from './cluster/mass-silence/scenario.js';
 import { simulateMoves } from './cluster/moves.js';
 import { simulateOneOffTasks } from './cluster/one-off/scenario.js';
+import { oneOffStories } from './cluster/one-off/stories.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
+import { readinessStories } from './cluster/readiness/stories.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
-import { simulate as simulateCluster } from './cluster/scenario.js';
+import { simulateCluster } from './cluster/scenario.js';
 import { simulateSchedules } from './cluster/schedules.js';
+import { simulateStories } from './cluster/stories.js';
+import { inWorld } from './cluster/turns.js';
 import { simulateUpgradeAll } from './cluster/upgrade-all/scenario.js';
 import { simulateVolumeBackups } from './cluster/volume-copies/backups.js';
 import { simulateVolumeCopies } from './cluster/volume-copies/disturbances.js';
@@ -21,39 +25,46 @@ import { simulateMovesBesideFeatures } from './cluster/volume-moves/neighbours.j
 import { simulateVolumeMoves } from './cluster/volume-moves/scenario.js';
 import { simulateVolumes } from './cluster/volumes.js';
 import { simulateWithoutManagers } from './cluster/without-managers/scenario.js';
-import { simulate as simulateRaft } from './raft/scenario.js';
+import type { Defaults } from './defaults.js';
+import { simulateDeployments } from './deployments.js';
+import { simulateRaft } from './raft/scenario.js';
+import { simulateStackTransactions } from './stack-transactions.js';
 
-/** Each runs one seed and returns what it counted. What goes wrong is thrown, with the command that repeats the seed. */
+/** Each runs one seed and returns what it counted. What goes wrong is thrown. */
 export const scenarios = {
   raft: simulateRaft,
-  autoscaling: simulateAutoscaling,
-  cluster: (seed: number) => simulateCluster(seed),
-  services: (seed: number) => simulateCluster(seed, 'services'),
-  placement: (seed: number) => simulateCluster(seed, 'placement'),
-  canaries: simulateCanaries,
-  clocks: (seed: number) => simulateCluster(seed, 'clocks'),
-  upgrades: (seed: number) => simulateCluster(seed, 'upgrades'),
-  'upgrade-all': simulateUpgradeAll,
-  rebalancing: (seed: number) => simulateCluster(seed, 'rebalancing'),
-  features: simulateFeatures,
-  leases: simulateLeases,
-  'mass-silence': simulateMassSilence,
-  moves: simulateMoves,
-  'one-off': simulateOneOffTasks,
-  outages: simulateOutages,
-  volumes: simulateVolumes,
-  'volume-moves': simulateVolumeMoves,
-  'volume-neighbours': simulateMovesBesideFeatures,
-  'volume-copies': simulateVolumeCopies,
-  'volume-failover': simulateVolumeFailover,
-  'volume-backups': simulateVolumeBackups,
-  owner: simulateOwner,
-  idle: simulateIdle,
-  far: simulateFarApart,
-  proxies: simulateProxies,
-  restarts: simulateRestarts,
-  'without-managers': simulateWithoutManagers,
-  schedules: (seed: number) => simulateSchedules(seed),
-};
+  autoscaling: inWorld(simulateAutoscaling),
+  cluster: inWorld(simulateCluster('cluster')),
+  services: inWorld(simulateCluster('services')),
+  placement: inWorld(simulateCluster('placement')),
+  canaries: inWorld(simulateCanaries),
+  clocks: inWorld(simulateCluster('clocks')),
+  upgrades: inWorld(simulateCluster('upgrades')),
+  'upgrade-all': inWorld(simulateUpgradeAll),
+  rebalancing: inWorld(simulateCluster('rebalancing')),
+  features: inWorld(simulateFeatures),
+  leases: inWorld(simulateLeases),
+  'mass-silence': inWorld(simulateMassSilence),
+  moves: inWorld(simulateMoves),
+  'one-off': inWorld(simulateOneOffTasks),
+  outages: inWorld(simulateOutages),
+  volumes: inWorld(simulateVolumes),
+  'volume-moves': inWorld(simulateVolumeMoves),
+  'volume-neighbours': inWorld(simulateMovesBesideFeatures),
+  'volume-copies': inWorld(simulateVolumeCopies),
+  'volume-failover': inWorld(simulateVolumeFailover),
+  'volume-backups': inWorld(simulateVolumeBackups),
+  owner: inWorld(simulateOwner),
+  idle: inWorld(simulateIdle),
+  far: inWorld(simulateFarApart),
+  proxies: inWorld(simulateProxies),
+  restarts: inWorld(simulateRestarts),
+  'without-managers': inWorld(simulateWithoutManagers),
+  schedules: inWorld(simulateSchedules),
+  readiness: inWorld(simulateStories(readinessStories)),
+  'one-off-stories': inWorld(simulateStories(oneOffStories)),
+  'stack-transactions': inWorld(simulateStackTransactions),
+  deployments: simulateDeployments,
+} satisfies Record<string, (seed: number, defaults: Defaults) => Promise<object>>;
 
 export type ScenarioName = keyof typeof scenarios;

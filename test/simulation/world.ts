@@ -1,5 +1,6 @@
 import type { Clock } from '../../src/model/async/clock.js';
 import type { Random } from '../../src/model/random.js';
+import { newClusterDefaults } from './defaults.js';
 
 interface Event {
   at_ms: number;
@@ -25,6 +26,8 @@ export class World {
   constructor(
     readonly random: Random,
     private readonly settled: () => Promise<void> = turnSettled,
+    /** Of the cluster in this world. */
+    readonly defaults = newClusterDefaults,
   ) {}
 
   /** The result cancels it. */

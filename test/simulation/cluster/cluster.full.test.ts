@@ -5,16 +5,17 @@ describe('a simulated cluster', function () {
   this.timeout(3_600_000);
 
   it('keeps its guarantees with seeds of "cluster" that once failed', () =>
-    simulateEach('cluster', [13, 21, 151, 170, 188]));
+    simulateEach('cluster', [13, 21, 151, 170, 188], '0.1'));
 
-  it('keeps its guarantees with seeds of "services" that once failed', () => simulateEach('services', [287]));
+  it('keeps its guarantees with seeds of "services" that once failed', () => simulateEach('services', [287], '0.1'));
 
   it('keeps its guarantees with seeds of "placement" that once failed', () =>
-    simulateEach('placement', [16, 91, 158, 193]));
+    simulateEach('placement', [16, 91, 158, 193], '0.1'));
 
-  it('keeps its guarantees with seeds of "rebalancing" that once failed', () => simulateEach('rebalancing', [3]));
+  it('keeps its guarantees with seeds of "rebalancing" that once failed', () =>
+    simulateEach('rebalancing', [3], '0.1'));
 
-  it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44]));
+  it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
   // Fixed seeds: any bound on a rate is exceeded by chance with some.
   it('seldom notices a lost node late after it was idle', async () => {

@@ -4,11 +4,13 @@ import type { Logger } from 'winston';
 import { rebalancingLabels } from '../../../src/features/rebalancing/labels.js';
 import type { LeveledStateMachine } from '../../../src/manager/runtime/manager-runtime.js';
 import { timestamp } from '../../../src/model/async/clock.js';
+import { defaultsFields } from '../../../src/model/defaults/versions.js';
 import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
 import type { NodeInit } from '../../../src/model/types.js';
 import type { RaftCore } from '../../../src/raft/core/core.js';
 import type { Member } from '../../../src/raft/node.js';
 import type { Commit, View } from '../../../src/store/view.js';
+import { type Defaults, limitToLevel, settingOf, withSettings } from '../defaults.js';
 import { Invariants } from '../raft/invariants.js';
 import { Network } from '../raft/network.js';
 import { processClock, type World } from '../world.js';
@@ -40,12 +42,14 @@ export class Cluster {
   onCommit: (commit: Commit, view: View) => void = () => {};
   private committedIndex = 0;
   private readonly ground: Ground;
+  #defaults!: Defaults;
 
   constructor(
     readonly world: World,
     readonly workers: number,
     /** Of the builds that the cluster begins with. */
     readonly level = newestLevel,
+    /** Even if the seed's defaults do not. */
     private readonly rebalances = false,
     managers = 3,
   ) {
@@ -179,8 +183,10 @@ export class Cluster {
     return log as unknown as Logger;
   }
 
-  /** Starts everything and waits until the nodes are part of it. `hasNewDefaults`: otherwise its settings are those of an upgraded cluster. */
-  async found({ hasNewDefaults = false, labels = {} } = {}): Promise<void> {
+  /** Starts everything and waits until the nodes are part of it. `settings`: those that the scenario tests, whatever the seed's defaults are. */
+  async found(settings: Record<string, string> = {}): Promise<void> {
+    const required = { ...(this.rebalances && { [rebalancingLabels.cluster.name]: 'on' }), ...settings };
+    this.#defaults = limitToLevel(withSettings(this.world.defaults, required), this.level);
     for (const host of this.hosts) host.start();
     await this.world.run(20_000, () => this.leader !== undefined);
     const { leader } = this;
@@ -192,7 +198,7 @@ export class Cluster {
       ...(raftID > 0 && { ManagerStatus: { Addr: address }, RaftID: raftID }),
     }));
     const FeatureLevel = this.level > oldestLevel ? this.level : 0;
-    const Labels = { [rebalancingLabels.cluster.name]: this.rebalances ? 'on' : 'off', ...labels };
+    const { version, labels: Labels } = this.#defaults;
     const Raft = { SnapshotInterval: 60, LogEntriesForSlowFollowers: 20 }; // so that some managers need one
     leader
       .propose({
@@ -204,7 +210,7 @@ export class Cluster {
             Cluster: {
               ID: 'cluster',
               FeatureLevel,
-              ...(hasNewDefaults && { InitialFeatureLevel: FeatureLevel }),
+              ...defaultsFields(version),
               Spec: { Name: 'default', Labels, Raft },
               NextRaftID: 4,
             },
@@ -215,6 +221,11 @@ export class Cluster {
       .catch((error) => this.failed(error));
     await this.world.run(this.world.now_ms + 30_000, () => this.isWhole());
     assert.ok(this.isWhole(), 'not every node became part of the cluster');
+  }
+
+  /** The value with which the cluster was founded, by its defaults or a label. */
+  setting(label: string): string {
+    return settingOf(this.#defaults, label) ?? assert.fail(`${label} has no default that depends on the version`);
   }
 
   private isWhole(): boolean {

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../src/model/random.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import type { View } from '../../../src/store/view.js';
-import { World } from '../world.js';
+import type { World } from '../world.js';
 import type { Host } from './hosts/host.js';
 import { ScriptedScenario } from './scripted-scenario.js';
-import { runSeed } from './turns.js';
 
 const distance_ms = 80;
 const failover_ms_max = 3_000;
@@ -123,9 +121,6 @@ class FarApartScenario extends ScriptedScenario {
   }
 }
 
-/** Runs the scenario of a seed. What goes wrong is thrown, with the seed in the message. */
-export function simulateFarApart(seed: number) {
-  return runSeed('far', seed, (turns) =>
-    new FarApartScenario(new World(seededRandom(seed), () => turns.settled())).run(),
-  );
+export function simulateFarApart(world: World) {
+  return new FarApartScenario(world).run();
 }

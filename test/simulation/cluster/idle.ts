@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
 import { updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../src/model/random.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import type { View } from '../../../src/store/view.js';
-import { World } from '../world.js';
+import type { World } from '../world.js';
 import type { Host } from './hosts/host.js';
 import { ScriptedScenario } from './scripted-scenario.js';
-import { runSeed } from './turns.js';
 
 /** Three heartbeats, the sweep that finds them missing, and a commit. */
 const detection_ms_max = 3_350;
@@ -150,7 +148,6 @@ class IdleScenario extends ScriptedScenario {
   }
 }
 
-/** Runs the scenario of a seed. What goes wrong is thrown, with the seed in the message. */
-export function simulateIdle(seed: number) {
-  return runSeed('idle', seed, (turns) => new IdleScenario(new World(seededRandom(seed), () => turns.settled())).run());
+export function simulateIdle(world: World) {
+  return new IdleScenario(world).run();
 }

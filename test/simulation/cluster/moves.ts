@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../src/model/random.js';
 import { reason } from '../../../src/model/reasons/reasons.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, Task } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
-import { World } from '../world.js';
+import type { World } from '../world.js';
 import { taskOf } from './hosts/engine.js';
 import { ScriptedScenario } from './scripted-scenario.js';
-import { runSeed } from './turns.js';
 
 /** A task starts for longer than the controller pauses between two looks. */
 const Healthcheck = { Test: ['CMD', 'true'], Interval: 3e9 };
@@ -112,8 +110,6 @@ class MovesScenario extends ScriptedScenario {
   }
 }
 
-export function simulateMoves(seed: number) {
-  return runSeed('moves', seed, (turns) =>
-    new MovesScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(),
-  );
+export function simulateMoves(world: World) {
+  return new MovesScenario(world, { rebalances: true }).run();
 }

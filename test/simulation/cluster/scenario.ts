@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
-import { seededRandom } from '../../../src/model/random.js';
 import type { Service } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
-import { World } from '../world.js';
+import type { World } from '../world.js';
 import { Cluster } from './cluster.js';
 import { Faults } from './faults.js';
 import type { Host } from './hosts/host.js';
 import { unevenness, unmetDeclaration } from './invariants/convergence.js';
-import { runSeed, type Turns } from './turns.js';
 import { Upgrades } from './upgrades.js';
 import { FaultFreeUpdates } from './workload/fault-free-updates.js';
 import { ServiceFeatures } from './workload/service-features.js';
@@ -44,7 +42,6 @@ const rest_ms_max = 240_000;
 
 /** A cluster, its users, and everything that goes wrong: all of it follows from the seed. */
 class Scenario {
-  private readonly world: World;
   private readonly asksForAll: boolean;
   private readonly setsClocks: boolean;
   private readonly upgrades: boolean;
@@ -58,11 +55,10 @@ class Scenario {
   private acting = 0;
 
   constructor(
+    private readonly world: World,
     private readonly seed: number,
     private readonly kind: ClusterKind,
-    turns: Turns,
   ) {
-    this.world = new World(seededRandom(seed), () => turns.settled());
     this.asksForAll = kind !== 'cluster';
     this.setsClocks = kind === 'clocks';
     this.upgrades = kind === 'upgrades';
@@ -230,7 +226,5 @@ class Scenario {
  */
 export type ClusterKind = 'cluster' | 'services' | 'clocks' | 'upgrades' | 'rebalancing' | 'placement';
 
-/** Runs the scenario of a seed. What goes wrong is thrown, with the seed in the message. */
-export function simulate(seed: number, kind: ClusterKind = 'cluster'): Promise<ScenarioResult> {
-  return runSeed(kind, seed, (turns) => new Scenario(seed, kind, turns).run());
-}
+export const simulateCluster = (kind: ClusterKind) => (world: World, seed: number) =>
+  new Scenario(world, seed, kind).run();

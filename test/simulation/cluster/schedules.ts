@@ -1,22 +1,20 @@
 import assert from 'node:assert/strict';
 import { statusOfNewJob } from '../../../src/features/schedules/service-writes.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../src/model/random.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
-import { World } from '../world.js';
+import type { World } from '../world.js';
 import { Cluster } from './cluster.js';
 import { ScheduleRules } from './schedule-rules.js';
-import { runSeed, type Turns } from './turns.js';
 
 /** What the clocks of the simulation say at its start (`processClock`). */
 const epoch_ms = 1_700_000_000_000;
 const period_ms = 10_000;
 /** An election, and a job of a tenth of a second. */
 const late_ms_max = 6_000;
+const dueTimes = 20;
 
 /** A service is due every ten seconds, and whoever leads is killed each time: there is one run for each planned time. Others show the `ScheduleRules`. */
-async function run(seed: number, dueTimes: number, turns: Turns) {
-  const world = new World(seededRandom(seed), () => turns.settled());
+export async function simulateSchedules(world: World, seed: number) {
   const cluster = new Cluster(world, 1);
   await cluster.found();
   const now = () => epoch_ms + world.now_ms;
@@ -60,9 +58,4 @@ async function run(seed: number, dueTimes: number, turns: Turns) {
   assert.equal(seen.size, dueTimes);
   assert.equal(new Set(seen.values()).size, dueTimes, 'two planned times share a run');
   return { seed, trace: cluster.trace.digest(), runs: seen.size, simulated_ms: world.now_ms, steps: world.steps };
-}
-
-/** Runs the scenario of a seed. What goes wrong is thrown, with the seed in the message. */
-export function simulateSchedules(seed: number, dueTimes = 20) {
-  return runSeed('schedules', seed, (turns) => run(seed, dueTimes, turns));
 }

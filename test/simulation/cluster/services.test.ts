@@ -5,16 +5,18 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
   this.timeout(3_600_000);
 
   it('respects parallelism and placement, and converges', () =>
-    simulateSeeds('services', 2, ['acknowledged', 'handovers', 'steps', 'drains', 'faults']));
+    simulateSeeds('services', { short: 2, full: 140 }, ['acknowledged', 'handovers', 'steps', 'drains', 'faults']));
 
   it('converges while its daemons are upgraded one by one, and has the newest feature level then', () =>
-    simulateSeeds('upgrades', 1, ['acknowledged']));
+    simulateSeeds('upgrades', { short: 1, full: 30 }, ['acknowledged']));
 
-  itInFull('keeps all that while tasks move to nodes that return', () => simulateSeeds('rebalancing', 1, ['moves']));
+  itInFull('keeps all that while tasks move to nodes that return', () =>
+    simulateSeeds('rebalancing', { short: 1, full: 20 }, ['moves']),
+  );
 
   it('runs the services with the highest priority where room is short', () =>
-    simulateSeeds('placement', 1, ['preemptions']));
+    simulateSeeds('placement', { short: 1, full: 40 }, ['preemptions']));
 
   it('is not misled by clocks that were set, and converges when nothing fails', () =>
-    simulateSeeds('clocks', 1, ['acknowledged']));
+    simulateSeeds('clocks', { short: 1, full: 20 }, ['acknowledged']));
 });

@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../src/model/random.js';
 import { withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
 import { nameOfVolume } from '../../../src/model/volume/storage.js';
 import type { View } from '../../../src/store/view.js';
-import { World } from '../world.js';
+import type { World } from '../world.js';
 import type { Host } from './hosts/host.js';
 import { ScriptedScenario } from './scripted-scenario.js';
-import { runSeed } from './turns.js';
 
 const nfs = { type: 'nfs', device: ':/export' };
 
@@ -87,8 +85,6 @@ class VolumesScenario extends ScriptedScenario {
   }
 }
 
-export function simulateVolumes(seed: number) {
-  return runSeed('volumes', seed, (turns) =>
-    new VolumesScenario(new World(seededRandom(seed), () => turns.settled())).run(),
-  );
+export function simulateVolumes(world: World) {
+  return new VolumesScenario(world).run();
 }

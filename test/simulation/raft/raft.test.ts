@@ -3,7 +3,7 @@ import { assertRepeatable, simulateSeed, simulateSeeds } from '../run-seeds.js';
 describe('Raft with crashes, partitions and torn writes', function () {
   this.timeout(3_600_000);
 
-  it('keeps its guarantees', () => simulateSeeds('raft', 50, ['acknowledged']));
+  it('keeps its guarantees', () => simulateSeeds('raft', { short: 50, full: 1000 }, ['acknowledged']));
 
   // Of the many that were run, those that failed once. 1003998: two voters were left of three, and one of them with a spoilt disk.
   // 1004975: a member's own snapshot swept the leader's away before that was in its place. 1042538: a log that had nothing in it did not

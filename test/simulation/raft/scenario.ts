@@ -134,12 +134,4 @@ class Scenario {
   }
 }
 
-/** Runs the scenario of a seed. What goes wrong is thrown, with the seed in the message. */
-export async function simulate(seed: number): Promise<ScenarioResult> {
-  try {
-    return await new Scenario(seed).run();
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new Error(`seed ${seed}: ${reason}\nreplay it: npm run simulate -- --seed ${seed}`, { cause: error });
-  }
-}
+export const simulateRaft = (seed: number): Promise<ScenarioResult> => new Scenario(seed).run();

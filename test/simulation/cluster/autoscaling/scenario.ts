@@ -2,13 +2,11 @@ import assert from 'node:assert/strict';
 import { scaleMetrics } from '../../../../src/features/autoscaling/labels.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { OperationInit } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 import { downDelay_ms, measured_ms, WatchedService, warmup_ms } from './watched-service.js';
 
 const phases = 8;
@@ -133,8 +131,6 @@ function creationOf({ id, metric, labels, replicas }: WatchedService, at: number
   return { Action: 'create', Service: { ID: id, Spec: withStoredDefaults(spec) } };
 }
 
-export function simulateAutoscaling(seed: number) {
-  return runSeed('autoscaling', seed, (turns) =>
-    new AutoscalingScenario(new World(seededRandom(seed), () => turns.settled())).run(),
-  );
+export function simulateAutoscaling(world: World) {
+  return new AutoscalingScenario(world).run();
 }

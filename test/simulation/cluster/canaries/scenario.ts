@@ -3,15 +3,13 @@ import { promotedUpdate } from '../../../../src/features/canaries/routes.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { rollbackTarget } from '../../../../src/manager/services/write-service.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { Service, ServiceSpec } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import { unmetDeclaration } from '../invariants/convergence.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 import { CanaryInvariants, duration_ms, share_percent, versionOf } from './invariants.js';
 
 const rounds = 4;
@@ -198,8 +196,6 @@ class CanaryScenario extends ScriptedScenario {
   }
 }
 
-export function simulateCanaries(seed: number) {
-  return runSeed('canaries', seed, (turns) =>
-    new CanaryScenario(new World(seededRandom(seed), () => turns.settled())).run(),
-  );
+export function simulateCanaries(world: World) {
+  return new CanaryScenario(world).run();
 }

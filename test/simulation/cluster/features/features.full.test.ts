@@ -6,9 +6,13 @@ describe('services with random combinations of all features', function () {
   this.timeout(3_600_000);
 
   it('meet every feature and operation', () =>
-    simulateSeeds('features', 0, [...Object.keys({ ...features, ...operations }), 'notifications', 'repeated']));
+    simulateSeeds('features', { short: 0, full: 0 }, [
+      ...Object.keys({ ...features, ...operations }),
+      'notifications',
+      'repeated',
+    ]));
 
-  it("keep the guide's promises with a seed that once failed", () => simulateEach('features', [555000004]));
+  it("keep the guide's promises with a seed that once failed", () => simulateEach('features', [555000004], '0.1'));
 
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

@@ -1,13 +1,10 @@
 import assert from 'node:assert/strict';
 import { messageOf, outOfSequenceText } from '../../../../src/model/errors.js';
-import { seededRandom } from '../../../../src/model/random.js';
-import { rollbackTargetLabel } from '../../../../src/model/service/rollback-target-label.js';
 import type { Service } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 import { SimulatedUpgrade } from '../upgrade-all/simulated-upgrade.js';
 import { type CommandResult, composeFile, SimulatedCommand } from './command-line.js';
 import { Deployments } from './deployments.js';
@@ -81,7 +78,7 @@ class FeaturesScenario extends ScriptedScenario {
 
   private async play(): Promise<void> {
     const { world } = this;
-    await this.cluster.found({ labels: this.seed % 2 ? { [rollbackTargetLabel.name]: 'working' } : {} });
+    await this.cluster.found();
     await this.receivers.add(this.stage);
     await this.deploy();
     for (const service of this.services())
@@ -240,8 +237,6 @@ class FeaturesScenario extends ScriptedScenario {
   }
 }
 
-export function simulateFeatures(seed: number) {
-  return runSeed('features', seed, (turns) =>
-    new FeaturesScenario(new World(seededRandom(seed), () => turns.settled()), seed).run(),
-  );
+export function simulateFeatures(world: World, seed: number) {
+  return new FeaturesScenario(world, seed).run();
 }

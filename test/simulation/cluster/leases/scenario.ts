@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpec } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 
 const faultsPerSeed = 8;
 
@@ -85,7 +83,7 @@ class LeasesScenario extends ScriptedScenario {
       host.rate = world.between(985, 1_015) / 1_000;
       host.watchdog.lateness_ms = world.between(0, 2_500);
     }
-    await cluster.found({ labels: { 'shoal.local-restarts': 'on' } });
+    await cluster.found({ 'shoal.local-restarts': 'on' });
     const { check } = world;
     world.check = () => {
       check();
@@ -274,8 +272,6 @@ class LeasesScenario extends ScriptedScenario {
   }
 }
 
-export function simulateLeases(seed: number) {
-  return runSeed('leases', seed, (turns) =>
-    new LeasesScenario(new World(seededRandom(seed), () => turns.settled())).run(),
-  );
+export function simulateLeases(world: World) {
+  return new LeasesScenario(world).run();
 }

@@ -4,5 +4,5 @@ describe('a cluster whose managers lose most nodes at once', function () {
   this.timeout(3_600_000);
 
   it('replaces their tasks gradually, keeps those that return, and heals if none does', () =>
-    simulateSeeds('mass-silence', 1, ['kept', 'standIns', 'failovers', 'leaders', 'upgrades']));
+    simulateSeeds('mass-silence', { short: 1, full: 10 }, ['kept', 'standIns', 'failovers', 'leaders', 'upgrades']));
 });

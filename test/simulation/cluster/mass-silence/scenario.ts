@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { featureLevelOf, levelOf, newestLevel } from '../../../../src/model/feature-level.js';
 import { massSilenceLabels } from '../../../../src/model/node/mass-silence-labels.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { hasReason } from '../../../../src/model/reasons/reasons.js';
 import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
 import { isServing } from '../../../../src/network/routes/published-routes.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
-import { runSeed } from '../turns.js';
 import { CopyingScenario } from '../volume-copies/copying-scenario.js';
 import { replicas, service } from '../volume-moves/setups.js';
 
@@ -56,6 +54,11 @@ class MassSilenceScenario extends CopyingScenario {
       await this.loseForGood();
     });
     return { ...result, ...this.counts };
+  }
+
+  /** Every task on a manager counts as a stand-in, so none may move there for another reason. */
+  protected override found(): Promise<void> {
+    return super.found({ 'shoal.rebalance': 'off' });
   }
 
   /** Workers keep the former version. */
@@ -196,9 +199,7 @@ const sizes = [
   { managers: 3, workers: 5 },
 ];
 
-export function simulateMassSilence(seed: number) {
+export function simulateMassSilence(world: World, seed: number) {
   const options = { ...sizes[seed % sizes.length], level: seed % 5 === 4 ? formerLevel : newestLevel };
-  return runSeed('mass-silence', seed, (turns) =>
-    new MassSilenceScenario(new World(seededRandom(seed), () => turns.settled()), options).run(seed % 2 === 0),
-  );
+  return new MassSilenceScenario(world, options).run(seed % 2 === 0);
 }

@@ -48,9 +48,9 @@ export class Operator extends ScriptedScenario {
     return this.cluster.checks.latest()!;
   }
 
-  async found(): Promise<void> {
+  async found(settings?: Record<string, string>): Promise<void> {
     for (const { engine } of this.hosts) engine.registry?.add('web:1');
-    await this.cluster.found({ hasNewDefaults: true });
+    await this.cluster.found(settings);
     const { check } = this.world;
     this.world.check = () => {
       check();

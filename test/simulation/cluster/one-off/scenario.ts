@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
-import { seededRandom } from '../../../../src/model/random.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
-import { runSeed } from '../turns.js';
 import { Operator, type SimulatedRun } from './operator.js';
 
 const faultsPerSeed = 8;
@@ -104,8 +102,6 @@ class OneOffScenario extends Operator {
   }
 }
 
-export function simulateOneOffTasks(seed: number) {
-  return runSeed('one-off', seed, (turns) =>
-    new OneOffScenario(new World(seededRandom(seed), () => turns.settled())).run(),
-  );
+export function simulateOneOffTasks(world: World) {
+  return new OneOffScenario(world).run();
 }

@@ -2,17 +2,16 @@ import assert from 'node:assert/strict';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { getOrAdd } from '../../../../src/model/collections.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, Task, TaskSpecInit } from '../../../../src/model/types.js';
 import { isServing } from '../../../../src/network/routes/published-routes.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 
 const flapping_ms = 10 * 60_000;
+const slowStart_ms = 30_000;
 
 function service(Name: string, Replicas: number, container = {}, task: TaskSpecInit = {}): ServiceSpecInit {
   return {
@@ -31,7 +30,7 @@ const pinned: readonly ServiceSpecInit[] = [
   { ...service('global', 1), Mode: { Global: {} } },
 ];
 /** Its successor is not healthy yet when the first cut is over. */
-const slow = service('slow', 1, { Healthcheck: { Test: ['CMD', 'true'], Interval: 30e9 } });
+const slow = service('slow', 1, { Healthcheck: { Test: ['CMD', 'true'], Interval: slowStart_ms * 1e6 } });
 
 /** The links of one node, which may be the leader, fail for up to a minute, again and again. In the end its daemon is killed, and it reboots. */
 class OutagesScenario extends ScriptedScenario {
@@ -84,6 +83,12 @@ class OutagesScenario extends ScriptedScenario {
   }
 
   private async deploy(): Promise<void> {
+    // Where connections are held, nodes run a health check before the engine does. That one must fail too.
+    for (const { engine } of this.cluster.hosts) {
+      const run = engine.run.bind(engine);
+      engine.run = async (id, ...rest) =>
+        engine.age_ms(id) < slowStart_ms ? { exitCode: 1, output: '' } : run(id, ...rest);
+    }
     await this.cluster.found();
     await this.propose(() => {
       const node = this.view.get('Node', this.victim.nodeID)!;
@@ -150,8 +155,6 @@ class OutagesScenario extends ScriptedScenario {
   }
 }
 
-export function simulateOutages(seed: number) {
-  return runSeed('outages', seed, (turns) =>
-    new OutagesScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(),
-  );
+export function simulateOutages(world: World) {
+  return new OutagesScenario(world, { rebalances: true }).run();
 }

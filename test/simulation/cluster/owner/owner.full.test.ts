@@ -4,7 +4,7 @@ describe('an owner who does ordinary things in random order', function () {
   this.timeout(3_600_000);
 
   it('keeps the data with seeds that once failed', () =>
-    simulateEach('owner', [52, 53, 120, 174, 181, 210, 236, 246, 1174, 1226]));
+    simulateEach('owner', [52, 53, 120, 174, 181, 210, 236, 246, 1174, 1226], '0.4,shoal.rebalance=off'));
 
   it('does the same again with the same seed', () => assertRepeatable('owner'));
 });

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { seededRandom } from '../../../../src/model/random.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { Store } from '../../../../src/store/store.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { composeFile } from '../features/command-line.js';
 import type { Host } from '../hosts/host.js';
-import { runSeed } from '../turns.js';
 import { contains } from './database.js';
 import { describeRecords } from './describe-records.js';
 import { Owner } from './owner.js';
@@ -65,7 +63,7 @@ class OwnerScenario extends Owner {
   private async setUp(): Promise<void> {
     const { world } = this;
     this.watch();
-    await this.cluster.found({ hasNewDefaults: true });
+    await this.cluster.found({ 'shoal.volume.on-loss': 'wait', 'shoal.volume.backup.keep-within': '48h' });
     await this.type(`shoal secret create restic ${composeFile}`);
     if (!world.oneIn(4)) {
       this.data.keepWithin_ms = 40_000;
@@ -242,10 +240,8 @@ class OwnerScenario extends Owner {
   }
 }
 
-export function simulateOwner(seed: number) {
+export function simulateOwner(world: World, seed: number) {
   const managers = seed % 8 === 0 ? 3 : 1;
   const volume = seed % 3 === 0 ? directoryVolumeName(directory) : 'data';
-  return runSeed('owner', seed, (turns) =>
-    new OwnerScenario(new World(seededRandom(seed), () => turns.settled()), managers, volume).run(),
-  );
+  return new OwnerScenario(world, managers, volume).run();
 }

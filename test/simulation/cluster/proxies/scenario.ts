@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { seededRandom } from '../../../../src/model/random.js';
 import type { Task } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 
 const interval_ms = 15_000;
 const watched = { 'shoal.lb.discovery': '15s' };
@@ -104,8 +102,6 @@ class ProxiesScenario extends ScriptedScenario {
   }
 }
 
-export function simulateProxies(seed: number) {
-  return runSeed('proxies', seed, (turns) =>
-    new ProxiesScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(),
-  );
+export function simulateProxies(world: World) {
+  return new ProxiesScenario(world, { rebalances: true }).run();
 }

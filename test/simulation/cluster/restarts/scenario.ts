@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
-import { seededRandom } from '../../../../src/model/random.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 
 const restarts = 10;
 const replicas = 4;
@@ -68,8 +66,6 @@ class RestartsScenario extends ScriptedScenario {
   }
 }
 
-export function simulateRestarts(seed: number) {
-  return runSeed('restarts', seed, (turns) =>
-    new RestartsScenario(new World(seededRandom(seed), () => turns.settled())).run(),
-  );
+export function simulateRestarts(world: World) {
+  return new RestartsScenario(world).run();
 }

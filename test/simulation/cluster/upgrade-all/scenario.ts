@@ -2,13 +2,11 @@ import assert from 'node:assert/strict';
 import { runLife_ms, upgradeID } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
 import { clusterUpgradeStatus } from '../../../../src/features/cluster-upgrade/status.js';
 import { featureLevelOf, levelOf, newestLevel } from '../../../../src/model/feature-level.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import type { View } from '../../../../src/store/view.js';
 import type { PlayedUpgrade } from '../../../helpers/upgrades/played-upgrade.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 import { SimulatedUpgrade } from './simulated-upgrade.js';
 
 const disturbances = ['failure', 'interrupt', 'kill', 'rival'] as const;
@@ -132,11 +130,6 @@ class UpgradeAllScenario extends ScriptedScenario {
   }
 }
 
-export function simulateUpgradeAll(seed: number) {
-  return runSeed('upgrade-all', seed, (turns) =>
-    new UpgradeAllScenario(
-      new World(seededRandom(seed), () => turns.settled()),
-      startLevels[seed % startLevels.length]!,
-    ).run(),
-  );
+export function simulateUpgradeAll(world: World, seed: number) {
+  return new UpgradeAllScenario(world, startLevels[seed % startLevels.length]!).run();
 }

@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { newID } from '../../../../src/model/ids.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { View } from '../../../../src/store/view.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
 import { Repository, type StoredSnapshot } from '../hosts/repository.js';
 import type { Moment } from '../hosts/volume-disk.js';
-import { runSeed } from '../turns.js';
 import { service, setups } from '../volume-moves/setups.js';
 import { CopyingScenario } from './copying-scenario.js';
 
@@ -174,8 +172,6 @@ class BackupsScenario extends CopyingScenario {
   }
 }
 
-export function simulateVolumeBackups(seed: number) {
-  return runSeed('volume-backups', seed, (turns) =>
-    new BackupsScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(seed),
-  );
+export function simulateVolumeBackups(world: World, seed: number) {
+  return new BackupsScenario(world, { rebalances: true }).run(seed);
 }

@@ -32,7 +32,7 @@ export abstract class CopyingScenario extends FaultyScenario {
   protected volume = '';
   private readonly formerNodes = new Map<string, Host>();
 
-  protected async found(): Promise<void> {
+  protected async found(settings = {}): Promise<void> {
     this.cluster.onCommit = (commit, view) => {
       for (const { kind, id, after } of commit.changes) {
         const change = after as VolumeChange | undefined;
@@ -43,7 +43,7 @@ export abstract class CopyingScenario extends FaultyScenario {
       this.rules.committed(commit, view);
     };
     for (const { watchdog } of this.cluster.hosts) watchdog.lateness_ms = this.world.between(0, 2_500);
-    await this.cluster.found({ labels: { 'shoal.local-restarts': 'on' } });
+    await this.cluster.found({ 'shoal.local-restarts': 'on', ...settings });
   }
 
   private log({ changes }: Commit): void {

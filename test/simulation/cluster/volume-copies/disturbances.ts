@@ -1,8 +1,6 @@
-import { seededRandom } from '../../../../src/model/random.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
 import type { Moment } from '../hosts/volume-disk.js';
-import { runSeed } from '../turns.js';
 import { replicas, setups } from '../volume-moves/setups.js';
 import { CopyingScenario } from './copying-scenario.js';
 
@@ -150,8 +148,6 @@ class DisturbancesScenario extends CopyingScenario {
   }
 }
 
-export function simulateVolumeCopies(seed: number) {
-  return runSeed('volume-copies', seed, (turns) =>
-    new DisturbancesScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(seed),
-  );
+export function simulateVolumeCopies(world: World, seed: number) {
+  return new DisturbancesScenario(world, { rebalances: true }).run(seed);
 }

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
 import { lostVolumesStatus } from '../../../../src/features/volume-data/lost/status.js';
 import { removeNode } from '../../../../src/manager/membership/removal.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { isDesiredUp } from '../../../../src/model/task/task-states.js';
 import type { VolumeCopy } from '../../../../src/model/types.js';
-import { processClock, World } from '../../world.js';
+import { processClock, type World } from '../../world.js';
 import type { Host } from '../hosts/host.js';
-import { runSeed } from '../turns.js';
 import { service } from '../volume-moves/setups.js';
 import { CopyingScenario, interval_ms, maxLoss_ms } from './copying-scenario.js';
 
@@ -189,13 +187,24 @@ class FailoverScenario extends CopyingScenario {
     else this.isolate(worker);
     await this.pass(this.oneOf([1_000, 12_000, 35_000]));
     this.happens('the node is removed');
-    // To remove it by force is to do without its data. A copy must be left all the same.
-    const isGivenUp = this.home === worker;
+    // With start-empty, to remove it by force is to do without its data. A copy must be left all the same.
+    const isGivenUp = this.home === worker && !this.waitsOnLoss;
     if (isGivenUp) this.histories.giveUp(this.histories.current(this.volume)[0]!);
     await this.removeNode(worker.nodeID);
     await this.pass(35_000);
     worker.powerOff();
     if (isGivenUp) await this.promoteAfterEmptyStart(this.copyOfFirstDatabase());
+    else if (this.home === worker) await this.promoteAfterWait();
+  }
+
+  private get waitsOnLoss(): boolean {
+    return this.cluster.setting('shoal.volume.on-loss') === 'wait';
+  }
+
+  /** The histories fail a task that starts empty meanwhile. */
+  private async promoteAfterWait(): Promise<void> {
+    assert.match(this.waitsFor(), /shoal volume promote/);
+    await this.promoteFirstDatabase();
   }
 
   private removeNode(nodeID: string): Promise<void> {
@@ -249,8 +258,6 @@ class FailoverScenario extends CopyingScenario {
   }
 }
 
-export function simulateVolumeFailover(seed: number) {
-  return runSeed('volume-failover', seed, (turns) =>
-    new FailoverScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(seed),
-  );
+export function simulateVolumeFailover(world: World, seed: number) {
+  return new FailoverScenario(world, { rebalances: true }).run(seed);
 }

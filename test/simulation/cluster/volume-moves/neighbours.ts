@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { removeNode } from '../../../../src/manager/membership/removal.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import type { ServiceSpecInit } from '../../../../src/model/types.js';
-import { processClock, World } from '../../world.js';
-import { runSeed } from '../turns.js';
+import { processClock, type World } from '../../world.js';
 import { type Move, MovingScenario, phases } from './moving-scenario.js';
 import { replicas, service, setups } from './setups.js';
 
@@ -166,8 +164,6 @@ class NeighboursScenario extends MovingScenario {
   }
 }
 
-export function simulateMovesBesideFeatures(seed: number) {
-  return runSeed('volume-neighbours', seed, (turns) =>
-    new NeighboursScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(seed),
-  );
+export function simulateMovesBesideFeatures(world: World, seed: number) {
+  return new NeighboursScenario(world, { rebalances: true }).run(seed);
 }

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { seededRandom } from '../../../../src/model/random.js';
-import { World } from '../../world.js';
-import { runSeed } from '../turns.js';
+import type { World } from '../../world.js';
 import { MovingScenario, phases } from './moving-scenario.js';
 
 const movesPerSeed = 20;
@@ -100,8 +98,6 @@ class FaultsScenario extends MovingScenario {
   }
 }
 
-export function simulateVolumeMoves(seed: number) {
-  return runSeed('volume-moves', seed, (turns) =>
-    new FaultsScenario(new World(seededRandom(seed), () => turns.settled()), { rebalances: true }).run(seed),
-  );
+export function simulateVolumeMoves(world: World, seed: number) {
+  return new FaultsScenario(world, { rebalances: true }).run(seed);
 }

@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { seededRandom } from '../../../../src/model/random.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, Task, TaskSpecInit } from '../../../../src/model/types.js';
 import { isServing } from '../../../../src/network/routes/published-routes.js';
 import { labelNames } from '../../../../src/worker/container/labels.js';
-import { World } from '../../world.js';
+import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
 import type { Host } from '../hosts/host.js';
 import { ScriptedScenario } from '../scripted-scenario.js';
-import { runSeed } from '../turns.js';
 
 const listensAfter_ms = 2_000;
 const leavesRotation_ms = 3_000;
@@ -103,7 +101,7 @@ class WithoutManagersScenario extends ScriptedScenario {
       host.watchesPeers = host !== this.older;
       host.server = (_, age_ms) => ({ listening: age_ms < listensAfter_ms ? [] : [{ address: '0.0.0.0', port: 80 }] });
     }
-    await this.cluster.found({ hasNewDefaults: true });
+    await this.cluster.found({ 'shoal.local-restarts': 'on' });
     await this.propose(() =>
       specs.map((spec) => ({
         Action: 'create',
@@ -204,11 +202,9 @@ class WithoutManagersScenario extends ScriptedScenario {
   protected check(): void {}
 }
 
-export function simulateWithoutManagers(seed: number) {
-  return runSeed('without-managers', seed, (turns) =>
-    new WithoutManagersScenario(new World(seededRandom(seed), () => turns.settled()), {
-      managers: seed % 2 === 1 ? 1 : 3,
-      workers: 4,
-    }).run(),
-  );
+export function simulateWithoutManagers(world: World, seed: number) {
+  return new WithoutManagersScenario(world, {
+    managers: seed % 2 === 1 ? 1 : 3,
+    workers: 4,
+  }).run();
 }

@@ -1,0 +1,4 @@
+import { testStories } from '../../run-seeds.js';
+import { readinessStories } from './stories.js';
+
+describe('a service without a health check', () => testStories('readiness', readinessStories));

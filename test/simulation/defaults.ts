@@ -1,0 +1,93 @@
+import { rebalancingLabels } from '../../src/features/rebalancing/labels.js';
+import {
+  type DefaultsVersion,
+  defaultsFields,
+  defaultsVersions,
+  newestDefaults,
+} from '../../src/model/defaults/versions.js';
+import { complete } from '../../src/model/encoding/codec.js';
+import { messageOf } from '../../src/model/errors.js';
+import { newestLevel, versionOfLevel } from '../../src/model/feature-level.js';
+import { hasNewDefault } from '../../src/model/labels/cluster-setting.js';
+import { rowsOn } from '../../src/model/labels/label-table.js';
+import { seededRandom } from '../../src/model/random.js';
+import { splitKeyValues } from '../../src/model/shell-words.js';
+
+type Labels = Readonly<Record<string, string>>;
+
+/** What a simulated cluster starts with: a defaults version, and the cluster labels that override it. */
+export interface Defaults {
+  version: DefaultsVersion;
+  labels: Labels;
+}
+
+export const newClusterDefaults: Defaults = { version: newestDefaults, labels: {} };
+
+/** Each cluster label whose default depends on the version, with its default in this one. */
+function labelDefaultsOf(version: DefaultsVersion): Labels {
+  const cluster = complete('Cluster', defaultsFields(version));
+  const rows = rowsOn('cluster').filter(({ inNewClusters }) => inNewClusters !== undefined);
+  return Object.fromEntries([
+    [rebalancingLabels.cluster.name, cluster.RebalancesByDefault ? 'on' : 'off'],
+    ...rows.map((row) => [row.name, hasNewDefault(row, cluster) ? row.inNewClusters : row.default]),
+  ]);
+}
+
+const rowNamed = (name: string) => rowsOn('cluster').find((row) => row.name === name);
+
+/** Of eight seeds, six have the newest defaults, one has an older version, and one mixes two versions. */
+export function defaultsOfSeed(seed: number): Defaults {
+  const random = seededRandom(-seed); // not the scenario's source, whose numbers must not depend on this choice
+  const pick = (versions: readonly DefaultsVersion[]) => versions[random.below(versions.length)]!;
+  if (random.below(4) !== 1) return newClusterDefaults; // 1 leaves the first five seeds, which `npm test` runs, with the newest
+  if (random.below(2) === 0) return { version: pick(defaultsVersions.slice(0, -1)), labels: {} };
+  const version = pick(defaultsVersions);
+  const other = version === newestDefaults ? defaultsVersions[0] : newestDefaults;
+  const overrides = Object.entries(labelDefaultsOf(other)).filter(() => random.below(2) === 0);
+  return withSettings({ version, labels: {} }, Object.fromEntries(overrides));
+}
+
+/** The value that a cluster label has, or defaults to. */
+export const settingOf = ({ version, labels }: Defaults, name: string): string | undefined =>
+  labels[name] ?? labelDefaultsOf(version)[name];
+
+/** Overrides only the settings that have another value, so that a default is tested as a default. */
+export function withSettings(defaults: Defaults, settings: Labels): Defaults {
+  const overrides = Object.entries(settings).filter(([name, value]) => settingOf(defaults, name) !== value);
+  return { ...defaults, labels: { ...defaults.labels, ...Object.fromEntries(overrides) } };
+}
+
+/** A cluster that an earlier release creates has no defaults version and no label that is newer than that release. */
+export function limitToLevel(defaults: Defaults, level: number): Defaults {
+  if (level === newestLevel) return defaults;
+  const isKnown = (version: string) => version.localeCompare(versionOfLevel(level), 'en', { numeric: true }) <= 0;
+  const labels = Object.entries(defaults.labels).filter(([name]) => (rowNamed(name)!.level ?? 0) <= level);
+  return {
+    version: isKnown(defaults.version) ? defaults.version : defaultsVersions.filter(isKnown).at(-1)!,
+    labels: Object.fromEntries(labels),
+  };
+}
+
+/** `VERSION[,LABEL=VALUE…]` */
+export const formatDefaults = ({ version, labels }: Defaults): string =>
+  [version, ...Object.entries(labels).map((label) => label.join('='))].join(',');
+
+export function parseDefaults(text: string): Defaults {
+  const [first, ...overrides] = splitKeyValues(text);
+  const version = defaultsVersions.find((one) => one === first?.field);
+  if (version === undefined)
+    throw new Error(`"${text}" does not begin with a defaults version: ${defaultsVersions.join(', ')}`);
+  const labels: Record<string, string> = {};
+  for (const { key, value, field } of overrides) {
+    const row = rowNamed(key);
+    if (row === undefined || value === undefined)
+      throw new Error(`"${field}": expected a cluster label as LABEL=VALUE`);
+    labels[key] = value;
+    try {
+      row.parse(value);
+    } catch (error) {
+      throw new Error(`${key}: ${messageOf(error)}`);
+    }
+  }
+  return { version, labels };
+}
