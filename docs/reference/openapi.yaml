@@ -32,6 +32,7 @@ tags:
   - name: HTTP routes and certificates
   - name: Volumes
   - name: Volume backups
+  - name: Settings and defaults
   - name: Access tokens and sessions
   - name: Cluster backup and restore
   - name: Migration from Docker Swarm
@@ -2839,6 +2840,68 @@ paths:
           $ref: "#/components/responses/Forbidden"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/settings:
+    get:
+      operationId: listSettings
+      tags:
+        - Settings and defaults
+      summary: List the settings that depend on the defaults version
+      description: "Required role: admin."
+      x-required-role: admin
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ClusterSettings"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/settings/plan:
+    post:
+      operationId: planSettings
+      tags:
+        - Settings and defaults
+      summary: Preview a change of the defaults version
+      description: "Changes nothing. It takes the body of `POST /swarm/update`, which applies the change. Required role: admin."
+      x-required-role: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                Defaults:
+                  type: string
+                  description: A defaults version, or `latest`
+                Labels:
+                  type: object
+                  additionalProperties:
+                    type: string
+                  description: All labels of the cluster after the change
+                Confirm:
+                  type: array
+                  items:
+                    type: string
+                    description: Name of a setting
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/SettingsPlan"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/tokens/create:
     post:
       operationId: createToken
@@ -4095,6 +4158,33 @@ components:
         - scope
         - time
         - timeNano
+    ClusterSettings:
+      type: object
+      properties:
+        Defaults:
+          type: string
+          description: The cluster's defaults version.
+        Latest:
+          type: string
+        Settings:
+          type: array
+          items:
+            $ref: "#/components/schemas/Setting"
+        Kept:
+          type: array
+          items:
+            $ref: "#/components/schemas/KeptSetting"
+        Restarts:
+          type: array
+          description: The progress of the latest change of the defaults.
+          items:
+            $ref: "#/components/schemas/DefaultsRestart"
+      required:
+        - Defaults
+        - Latest
+        - Settings
+        - Kept
+        - Restarts
     ClusterStatus:
       type: object
       properties:
@@ -4211,6 +4301,23 @@ components:
             - Nodes
             - Node
           description: Present while `shoal upgrade --all` is running. `Node` is the node being upgraded.
+        Defaults:
+          type: object
+          properties:
+            Version:
+              type: string
+            Latest:
+              type: string
+            OldSettings:
+              type: number
+            IsUpgrading:
+              type: boolean
+          required:
+            - Version
+            - Latest
+            - OldSettings
+            - IsUpgrading
+          description: "Present while settings have an older default. `IsUpgrading`: they cannot be adopted yet, because a manager runs an older version."
       required:
         - Nodes
         - NodesActive
@@ -4356,6 +4463,34 @@ components:
           type: array
           items:
             type: string
+    DefaultsRestart:
+      type: object
+      properties:
+        ServiceID:
+          type: string
+        Service:
+          type: string
+        State:
+          type: string
+          description: pending | restarting | done | skipped | failed
+          enum:
+            - done
+            - failed
+            - pending
+            - restarting
+            - skipped
+        Message:
+          type: string
+          description: why it was skipped or has failed
+        ForceUpdate:
+          type: number
+          description: of the new tasks
+      required:
+        - ServiceID
+        - Service
+        - State
+        - Message
+        - ForceUpdate
     DeployRequestInput:
       type: object
       properties:
@@ -5072,6 +5207,24 @@ components:
           type: integer
           format: int64
           description: "0: the default"
+    KeptSetting:
+      type: object
+      properties:
+        Name:
+          type: string
+        Value:
+          type: string
+        Service:
+          type: string
+          description: "by name, so that it outlasts a removal of the stack; '': the whole cluster"
+        Reason:
+          type: string
+          description: whole sentences, with the way forward
+      required:
+        - Name
+        - Value
+        - Service
+        - Reason
     KeptVolumes:
       type: object
       properties:
@@ -7111,6 +7264,102 @@ components:
         - name
         - stack
         - expires
+    Setting:
+      type: object
+      properties:
+        Name:
+          type: string
+        Value:
+          type: string
+        Source:
+          type: string
+          description: "`flag`: a flag or label overrides the default. `kept`: an earlier value was left in effect."
+          enum:
+            - default
+            - flag
+            - kept
+        Flag:
+          type: string
+          description: The flag that overrides it, without dashes; '' if there is none.
+        Latest:
+          type: string
+          description: The newest default.
+        Effect:
+          type: string
+          description: What the newest default does.
+      required:
+        - Name
+        - Value
+        - Source
+        - Flag
+        - Latest
+        - Effect
+    SettingChange:
+      type: object
+      properties:
+        Name:
+          type: string
+        Before:
+          type: string
+        After:
+          type: string
+        Effect:
+          type: string
+          description: "'' unless it changes to the newest default."
+        Services:
+          type: array
+          description: The services that it concerns in particular.
+          items:
+            type: string
+      required:
+        - Name
+        - Before
+        - After
+        - Effect
+        - Services
+    SettingsPlan:
+      type: object
+      properties:
+        From:
+          type: string
+          description: The defaults version before and after.
+        To:
+          type: string
+        Changes:
+          type: array
+          items:
+            $ref: "#/components/schemas/SettingChange"
+        Kept:
+          type: array
+          items:
+            $ref: "#/components/schemas/KeptSetting"
+        Unconfirmed:
+          type: array
+          description: The settings among `Kept` that only wait for the owner to confirm their preparation.
+          items:
+            type: string
+        Overridden:
+          type: array
+          description: Settings whose flag keeps them from getting the default.
+          items:
+            $ref: "#/components/schemas/Setting"
+        Restarts:
+          type: array
+          items:
+            $ref: "#/components/schemas/DefaultsRestart"
+        Warnings:
+          type: array
+          items:
+            type: string
+      required:
+        - From
+        - To
+        - Changes
+        - Kept
+        - Unconfirmed
+        - Overridden
+        - Restarts
+        - Warnings
     Shortage:
       type: object
       properties:

@@ -1,6 +1,7 @@
 // The commands of features: `FeatureCommands` each.
 export { canaryCommands } from './canaries/commands.js';
 export { upgradeCommands } from './cluster-upgrade/commands.js';
+export { defaultsCommands } from './defaults/commands.js';
 export { diskCommands } from './disk-usage/commands.js';
 export { doctorCommands } from './doctor/commands.js';
 export { eventCommands } from './events/commands.js';

@@ -2,6 +2,7 @@
 export { canaryRoutes } from './canaries/routes.js';
 export { upgradeRunRoutes } from './cluster-upgrade/run-routes.js';
 export { upgradeTransferRoutes } from './cluster-upgrade/transfer/routes.js';
+export { settingsRoutes } from './defaults/routes.js';
 export { diskRoutes } from './disk-usage/routes.js';
 export { doctorRoutes } from './doctor/routes.js';
 export { eventHistoryRoutes } from './events/routes.js';

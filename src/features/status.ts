@@ -2,6 +2,7 @@
 export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
 export { clusterUpgradeStatus } from './cluster-upgrade/status.js';
+export { defaultsStatus } from './defaults/status.js';
 export { diskStatus } from './disk-usage/status.js';
 export { httpsStatus } from './https/status.js';
 export { imageFallbackStatus } from './image-updates/lookups/status.js';

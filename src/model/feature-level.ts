@@ -75,7 +75,7 @@ const features = {
   'cluster-upgrades': 4,
   /** Backups cover the whole cluster and are verified, and tasks wait for data that can be recovered. */
   'volume-recovery': 5,
-  /** The store has the last output of failed tasks. In a cluster that began at this level, new receivers get it by default. */
+  /** The store has the last output of failed tasks. */
   'task-output': 5,
   /** The history of a stack has outcomes and automatic image updates. */
   'deployment-outcomes': 5,
@@ -89,8 +89,6 @@ const features = {
   readiness: 5,
   /** Services remember that their image was pinned without its registry. */
   'image-fallbacks': 5,
-  /** In a cluster that began at this level, canaries of a busy service wait for a request. */
-  'canaries-need-share': 5,
   /** Snapshots have the events, changes have a person and a message, and receivers can get deployments. */
   'event-history': 5,
   /** The store has what each node cannot do. */

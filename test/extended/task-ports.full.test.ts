@@ -186,11 +186,8 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
 
   it('are reported as open for tasks of 0.3.0, until the suggested command has replaced them', async () => {
     await statusShows(/anyone can reach/);
-    await eventually(async () => {
-      const command = /anyone can reach.*?shoal (service update --force (?:old|new))/.exec(await statusText())?.[1];
-      if (command !== undefined) await shoalOutput(host(0), ...command.split(' '));
-      return command;
-    });
+    const command = /anyone can reach.*?shoal (swarm update --defaults latest)/.exec(await statusText())![1]!;
+    assert.doesNotMatch(await shoalOutput(host(0), ...command.split(' '), '--yes'), /Not restarted/);
     await statusShows(/anyone can reach/, false);
   });
 

@@ -15,7 +15,7 @@ export function examplesOf({ parse, example, default: usual }: LabelRow): readon
 
 const code = (text: string) => `\`${text}\``;
 
-function valuesOf({ parse, example, default: former, inNewClusters: usual = former }: LabelRow): string {
+function valuesOf({ parse, example, default: usual }: LabelRow): string {
   if (parse.words) return parse.words.map((word) => (word === usual ? `**${code(word)}**` : code(word))).join(', ');
   const shown = usual === undefined ? !parse.expected && example && `such as ${code(example)}` : `**${code(usual)}**`;
   return [shown, parse.expected].filter(Boolean).join('; ');
@@ -107,7 +107,8 @@ ${table(rowsOn('node'))}
 
 ## Cluster
 
-These settings apply to the whole cluster. Set them with the flags of \`shoal swarm init\` or \`shoal swarm update\`.
+These settings apply to the whole cluster. Set them with the flags of \`shoal swarm init\` or \`shoal swarm update\`. Some defaults depend on the
+cluster's [defaults version](defaults.md).
 
 ${tablesByTopic(swarmTopics, rowsOn('cluster'))}
 

@@ -14,11 +14,11 @@ export interface ClusterRequest {
 /** What a feature stores in the same transaction as the settings. */
 interface ClusterWrite {
   /** Instead of the specification's. */
-  labels: LabelMap;
+  labels?: LabelMap;
   fields: Partial<Cluster>;
-  operations: OperationInit[];
+  operations?: OperationInit[];
   /** Runs first, except in a dry run. What it stores must do no harm if the transaction fails. */
-  prepare(): Promise<void>;
+  prepare?(): Promise<void>;
 }
 
 /** What follows from a change of the cluster's settings, besides the change itself. */

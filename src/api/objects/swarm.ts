@@ -1,6 +1,7 @@
 import { networkInterfaces } from 'node:os';
 import * as clusterWrites from '../../features/cluster-writes.js';
 import { hostCollision, tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
+import { parseDefaultsVersion } from '../../model/defaults/versions.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
@@ -8,8 +9,9 @@ import { parseCIDR } from '../../model/network/ip.js';
 import { requestedTunnelSubnet, tunnelSubnetLabel, withTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { checkConfirmedOutage } from '../../model/node/mass-silence.js';
 import { withSwarmDefaults } from '../../model/service/spec-defaults.js';
-import type { SwarmSpec } from '../../model/types.js';
+import type { Cluster, SwarmSpec } from '../../model/types.js';
 import { validateSwarmSpec } from '../../model/validate/swarm.js';
+import type { View } from '../../store/view.js';
 import type { InitRequest, ManagerBackend } from '../backend.js';
 import { JSONBody, readJSON, readRequiredJSON } from '../http/request-body.js';
 import {
@@ -34,9 +36,14 @@ export const swarmRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/swarm/unlock', access: 'admins', handle: unlock },
 ];
 
-async function inspect(api: Api, context: RequestContext): Promise<void> {
-  const cluster = (await requireManager(api).read()).cluster();
+export function requireCluster(view: View): Cluster {
+  const cluster = view.cluster();
   if (cluster === undefined) throw new ShoalError('no-leader', 'The swarm is being set up. Try again in a moment.');
+  return cluster;
+}
+
+async function inspect(api: Api, context: RequestContext): Promise<void> {
+  const cluster = requireCluster(await requireManager(api).read());
   sendJSON(context, 200, toJSON('Cluster', withTunnelSubnet(cluster)));
 }
 
@@ -48,12 +55,20 @@ async function init(api: Api, context: RequestContext): Promise<void> {
   if (body.boolean('AutoLockManagers')) given.EncryptionConfig = { AutoLockManagers: true };
   validateSwarmSpec(given);
   checkTunnelSubnetFree(given, (subnet) => hostCollision(subnet, networkInterfaces()));
+  const defaults = body.string('Defaults');
+  if (defaults && forceNewCluster) {
+    throw new ShoalError(
+      'invalid-argument',
+      'a forced new cluster keeps its defaults: change them afterwards with "shoal swarm update --defaults latest" (Defaults)',
+    );
+  }
   const request: InitRequest = {
     ...readNodeAddresses(body),
     dataPathPort: dataPathPort(body),
     defaultAddressPool: body.strings('DefaultAddrPool').map((pool, at) => validatePool(`DefaultAddrPool[${at}]`, pool)),
     subnetSize: body.integer('SubnetSize', 0, 29) || 24,
     forceNewCluster,
+    ...(defaults && { defaults: parseDefaultsVersion(defaults) }),
     availability: availability(body),
     spec: withSwarmDefaults(given),
   };
@@ -191,12 +206,12 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const effects: ClusterEffects[] = [];
   for (const effectsOf of Object.values(clusterWrites)) {
     const effect = await effectsOf(view, spec, isDryRun(context), { api, manager, body: new JSONBody(body) });
-    if (effect.write) spec.Labels = effect.write.labels;
+    if (effect.write?.labels) spec.Labels = effect.write.labels;
     effects.push(effect);
   }
   const writes = effects.flatMap(({ write }) => write ?? []);
   const fields = Object.assign({}, ...writes.map((write) => write.fields));
-  const operations = writes.flatMap((write) => write.operations);
+  const operations = writes.flatMap((write) => write.operations ?? []);
   const warnings = [...labelWarnings('cluster', spec.Labels), ...effects.flatMap((one) => one.warnings)];
   if (isDryRun(context)) {
     if (Object.values(rotate).includes(true))
@@ -207,7 +222,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const changes = [...specChanges('SwarmSpec', current, spec), ...effects.flatMap((one) => one.changes)];
     return sendDryRun(api, context, manager, [operation, ...operations], changes, warnings);
   }
-  for (const write of writes) await write.prepare();
+  for (const write of writes) await write.prepare?.();
   await manager.updateSwarm({ version, spec, rotate, fields, operations });
   sendWarnings(context, warnings);
 }

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ImageQuestion } from '../../manager/images/choose-image.js';
 import { decidePin, nextImageFallback, type PinDecision } from '../../manager/images/decide-pin.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
+import { settingOf } from '../../model/defaults/settings.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isRolledBackDigest } from '../../model/service/image-following.js';
@@ -12,6 +13,7 @@ import { runsCurrentImage } from '../../model/service/schedule-labels.js';
 import type { PreviewChange, Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import type { Api, RequestContext } from '../http/request-context.js';
+import { booleanParameter } from '../http/request-context.js';
 import { isDryRun } from '../objects/dry-run.js';
 import { askAboutImage, nameOfHolder, nodeImageNames, previousPin, wantsNewestImage } from './image-lookup.js';
 
@@ -19,7 +21,7 @@ const notAsked = async (): Promise<RegistryFailure> => ({ kind: 'failed', messag
 
 /**
  * Sets the image pin (src/model/service/image-pin.ts) and `ImageFallback` of a service that is to be stored, and returns warnings. `current`: the service before
- * an update, whose pin the spec has so far. The name is looked up when all tasks are new anyway, or the client asks for it.
+ * an update, whose pin the spec has so far. The name is looked up when all tasks are new anyway, except in a mere restart, or the client asks for it.
  */
 export async function pinServiceImage(
   api: Api,
@@ -33,7 +35,9 @@ export async function pinServiceImage(
   if (nodes === undefined || !spec || !template || !isMovableName(image)) return [];
   const own = template.ImagePin;
   const isWanted = (wantsNewestImage(context, image) || runsCurrentImage(spec.Labels)) && own !== null;
-  const isPinnedAnew = isWanted || current === undefined || replacesTasks(current, spec);
+  const keepsPin =
+    own !== null && booleanParameter(context, 'restart') && settingOf('restart-image', view.cluster()) === 'pinned';
+  const isPinnedAnew = isWanted || current === undefined || (replacesTasks(current, spec) && !keepsPin);
   const mayBeRebuilt = !own?.Digest && isDeepStrictEqual(spec.Mode, current?.Spec?.Mode);
   if (!isPinnedAnew && !mayBeRebuilt) return [];
   const previous = own ?? previousPin(view, image, current ? [current] : []);

@@ -39,17 +39,18 @@ export const serviceTopics: HelpTopics = {
 };
 
 export const swarmTopics: HelpTopics = {
-  'Common options': 'advertise-addr listen-addr availability force-new-cluster dry-run',
+  'Common options': 'advertise-addr listen-addr availability force-new-cluster defaults confirm yes dry-run',
   Backups: 'backup* volume-backup-*',
   "HTTPS certificates (Let's Encrypt, ACME)": 'acme-email acme-* http-orders-per-token',
   'HTTP proxy': 'http-access-log http-trusted-proxies http-* http-labels http-traefik-*',
-  Deployments: 'connection-hold on-listen-timeout rollback-target rebalance',
-  'Disk space': 'log-rotation image-expiry task-history-limit',
+  Deployments: 'connection-hold rebalance task-history-limit',
   Volumes: 'volume-*',
-  Networking: 'data-path-* default-addr-pool* firewall-match task-ports outbound-proxy tunnel-subnet',
+  Networking: 'data-path-* default-addr-pool* tunnel-subnet',
   Security: 'autolock cert-expiry ca-* external-ca',
-  'Node failures': 'dispatcher-heartbeat local-restarts mass-silence-period confirm-outage',
-  'Raft and large clusters': 'snapshot-interval max-snapshots adaptive-heartbeat image-lookup',
+  'Node failures': 'dispatcher-heartbeat mass-silence-period confirm-outage',
+  Raft: 'snapshot-interval max-snapshots',
+  'Behaviour of earlier versions':
+    'on-listen-timeout rollback-target volume-on-loss volume-anonymous volume-missing-external task-ports firewall-match outbound-proxy http-default-port http-breaking-changes log-rotation image-expiry local-restarts adaptive-heartbeat image-lookup',
 };
 
 export const daemonTopics: HelpTopics = {
@@ -65,7 +66,7 @@ export const daemonTopics: HelpTopics = {
 export const flagTopics: Readonly<Record<string, HelpTopics>> = {
   'shoal daemon': daemonTopics,
   'shoal lab up': {
-    'Common options': 'init name disks',
+    'Common options': 'init defaults name disks',
     Software: 'engine* shared-engine userns installation daemon-flag no-daemon clock',
     Networking: 'nat mtu path-mtu host-address uplink legacy-firewall',
   },

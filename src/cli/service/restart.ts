@@ -14,7 +14,7 @@ export const serviceRestart: CommandSpec = {
       const service = await getService(context, reference);
       const spec = cloneExact(service.Spec ?? {});
       spec.TaskTemplate!.ForceUpdate = (spec.TaskTemplate!.ForceUpdate ?? 0) + 1;
-      await postUpdate(context, service, spec, { registryAuthFrom: 'spec' });
+      await postUpdate(context, service, spec, { registryAuthFrom: 'spec', restart: true });
       context.out.write(`${reference}\n`);
       if (!values.get(detach))
         await waitForService(context, service.ID ?? reference, values.get(quiet) ?? false, { before: service });

@@ -1,6 +1,7 @@
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, integerFlag, listFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
+import { defaultsFlag, requireDefaultsVersions } from './defaults-flag.js';
 import { externalCaFlag } from './external-ca.js';
 import {
   advertiseFlag,
@@ -48,6 +49,7 @@ export const swarmInit: CommandSpec = {
     dataPathFlag,
     dataPathPortFlag,
     forceFlag,
+    defaultsFlag,
     availabilityFlag,
     poolFlag,
     maskFlag,
@@ -65,6 +67,7 @@ export const swarmInit: CommandSpec = {
     const root = await readUserCA(context, values);
     const spec = await mergeSpec(context, { Labels: {} }, values, root.SigningCACert);
     const hasOwnRoot = root.SigningCACert !== '' || root.SigningCAKey !== '';
+    if (values.has(defaultsFlag)) await requireDefaultsVersions(context);
     const id = await context.client
       .post<string>('/swarm/init', {
         body: {
@@ -75,6 +78,7 @@ export const swarmInit: CommandSpec = {
           DefaultAddrPool: values.get(poolFlag) ?? [],
           SubnetSize: values.get(maskFlag) ?? defaultSubnetSize,
           ForceNewCluster: values.get(forceFlag) ?? false,
+          Defaults: values.get(defaultsFlag),
           AutoLockManagers: autolock,
           Spec: hasOwnRoot ? { ...spec, CAConfig: { ...spec.CAConfig, ...root } } : spec,
           Availability: availability === undefined ? '' : checkAvailability(availability),

@@ -6,6 +6,7 @@ import { booleanFlag } from '../base/command-line/flag.js';
 import { CliError, DaemonError, isUnknownToDaemon } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
+import { describeOldDefaults } from '../base/output/old-defaults.js';
 import { describeProblem } from '../base/output/problem.js';
 import { oneLine } from '../base/output/table.js';
 import { ago } from '../base/output/units.js';
@@ -62,6 +63,7 @@ function describe(
     ...(Summary.VolumeBackups ? [`Backups:   ${describeBackups(Summary.VolumeBackups, now_ms)}`] : []),
     ...(Summary.BackupChecks ? [`Verified:  ${describeChecks(Summary.BackupChecks, now_ms)}`] : []),
     ...(Summary.Upgrade ? [`Upgrade:   ${describeUpgrade(Summary.Upgrade)}`] : []),
+    ...(Summary.Defaults ? [describeOldDefaults(Summary.Defaults)] : []),
   ].join('\n');
   const starting = Services.filter(({ IsUp, State }) => !IsUp && State === 'starting').map(({ Name }) => Name);
   const caveat = starting.length === 0 ? '' : ` yet; still starting: ${abbreviatedList(starting)}`;
@@ -69,7 +71,10 @@ function describe(
     Problems.length === 0 ? [`Nothing needs your attention${caveat}`] : Problems.map((one) => describeProblem(one));
   return [
     summary,
-    ...Notices.map((one) => describeProblem(one, 'note')),
+    // The line about old defaults covers that notice.
+    ...Notices.filter(({ Code }) => !Summary.Defaults || Code !== 'disk-use-unlimited').map((one) =>
+      describeProblem(one, 'note'),
+    ),
     ...problems,
     ...describeSinglePoints(SinglePointsOfFailure),
   ].join('\n\n');

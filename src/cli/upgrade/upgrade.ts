@@ -5,6 +5,7 @@ import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
+import { mentionOldDefaults } from '../base/output/old-defaults.js';
 import { parseDuration } from '../base/output/units.js';
 import type { Info } from '../system/info.js';
 import type { ServerVersion } from '../system/version.js';
@@ -123,6 +124,7 @@ export const upgrade: CommandSpec = {
     finish();
     const tasks = ready.Tasks.Adopted === 1 ? '1 task' : `${ready.Tasks.Adopted} tasks`;
     print(`${Name} runs ${describe(ready)}: ready after ${Seconds} s, with ${tasks} still running.`);
+    if (!isSilent) await mentionOldDefaults(context);
   },
 };
 

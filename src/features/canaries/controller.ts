@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadSource } from '../../manager/usage/service-load.js';
-import { levelOf } from '../../model/feature-level.js';
+import { settingOf } from '../../model/defaults/settings.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { canaryLabels } from '../../model/service/canary-labels.js';
 import { canaryPolicyOf } from '../../model/service/canary-policy.js';
@@ -66,10 +66,9 @@ export class CanaryController implements Controller {
   }
 }
 
-/** In clusters created by 0.3.0 or earlier, only the label makes canaries wait for requests. */
 function needsShare(view: View, { Spec }: Service): boolean {
-  const isNewCluster = (view.cluster()?.InitialFeatureLevel ?? 0) >= levelOf('canaries-need-share');
-  return isNewCluster && Spec?.Labels[canaryLabels.minRequests.name] === undefined;
+  const isRequired = settingOf('canary-traffic', view.cluster()) === 'required';
+  return isRequired && Spec?.Labels[canaryLabels.minRequests.name] === undefined;
 }
 
 function isObserved({ CanaryStatus: status, SpecVersion }: Service): boolean {

@@ -1,22 +1,23 @@
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
+import { hasOldDefault } from '../../model/defaults/settings.js';
+import { defaultOf } from '../../model/defaults/table.js';
+import type { DefaultsVersion } from '../../model/defaults/versions.js';
 import { isEnabled } from '../../model/feature-level.js';
-import { hasNewDefault } from '../../model/labels/cluster-setting.js';
-import { diskLabels } from '../../model/node/disk-labels.js';
 import type {} from './problem-codes.js';
 
 const effects = [
-  { row: diskLabels.logRotation, effect: 'rotate task logs' },
-  { row: diskLabels.imageExpiry, effect: 'remove the images that it pulled' },
-];
+  { name: 'log-rotation', effect: 'rotate task logs' },
+  { name: 'image-expiry', effect: 'remove the images that it pulled' },
+] as const;
 
 export const diskStatus: FeatureStatus = {
   /** Until the owner of an upgraded cluster has chosen either way. */
   notices(view) {
     const cluster = view.cluster();
-    const open = effects.filter(({ row }) => !hasNewDefault(row, cluster) && !cluster?.Spec?.Labels[row.name]);
+    const open = effects.filter(({ name }) => hasOldDefault(name, cluster));
     if (!cluster || !isEnabled('disk-usage', cluster) || open.length === 0) return [];
-    const command = (value: 'inNewClusters' | 'default') => {
-      const flags = open.map(({ row }) => `--${row.flag} ${row[value]}`);
+    const command = (version?: DefaultsVersion) => {
+      const flags = open.map(({ name }) => `--${name} ${defaultOf(name, version)}`);
       return `shoal swarm update ${flags.join(' ')}`;
     };
     const notice = newProblem('disk-use-unlimited', '', {
@@ -24,12 +25,12 @@ export const diskStatus: FeatureStatus = {
       Message: `This cluster does not ${open.map(({ effect }) => effect).join(', or ')}`,
       Details: 'It has kept the defaults of an earlier version, with which disks fill up.',
       Remedy: 'Use the defaults of new clusters. No task is restarted.',
-      Command: command('inNewClusters'),
+      Command: command(),
     });
     return [
       {
         ...notice,
-        Alternatives: [{ Remedy: 'Keep the earlier defaults, and hide this note.', Command: command('default') }],
+        Alternatives: [{ Remedy: 'Keep the earlier defaults, and hide this note.', Command: command('0.3') }],
       },
     ];
   },

@@ -1,3 +1,4 @@
+import { overriding } from '../../model/defaults/table.js';
 import { levelOf } from '../../model/feature-level.js';
 import { type LabelDescription, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
@@ -93,19 +94,15 @@ export const httpClusterLabels = {
   defaultPort: labelRow('shoal.http.default-port', oneOf('exposed', 'fixed'), {
     ...onCluster,
     level: levelOf('http-proxy-options'),
-    flag: 'http-default-port',
+    ...overriding('http-default-port'),
     help: `Default container port of HTTP routes ("exposed": from the image's EXPOSE; "fixed": 80, or with Traefik's labels the lowest published one)`,
-    default: 'fixed',
-    inNewClusters: 'exposed',
   }),
   breakingChanges: breakingChangesLabel,
   ordersPerToken: ordersPerTokenLabel,
   internalDNS: labelRow('shoal.http.internal-dns', oneOf('on', 'off'), {
     ...ofInternalDNS,
-    flag: 'http-internal-dns',
+    ...overriding('http-internal-dns'),
     help: 'Let containers reach the hostnames of HTTP routes without leaving the cluster ("on", "off")',
-    default: 'off',
-    inNewClusters: 'on',
   }),
   internalHosts: labelRow('shoal.http.internal-hosts', parseHosts, {
     ...ofInternalDNS,

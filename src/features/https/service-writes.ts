@@ -83,7 +83,7 @@ function passwordWarnings(spec: ServiceSpec, view: View): string[] {
     const mayBeAny =
       target &&
       !(routeLabels.port.name in labels) &&
-      clusterSetting(httpClusterLabels.defaultPort, view.cluster()) === 'exposed';
+      clusterSetting(httpClusterLabels.defaultPort, view.cluster(), spec.Name) === 'exposed';
     const ports = tcpPortsOf(spec).map(({ TargetPort }) => TargetPort);
     const published = ports.find((port) => port === target) ?? (mayBeAny ? ports[0] : undefined);
     const isPlain = certificate.read(labels).issuer === 'off' || plain.read(labels) === 'serve';

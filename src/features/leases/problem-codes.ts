@@ -10,7 +10,7 @@ declare module '../../model/status/problem-codes.js' {
     'lease-awaited': 'problem';
     /**
      * A task was started before its service got `shoal.at-most-one`, so the service may run twice.
-     * @fix If the task's node is down, start it or power it off. Otherwise, run `shoal service update --force NAME`.
+     * @fix If the task's node is down, start it or power it off. Otherwise, run `shoal service restart NAME`.
      */
     'lease-missing': 'problem';
     /**

@@ -39,7 +39,7 @@ function withUnguardedTask(found: Judgement, { view, service }: JudgedService): 
     Message: `${Name} may run twice, although it has the label ${leaseLabelOf(service.Spec?.Labels)}`,
     Details: `Its task ${task.Name} started before the label was set, and may still be running.`,
     Remedy: 'If its node is down, bring the node back or power it off. Otherwise replace the task:',
-    Command: `shoal service update --force ${Name}`,
+    Command: `shoal service restart ${Name}`,
     Facts: { task: task.ID },
   });
   return { ...found, problems: [...found.problems, problem] };

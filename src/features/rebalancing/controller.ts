@@ -4,6 +4,7 @@ import { ServiceSlices } from '../../manager/controllers/services/service-slices
 import { createReconcileContext } from '../../manager/reconcile/create-context.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
 import { probationEnd } from '../../model/node/probation.js';
 import type { Random } from '../../model/random.js';
@@ -105,8 +106,7 @@ function probationEnds(view: View, now: number): Map<string, number> {
 }
 
 function isOn(cluster: Cluster | undefined): boolean {
-  const setting = cluster?.Spec?.Labels[rebalancingLabels.cluster.name];
-  return setting === undefined ? cluster?.RebalancesByDefault === true : setting === 'on';
+  return clusterSetting(rebalancingLabels.cluster, cluster) === 'on';
 }
 
 /** Whether a node may have become able to take tasks. Looking for moves reads every task, which must not delay the successors of a lost node's. */

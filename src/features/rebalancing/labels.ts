@@ -1,7 +1,8 @@
-import { labelRow } from '../../model/labels/label-row.js';
+import { overriding } from '../../model/defaults/table.js';
+import { type LabelRow, labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
 
-const row = (description: { help: string; on?: 'cluster'; flag?: string }) =>
+const row = (description: Pick<LabelRow, 'help' | 'flag' | 'setting'> & { on?: 'cluster' }) =>
   labelRow('shoal.rebalance', oneOf('on', 'off'), {
     default: 'on',
     guide: 'placement.md#rebalance-tasks-after-adding-a-node',
@@ -12,7 +13,7 @@ export const rebalancingLabels = {
   service: row({ help: 'Set to "off" to exclude the service from rebalancing when nodes join or return' }),
   cluster: row({
     on: 'cluster',
-    flag: 'rebalance',
+    ...overriding('rebalance'),
     help: 'Rebalance tasks onto nodes that join or return ("on", "off")',
   }),
 };

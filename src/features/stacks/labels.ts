@@ -1,3 +1,4 @@
+import { overriding } from '../../model/defaults/table.js';
 import { labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
 import { isCronjob } from '../../model/service/cronjob.js';
@@ -19,10 +20,8 @@ export const deploymentLabels = {
   }),
   missingExternal: labelRow('shoal.volume.missing-external', oneOf('fail', 'wait'), {
     on: 'cluster',
-    flag: 'volume-missing-external',
+    ...overriding('volume-missing-external'),
     help: 'Whether a deployment fails when an external volume does not exist ("fail"), or only reports the waiting tasks ("wait")',
-    default: 'wait',
-    inNewClusters: 'fail',
     guide: '../reference/volumes.md#shared-and-external-volumes',
     level: 5,
   }),

@@ -1,3 +1,4 @@
+import { overriding } from '../../model/defaults/table.js';
 import { labelRow, ownLabel } from '../../model/labels/label-row.js';
 import { expecting, integerFrom, oneOf } from '../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
@@ -62,10 +63,8 @@ export const volumeDataLabels = {
   directories: volumeDirectoriesLabel,
   anonymous: labelRow('shoal.volume.anonymous', oneOf('keep', 'discard'), {
     on: 'cluster',
-    flag: 'volume-anonymous',
+    ...overriding('volume-anonymous'),
     help: 'Whether a service with backups or copies keeps its anonymous volumes when a task is replaced ("keep", "discard")',
-    default: 'discard',
-    inNewClusters: 'keep',
     guide: 'volumes.md#anonymous-volumes',
     level: 5,
   }),

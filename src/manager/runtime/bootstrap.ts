@@ -1,6 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
-import { defaultsFields } from '../../model/defaults/versions.js';
+import { type DefaultsVersion, defaultsFields } from '../../model/defaults/versions.js';
 import { newestLevel } from '../../model/feature-level.js';
 import { requestedTunnelSubnet, tunnelSubnetCandidates } from '../../model/network/tunnel-subnet.js';
 import type { NodeAvailability, OperationInit, RootCA, SwarmSpec, TransactionInit } from '../../model/types.js';
@@ -22,6 +22,7 @@ export interface BootstrapOptions {
   dataPathPort: number;
   defaultAddressPool: readonly string[];
   subnetSize: number;
+  defaults?: DefaultsVersion;
 }
 
 /** The first manager's Raft id; later ones come from Cluster.NextRaftID. */
@@ -53,7 +54,7 @@ export function bootstrapTransaction(options: BootstrapOptions, clock: Clock): T
           RootCA: root,
           NextRaftID: firstRaftID + 1,
           FeatureLevel: newestLevel,
-          ...defaultsFields(),
+          ...defaultsFields(options.defaults),
           UnlockKey: options.spec.EncryptionConfig?.AutoLockManagers ? newUnlockKey() : '',
         },
       },

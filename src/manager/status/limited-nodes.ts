@@ -31,7 +31,7 @@ export function limitationProblems(view: View, nodes: readonly Node[], services:
   return Array.from(groupBy(limited, ({ Code }) => Code).values(), (alike) => limitationProblem(view, alike));
 }
 
-function unacceptedLimitations({ Description, Spec, Status }: Node): NodeLimitation[] {
+export function unacceptedLimitations({ Description, Spec, Status }: Node): NodeLimitation[] {
   if (Status?.State !== 'ready') return [];
   return (Description?.Limitations ?? []).filter(({ Code }) => Spec?.Labels[acceptLabelOf(Code)] !== 'true');
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { settingSourcesOf } from '../../model/defaults/settings.js';
 import { isSchedulable } from '../../model/node/availability.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
 import { stackLabel } from '../../model/service/stack-label.js';
@@ -27,7 +28,10 @@ export class StatusBoard {
     for (const { kind, id, before, after } of changes) {
       if (kind === 'Service') ids.add(id);
       else if (kind === 'Task') ids.add(((after ?? before) as Task).ServiceID);
-      else if (kind === 'Cluster' && !isDeepStrictEqual(labelsOf(before), labelsOf(after)))
+      else if (
+        kind === 'Cluster' &&
+        !isDeepStrictEqual(settingSourcesOf(before as Cluster), settingSourcesOf(after as Cluster))
+      )
         for (const { ID } of this.#view.list('Service')) ids.add(ID);
       else if (kind === 'Node' && (before as Node)?.Status?.State !== (after as Node)?.Status?.State)
         for (const { ServiceID } of this.#view.tasksOfNode(id)) ids.add(ServiceID);
@@ -95,8 +99,6 @@ export class StatusBoard {
     };
   }
 }
-
-const labelsOf = (cluster: Change['after']) => (cluster as Cluster | undefined)?.Spec?.Labels;
 
 /** See `FeatureStatus.refines`. */
 function withRefinements(problems: readonly Problem[]): Problem[] {

@@ -1,24 +1,23 @@
 import { getOrAdd, memoized } from '../collections.js';
-import { versionOfLevel } from '../feature-level.js';
+import { settingText } from '../defaults/settings.js';
+import { defaultOf } from '../defaults/table.js';
+import { defaultsVersionOf } from '../defaults/versions.js';
 import type { Cluster } from '../types.js';
-import type { LabelRow } from './label-row.js';
+import { type LabelRow, valueProblem } from './label-row.js';
 
 /** Some are read for every commit. */
-const settingsOf = memoized((_cluster: Cluster) => new Map<object, unknown>());
+const parsedIn = memoized((_cluster: Cluster) => new Map<string, unknown>());
 
-/** The value of a cluster label whose default depends on the version that created the cluster. */
-export function clusterSetting<T>(row: LabelRow<T, never>, cluster: Cluster | undefined): T {
-  const read = () =>
-    row.read({ ...(hasNewDefault(row, cluster) && { [row.name]: row.inNewClusters! }), ...cluster?.Spec?.Labels });
-  return cluster ? (getOrAdd(settingsOf(cluster), row, read) as T) : read();
+/** The parsed value of the setting that the label overrides. A malformed label, which an older manager may have accepted, counts as missing. */
+export function clusterSetting<T>(row: LabelRow<T, never>, cluster: Cluster | undefined, serviceName = ''): T {
+  const name = row.setting!;
+  const read = () => {
+    const text = settingText(name, cluster, serviceName);
+    return row.parse(valueProblem(row, text) === undefined ? text : defaultOf(name, defaultsVersionOf(cluster)));
+  };
+  return cluster && serviceName === '' ? (getOrAdd(parsedIn(cluster), name, read) as T) : read();
 }
 
-export function hasNewDefault({ inNewClusters, level = 0 }: LabelRow, cluster: Cluster | undefined): boolean {
-  return inNewClusters !== undefined && (cluster?.InitialFeatureLevel ?? 0) >= level;
-}
-
-/** A label's help, with the default of older clusters if that differs. */
-export function helpOf({ help, inNewClusters, level, default: former }: LabelRow): string {
-  if (inNewClusters === undefined) return help;
-  return `${help}; clusters created before ${versionOfLevel(level!)} default to "${former}"`;
-}
+/** A label's help, with a hint if its default depends on the defaults version. */
+export const helpOf = ({ help, setting }: LabelRow): string =>
+  setting === undefined ? help : `${help}; older defaults use "${defaultOf(setting, '0.1')}"`;

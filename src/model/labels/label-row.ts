@@ -1,4 +1,5 @@
 import type { AccessRole } from '../access/roles.js';
+import type { SettingName } from '../defaults/table.js';
 import { messageOf, ShoalError } from '../errors.js';
 import type { Route, ServiceSpec } from '../types.js';
 import { quotedValue } from '../validate/check.js';
@@ -50,8 +51,8 @@ export interface LabelDescription<T> {
   /** Default: services. */
   on?: LabelPlace;
   default?: string;
-  /** Replaces `default` in clusters that were created at `level` or later. Read such a label with `clusterSetting`. */
-  inNewClusters?: string;
+  /** The row of the defaults table that it overrides; `default` is then the newest one. Read such a label with `clusterSetting`. */
+  setting?: SettingName;
   /** A valid value, for the reference page and for generated test stacks. Not needed where the parser has words, or with a default. */
   example?: string;
   /** Shoal sets it, not users. */

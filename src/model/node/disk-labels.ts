@@ -1,3 +1,4 @@
+import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 
@@ -6,16 +7,12 @@ const onCluster = { on: 'cluster', guide: 'daily-operations.md#free-disk-space',
 export const diskLabels = {
   imageExpiry: labelRow('shoal.image-expiry', oneOf('all', 'builds'), {
     ...onCluster,
-    flag: 'image-expiry',
+    ...overriding('image-expiry'),
     help: 'Unused images that nodes remove automatically: only images that the cluster built or copied ("builds"), or also images that it pulled and its build cache ("all")',
-    default: 'builds',
-    inNewClusters: 'all',
   }),
   logRotation: labelRow('shoal.log-rotation', oneOf('on', 'off'), {
     ...onCluster,
-    flag: 'log-rotation',
+    ...overriding('log-rotation'),
     help: 'Rotate the logs of new tasks, unless the service or the engine has its own log setting ("on" or "off")',
-    default: 'off',
-    inNewClusters: 'on',
   }),
 };

@@ -1,3 +1,4 @@
+import { overriding } from '../defaults/table.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
@@ -11,10 +12,8 @@ export const reportedImages_max = 1_000;
 
 export const imageLookupLabel = labelRow('shoal.image-lookup', oneOf('indexed', 'all-nodes'), {
   on: 'cluster',
-  flag: 'image-lookup',
+  ...overriding('image-lookup'),
   help: 'Nodes that a deployment queries for an image in clusters of more than 64 nodes: only nodes that have reported the image ("indexed"), or "all-nodes"',
-  default: 'all-nodes',
-  inNewClusters: 'indexed',
   guide: '../reference/images.md#image-resolution',
   level: 5,
 });

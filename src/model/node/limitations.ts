@@ -1,5 +1,5 @@
-import { clusterSetting } from '../labels/cluster-setting.js';
-import { taskPortsLabel } from '../network/task-ports-label.js';
+import { overrideOf } from '../defaults/settings.js';
+import { adoptCommand, defaultsVersionOf, newestDefaults } from '../defaults/versions.js';
 import { isAutoscaled, scaleLabelNames } from '../service/autoscaling.js';
 import { canaryPolicyOf } from '../service/canary-policy.js';
 import { ingressPortKeys } from '../service/published-ports.js';
@@ -113,11 +113,11 @@ const rows = {
   'task-ports-exposed': {
     effect:
       'has tasks that anyone can reach at a port from 32768 up, bypassing firewall rules for their published ports',
-    fix: 'Make sure that the cluster has --task-ports closed, then replace the tasks of each affected service by updating it with --force.',
-    command: (name, cluster) =>
-      clusterSetting(taskPortsLabel, cluster) === 'open'
+    fix: 'Make sure that the cluster has --task-ports closed, then adopt the newest defaults, which replaces the affected tasks and keeps their images.',
+    command: (_name, cluster) =>
+      overrideOf('task-ports', cluster?.Spec?.Labels) === 'open'
         ? 'shoal swarm update --task-ports closed'
-        : `shoal service update --force ${name}`,
+        : `${adoptCommand}${defaultsVersionOf(cluster) === newestDefaults ? ' --yes' : ''}`,
     affects: isNamedService,
     isLocal: true,
   },
@@ -303,7 +303,7 @@ const rows = {
   'logs-not-rotated': {
     effect: "could not read the engine's log settings, so the logs of some tasks may grow without limit",
     fix: 'Fix the error that the engine reported, then replace the tasks.',
-    command: (name) => `shoal service update --force ${name}`,
+    command: (name) => `shoal service restart ${name}`,
     affects: isNamedService,
   },
   'disk-not-monitored': {

@@ -1,3 +1,4 @@
+import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { durationFrom, expecting } from '../labels/label-values.js';
 
@@ -11,10 +12,8 @@ const startTime = expecting(`the time that "shoal status" shows, such as ${examp
 export const massSilenceLabels = {
   period: labelRow('shoal.mass-silence.period', durationFrom('0s'), {
     ...shared,
-    flag: 'mass-silence-period',
+    ...overriding('mass-silence-period'),
     help: 'Period over which tasks are gradually replaced when most nodes become unreachable together; nodes that return keep their tasks (0s disables both)',
-    default: '0s',
-    inNewClusters: '10m',
   }),
   confirmed: labelRow('shoal.mass-silence.confirmed', startTime, {
     ...shared,

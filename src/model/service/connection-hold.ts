@@ -1,3 +1,4 @@
+import { overriding } from '../defaults/table.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { type LabelMap, labelRow } from '../labels/label-row.js';
 import { expecting } from '../labels/label-values.js';
@@ -24,8 +25,7 @@ export const holdLabels = {
     ...shared,
     on: 'cluster',
     help: "How long to hold requests and new connections while a service's last running task is replaced",
-    default: '0s',
-    inNewClusters: '2m',
+    ...overriding('connection-hold'),
   }),
 };
 

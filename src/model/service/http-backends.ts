@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getOrAdd, memoized } from '../collections.js';
+import { settingSourcesOf } from '../defaults/settings.js';
 import type { Cluster, HttpUpstreams, Service, Task, TaskHttpPort } from '../types.js';
 
 const prefix = 'http/';
@@ -48,7 +49,7 @@ export function servicesWithOtherUrlPorts(before: Cluster | undefined, after: Cl
 /** What decides which labels of services are HTTP routes. */
 export function routeSettingsOf(cluster: Cluster | undefined): unknown {
   const { HasReadFiles, HasUnreadSettings, ServiceName } = cluster?.Traefik ?? {};
-  return [cluster?.FeatureLevel, cluster?.Spec?.Labels, HasReadFiles, HasUnreadSettings, ServiceName];
+  return [cluster?.FeatureLevel, settingSourcesOf(cluster), HasReadFiles, HasUnreadSettings, ServiceName];
 }
 
 export type TaskPorts = Pick<Task, 'Http'> & Partial<Pick<Task, 'Status'>>;

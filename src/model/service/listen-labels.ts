@@ -1,3 +1,4 @@
+import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { durationFrom, oneOf } from '../labels/label-values.js';
 
@@ -19,9 +20,7 @@ export const listenLabels = {
   onTimeout: labelRow('shoal.listen.on-timeout', oneOf('fail', 'continue'), {
     ...shared,
     on: 'cluster',
-    flag: 'on-listen-timeout',
+    ...overriding('on-listen-timeout'),
     help: 'What an update does when a new task does not listen in time: "fail" or "continue"',
-    default: 'continue',
-    inNewClusters: 'fail',
   }),
 };

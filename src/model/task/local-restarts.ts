@@ -1,3 +1,4 @@
+import { overriding } from '../defaults/table.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
@@ -7,10 +8,8 @@ import { countOf } from '../wording.js';
 
 export const localRestartsLabel = labelRow('shoal.local-restarts', oneOf('on', 'off'), {
   on: 'cluster',
-  flag: 'local-restarts',
+  ...overriding('local-restarts'),
   help: 'Let nodes restart crashed tasks while no manager is reachable ("on" or "off")',
-  default: 'off',
-  inNewClusters: 'on',
   guide: 'high-availability.md#nodes-without-a-manager',
   level: 5,
 });

@@ -2,6 +2,7 @@ import type { Caller } from '../../../src/api/access/caller.js';
 import type { LiveUpdate, LoadUpdate } from '../../../src/api/dashboard/live-data.js';
 import type { ReplicaHistory } from '../../../src/api/dashboard/replica-history.js';
 import type { RunRecord, UpgradeOverview } from '../../../src/features/cluster-upgrade/run/stored-run.js';
+import type { ClusterSettings, SettingsPlan } from '../../../src/features/defaults/responses.js';
 import type { NodeResult } from '../../../src/features/disk-usage/responses.js';
 import type { CertificateRow, PrivateRootAnswer, RouteRow } from '../../../src/features/https/api/answers.js';
 import type { ImportedName } from '../../../src/features/https/traefik/acme-file.js';
@@ -20,6 +21,7 @@ export interface BodyTypes {
   BackupCheckInfo: model.BackupCheckInfo;
   Certificate: CertificateRow;
   CheckedService: CheckedService;
+  ClusterSettings: ClusterSettings;
   Diagnosis: model.Diagnosis;
   EventPage: EventPage;
   HttpRoute: RouteRow;
@@ -40,6 +42,7 @@ export interface BodyTypes {
   Rollout: Rollout;
   ServiceHistory: ServiceHistory;
   Session: Omit<Caller, 'tokenID' | 'claims'>;
+  SettingsPlan: SettingsPlan;
   StatusReport: StatusReport;
   UpgradeOverview: UpgradeOverview;
   UpgradeRun: RunRecord;

@@ -7,7 +7,6 @@ import { DoctorResults } from '../../../src/features/doctor/results.js';
 import { checkRemoval } from '../../../src/manager/membership/role-change-checks.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { levelLabel, versionLabel } from '../../../src/model/feature-level.js';
-import { taskPortsLabel } from '../../../src/model/network/task-ports-label.js';
 import type { Problem } from '../../../src/model/status/report.js';
 import type { NodeInit, ServiceInit, TaskStatusInit } from '../../../src/model/types.js';
 import { type CliEnvironment, cli } from '../../helpers/cli.js';
@@ -208,19 +207,6 @@ describe('the command that is suggested', () => {
       assert.match(out + err, /a chain is missing/);
     });
   }
-
-  it('for exposed task ports closes them in the cluster, and then replaces the task', async () => {
-    await cluster.run('swarm update --task-ports open');
-    await assign('-p 8080:80');
-    cluster.settle();
-    describeNode(localNodeID, {
-      Limitations: [{ Code: 'task-ports-exposed', Reason: 'open', Subjects: [cluster.service.ID] }],
-    });
-    await follow(await statusText(), 'swarm update --task-ports');
-    assert.equal(taskPortsLabel.read(cluster.store.cluster()!.Spec!.Labels), 'closed');
-    await follow(await statusText(), 'service update');
-    assert.deepEqual([cluster.started, running()], [['1', '1'], ['1']]);
-  });
 
   it('by doctor shows all differences of the network', async () => {
     const NetworkDifferences = ['first', 'second', 'third', 'fourth'];

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type DefaultsVersion, defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { clusterSetting } from '../../../src/model/labels/cluster-setting.js';
-import { type LabelPlace, labelRow, valueProblem } from '../../../src/model/labels/label-row.js';
+import { type LabelPlace, valueProblem } from '../../../src/model/labels/label-row.js';
 import { isNameOf, labelTable, rowsOn } from '../../../src/model/labels/label-table.js';
 import { labelWarnings, serviceLabelWarnings } from '../../../src/model/labels/label-warnings.js';
 import { packageRoot } from '../../../src/model/package-root.js';
@@ -37,16 +35,6 @@ describe('the table of labels', () => {
   it('reads a missing or malformed label as its default', () => {
     const read = (text?: string) => priorityLabel.read(text === undefined ? {} : { 'shoal.priority': text });
     assert.deepEqual([read('+7'), read(), read('high')], [7, 0, 0]);
-  });
-
-  it('applies a new default to new clusters only, and lets a label override either default', () => {
-    const row = labelRow('x', String, { help: '', level: 5, default: 'old', inNewClusters: 'new' });
-    const read = (defaults: DefaultsVersion, Labels = {}) =>
-      clusterSetting(row, complete('Cluster', { FeatureLevel: 5, ...defaultsFields(defaults), Spec: { Labels } }));
-    assert.deepEqual(
-      [read('0.3'), read('0.4'), read('0.3', { x: 'new' }), read('0.4', { x: 'old' })],
-      ['old', 'new', 'new', 'old'],
-    );
   });
 });
 

@@ -14,7 +14,7 @@ export function labelFlagsOn(place: LabelPlace): LabelFlags {
 
 function flagOf(row: LabelRow): Flag<string> {
   const { flag = '', kind, parse, isJoined, unset } = row;
-  const [help, shown] = [helpOf(row), row.inNewClusters ?? row.default ?? unset];
+  const [help, shown] = [helpOf(row), row.default ?? unset];
   if (kind === '') return { ...booleanFlag(flag, help), parse: (text) => (parseBoolean(text) ? 'true' : '') };
   const read = (text: string, before: string | undefined) => {
     if (text === '' || text === unset) return '';

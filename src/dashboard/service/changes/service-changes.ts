@@ -38,7 +38,10 @@ export const setImage =
 
 export const restartTasks: ServiceChange = (service) => {
   const { TaskTemplate } = service.Spec ?? {};
-  return update(service, { TaskTemplate: { ...TaskTemplate, ForceUpdate: (TaskTemplate?.ForceUpdate ?? 0) + 1 } });
+  const request = update(service, {
+    TaskTemplate: { ...TaskTemplate, ForceUpdate: (TaskTemplate?.ForceUpdate ?? 0) + 1 },
+  });
+  return { ...request, query: { ...request.query, restart: 'true' } };
 };
 
 export const rollBack: ServiceChange = (service) => ({

@@ -2,6 +2,7 @@ import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
+import { mentionOldDefaults } from '../../../cli/base/output/old-defaults.js';
 import { localSocket } from '../../../cli/upgrade/daemon-process.js';
 import { upgrade, upgradeFlags, upgradeTimeout_ms } from '../../../cli/upgrade/upgrade.js';
 import { installedBuild } from '../../../model/build.js';
@@ -52,6 +53,7 @@ export const upgradeCommand: CommandSpec = {
         force: values.get(force) ?? false,
         timeout_ms: upgradeTimeout_ms(values),
       });
+      if (!values.get(check) && !values.get(quiet) && !values.get(format)) await mentionOldDefaults(context);
     } finally {
       await means.removePackage();
     }

@@ -1,6 +1,6 @@
 import { groupBy } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { clusterSetting, hasNewDefault } from '../../../model/labels/cluster-setting.js';
+import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { addressCount, formatIP, parseCIDR, parseIP } from '../../../model/network/ip.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import { compareCodeUnits } from '../../../model/text.js';
@@ -66,13 +66,17 @@ function traefikAliases(view: View): InternalHost[] {
 
 /** Shared ones first. */
 function routeHosts(view: View, routes: Iterable<HttpRoute>): InternalHost[] {
-  const isOn = clusterSetting(httpClusterLabels.internalDNS, view.cluster()) === 'on';
+  const all = [...routes];
+  const isOff = ({ ServiceID }: HttpRoute) =>
+    clusterSetting(httpClusterLabels.internalDNS, view.cluster(), view.get('Service', ServiceID)?.Spec?.Name) === 'off';
+  // A name resolves in the same way for all of its routes.
+  const external = new Set(all.filter(isOff).flatMap(({ Hosts }) => Hosts));
   const listed = httpClusterLabels.internalHosts.read(view.cluster()?.Spec?.Labels) ?? [];
   const hosts = new Map<string, InternalHost>();
-  for (const route of routes) {
+  for (const route of all) {
     for (const Name of route.Hosts) {
       const isListed = listed.some((one) => one === Name || one === wildcardOf(Name));
-      if ((!isOn && !isListed) || parseIP(Name) !== undefined || /(?:^|\.)localhost$/.test(Name)) continue;
+      if ((external.has(Name) && !isListed) || parseIP(Name) !== undefined || /(?:^|\.)localhost$/.test(Name)) continue;
       const IsShared = isListed || !mayBeOfStackToken(view, route);
       const key = `${IsShared ? 0 : 1} ${Name} ${route.Stack}`;
       const OverridesDNS =
@@ -86,7 +90,7 @@ function routeHosts(view: View, routes: Iterable<HttpRoute>): InternalHost[] {
 /** Such a token can declare any host, also github.com. Services of earlier versions do not say who wrote their labels. */
 function mayBeOfStackToken(view: View, { ServiceID, Stack }: HttpRoute): boolean {
   if (view.get('Service', ServiceID)?.HasLabelsOfStackToken) return true;
-  if (hasNewDefault(httpClusterLabels.internalDNS, view.cluster())) return false;
+  if (view.cluster()?.InitialFeatureLevel) return false; // not its defaults version, which can change
   return tokenLimitsOver(view, Stack).length > 0;
 }
 

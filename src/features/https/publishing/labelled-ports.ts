@@ -42,7 +42,7 @@ export function labelledHttpPorts({ ID, Spec }: Service, cluster: Cluster | unde
 function unnamedPort(spec: ServiceSpec, Port: number, cluster: Cluster | undefined): LabelledPort {
   const PrefersDefault = ownPortsOf(spec).includes(Port);
   const hasFixedDefault = PrefersDefault || publishedTargetsOf(spec).length > 0;
-  const isFixed = hasFixedDefault && clusterSetting(httpClusterLabels.defaultPort, cluster) === 'fixed';
+  const isFixed = hasFixedDefault && clusterSetting(httpClusterLabels.defaultPort, cluster, spec.Name) === 'fixed';
   if (isFixed || !isEnabled('http-proxy-options', cluster)) return { Port };
   return { Port, Exposed: { PrefersDefault, Ports: exposeLabel.read(spec.Labels) ?? [] } };
 }

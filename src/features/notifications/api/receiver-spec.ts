@@ -1,5 +1,6 @@
 import { randomBytesOf, readCertificates } from '../../../model/certificates/pem.js';
 import { joinPEM } from '../../../model/certificates/pem-blocks.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { messageOf } from '../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import type { Random } from '../../../model/random.js';
@@ -127,7 +128,7 @@ function includesLogs(given: boolean | undefined, format: string, cluster: Clust
   if (given && format === 'heartbeat') fail('IncludesLogs', 'a heartbeat does not report problems');
   if (given && !isEnabled('task-output', cluster))
     fail('IncludesLogs', `needs managers of shoal ${versionOfLevel(level)} or newer: upgrade all managers`);
-  return given ?? (format !== 'heartbeat' && (cluster?.InitialFeatureLevel ?? 0) >= level);
+  return given ?? (format !== 'heartbeat' && settingOf('notification-logs', cluster) === 'on');
 }
 
 function intervalOf(given_ns: number, format: string): number {

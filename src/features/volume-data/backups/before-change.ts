@@ -1,5 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../model/types.js';
 import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
@@ -30,7 +30,8 @@ export function backupsBeforeChange(
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;
   // Suspect files are still what the volumes have. A suspect dump may not be, but 0.3.0 went on after it.
   const hasData = (run: BackupRun | null) =>
-    Boolean(run?.SnapshotID) && !(run!.Suspicion && run!.Command.length > 0 && waitsOnLoss(view));
+    Boolean(run?.SnapshotID) &&
+    !(run!.Suspicion && run!.Command.length > 0 && settingOf('image-update-dump-check', view.cluster()) === 'on');
   const failed = records.find(({ Last }) => isRecent(Last) && !hasData(Last))?.Last;
   const isAnyAtWork = records.some(isAtWork);
   // Its controller makes a run by the labels of whatever is due, and then finds the next planned time.

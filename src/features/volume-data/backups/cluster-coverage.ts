@@ -2,7 +2,7 @@
 
 import { serviceProblem } from '../../../manager/status/judgement.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -44,7 +44,10 @@ export function coverageProblems(view: View): Problem[] {
         `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
         'Configure cluster backups: see --backup in "shoal swarm update --help".',
       );
-    const hasDumps = covered.has(Name) && backupLabels.command.read(Labels) && (isSet || waitsOnLoss(view));
+    const hasDumps =
+      covered.has(Name) &&
+      backupLabels.command.read(Labels) &&
+      (isSet || settingOf('backup-coverage-warnings', view.cluster()) === 'on');
     const [notDumped] = hasDumps ? dumpWarnings(view, service.Spec!) : [];
     if (notDumped)
       return problem(

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
@@ -141,7 +142,8 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
   if (service === undefined || isRehearsal(view.cluster())) return { record };
   const isPlanned = isDue(Date.parse(record.NextAt)) || isStateBehind(view, record);
   if (!isPlanned && !isDue(Date.parse(retryTime(record)))) return { record };
-  const Attempt = isPlanned ? Number(timeLimit_ms(view, record) > 0) : record.Last!.Attempt + 1;
+  const isRetried = settingOf('backup-retries', view.cluster()) === 'always' || timeLimit_ms(view, record) > 0;
+  const Attempt = isPlanned ? Number(isRetried) : record.Last!.Attempt + 1;
   const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;
   return { record: withRun(view, decided, service, { ID: newID(random), Attempt }, now) };
 }

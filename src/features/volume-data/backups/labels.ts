@@ -1,3 +1,4 @@
+import { overriding } from '../../../model/defaults/table.js';
 import { ShoalError } from '../../../model/errors.js';
 import { type LabelMap, type LabelRow, labelRow, reachingNode } from '../../../model/labels/label-row.js';
 import { expecting, matching, oneOf, parsePairs, parseTimezone } from '../../../model/labels/label-values.js';
@@ -125,19 +126,15 @@ export const backupLabels = {
   }),
   defaultTimeout: labelRow(`${main}.default-timeout`, durationBetween('0s', '720h'), {
     on: 'cluster',
-    flag: 'volume-backup-timeout',
+    ...overriding('volume-backup-timeout'),
     help: 'Default timeout for each backup run; 0s for no limit',
-    default: '0s',
-    inNewClusters: '12h',
     guide: 'backup.md',
     level: 5,
   }),
   keepWithin: labelRow(`${main}.keep-within`, durationBetween('0s', '8760h'), {
     on: 'cluster',
-    flag: 'volume-backup-keep-within',
+    ...overriding('volume-backup-keep-within'),
     help: 'Keep all snapshots younger than this, and the newest older snapshot, regardless of the retention policy',
-    default: '0s',
-    inNewClusters: '48h',
     guide: 'backup.md',
     level: 5,
   }),

@@ -1,4 +1,4 @@
-import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -8,7 +8,10 @@ import { whyTooOld } from './old-nodes.js';
 /** For volumes that leave the node on which their repository is a directory. */
 export function repositoryWarnings(view: View, { Uses, FromNodeID, ToNodeID }: VolumeChange): string[] {
   const [from, to] = [FromNodeID, ToNodeID].map((id) => nodeNameByID(view, id));
-  const outcome = waitsOnLoss(view) && !whyTooOld(view, ToNodeID) ? 'creates a new repository there' : 'fails';
+  const outcome =
+    settingOf('backup-follows-move', view.cluster()) === 'on' && !whyTooOld(view, ToNodeID)
+      ? 'creates a new repository there'
+      : 'fails';
   return [...view.list('VolumeBackup')]
     .filter(
       ({ Location, LastGood }) => isFolder(Location) && LastGood?.NodeID === FromNodeID && FromNodeID !== ToNodeID,

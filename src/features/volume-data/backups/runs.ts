@@ -1,8 +1,8 @@
 import { closedVolumes, holdsTasks, isUnderWay } from '../../../manager/volumes/changes.js';
-import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -102,7 +102,7 @@ export function startRun(
   if (onNode.some(({ Backup }) => !hasLimit || Backup?.Series === Series) || !isDue(nextTurn_ms(onNode, now)))
     return awaiting(`another backup on ${nodeNameByID(view, NodeID)}`);
   const hasHadOne = hasHadBackups(record, Repository?.Location ?? '');
-  const mayFollow = !tooOld && waitsOnLoss(view); // otherwise a missing repository fails the backup, as in 0.3.0
+  const mayFollow = !tooOld && settingOf('backup-follows-move', view.cluster()) === 'on'; // otherwise a missing repository fails the backup, as in 0.3.0
   const hasMovedAway = mayFollow && hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
   const ExpectsRepository = hasHadOne && !hasMovedAway;
   // Two that create one repository at once would damage it: restic has no lock for that.
@@ -145,10 +145,10 @@ function nextTurn_ms(works: readonly VolumeWork[], now: number): number {
   return Math.max(0, ...works.map(endOfHeadStart));
 }
 
-/** 0: none. Such a run behaves as in 0.3.0: it waits for its node, is not retried, and leaves its command running. */
+/** 0: none. Such a run waits until its node has no other, and leaves its command running. */
 export function timeLimit_ms(view: View, { ServiceName }: BackupSubject): number {
   const own = backupLabels.timeout.read(view.byName('Service', ServiceName)?.Spec?.Labels);
-  return own ?? clusterSetting(backupLabels.defaultTimeout, view.cluster());
+  return own ?? clusterSetting(backupLabels.defaultTimeout, view.cluster(), ServiceName);
 }
 
 /** Then a missing repository, such as on a disk that is not mounted, is not created anew. A run by hand with `--repository` does that. */

@@ -1,5 +1,5 @@
 import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
-import { hasNewDefault } from '../../../model/labels/cluster-setting.js';
+import { hasOldDefault } from '../../../model/defaults/settings.js';
 import { volumeLossLabel } from '../../../model/service/local-volumes.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { SwarmSpec } from '../../../model/types.js';
@@ -22,8 +22,8 @@ export function saferDefaultsEffects(view: View, { Labels }: SwarmSpec): Cluster
   const [cluster, { name }] = [view.cluster(), clusterBackupLabels.times];
   const isSetUp = name in Labels && cluster?.Spec?.Labels[name] === undefined;
   const flags = rows
-    .filter((row) => isSetUp && !(row.name in Labels) && !hasNewDefault(row, cluster))
-    .map((row) => `--${row.flag} ${quoteShellWord(row.inNewClusters!)}`);
+    .filter((row) => isSetUp && !(row.name in Labels) && hasOldDefault(row.setting!, cluster))
+    .map((row) => `--${row.flag} ${quoteShellWord(row.default!)}`);
   const warning = `this cluster has kept the defaults of an earlier version, which give less protection against data loss. To use the current defaults, run: shoal swarm update ${flags.join(' ')}`;
   return { changes: [], warnings: flags.length > 0 ? [warning] : [] };
 }

@@ -38,9 +38,10 @@ export function labelObstacle(view: View, { uses }: MovingGroup): string | undef
 /** An older source would delete the anonymous volumes of the tasks that leave it, and an older target would not mount them. */
 export function anonymousObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
   const older = [from, to].find((node) => !supportsAliases(node));
-  if (older === undefined || clusterSetting(volumeDataLabels.anonymous, view.cluster()) === 'discard') return undefined;
+  if (older === undefined) return undefined;
   const [mounted] = tasksOfGroup(view, from.ID, group)
     .filter(({ JobIteration }) => JobIteration === null)
+    .filter(({ ServiceName }) => clusterSetting(volumeDataLabels.anonymous, view.cluster(), ServiceName) === 'keep')
     .flatMap((task) => writableMountsOf(view, task).filter(({ kind }) => kind === 'anonymous'));
   const target = (mounted ?? group.names.map(parseAnonymousName).find(Boolean))?.target;
   return target && `its task has an anonymous volume at ${target}, ${aliasNeed(older)}`;

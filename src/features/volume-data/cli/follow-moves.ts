@@ -1,3 +1,4 @@
+import { patiently } from '../../../cli/base/client/patiently.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { interruptible } from '../../../cli/base/interrupt.js';
@@ -8,7 +9,7 @@ import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { getNode } from '../../../cli/node/common.js';
 import type { ChangeKind } from '../../../model/types.js';
 import { hasEnded } from '../move-words.js';
-import { explainOldDaemon, type Move, pathOfMove, patiently } from './move-client.js';
+import { explainOldDaemon, type Move, pathOfMove } from './move-client.js';
 import { failureText, planText, successText, titleOfMove } from './move-texts.js';
 
 // A move here is a change of any kind: also a promotion or a restore.

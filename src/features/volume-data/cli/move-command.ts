@@ -1,11 +1,12 @@
 import { objectPath } from '../../../cli/base/client/client.js';
+import { patiently } from '../../../cli/base/client/patiently.js';
 import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
 import { createProgressLines, silentLines } from '../../../cli/base/output/progress-lines.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
-import { explainOldDaemon, type Move, patiently, rateFlag } from './move-client.js';
+import { explainOldDaemon, type Move, rateFlag } from './move-client.js';
 import { withPathOperands } from './path-operands.js';
 
 const cancelFlag = booleanFlag('cancel', 'Cancel the move in progress');

@@ -10,8 +10,10 @@ import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
 
 /** Whether it is an anonymous volume in a cluster where a new task starts with an empty one. */
-export const isDisposable = (view: View, name: string): boolean =>
-  parseAnonymousName(name) !== undefined && clusterSetting(volumeDataLabels.anonymous, view.cluster()) === 'discard';
+export function isDisposable(view: View, name: string): boolean {
+  const owner = parseAnonymousName(name)?.serviceName;
+  return owner !== undefined && clusterSetting(volumeDataLabels.anonymous, view.cluster(), owner) === 'discard';
+}
 
 /** A place outside its container where a task can keep data. */
 export interface WritableMount {

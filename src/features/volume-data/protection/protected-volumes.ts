@@ -1,10 +1,10 @@
 import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
-import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { nodeOfData, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { currentData, volumeLocationID, volumeOfData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { copiesFor } from '../../../manager/volumes/unused-copies.js';
 import { getOrAdd, groupBy } from '../../../model/collections.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
@@ -26,7 +26,7 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
       on(nodeID).Names.push(name, view.volumeOn(nodeID, name)?.Description?.Alias?.Volume || name);
   };
   const partsOf = (copyID: string, names: string[]) => [undefined, ...names].map((one) => copyVolumeName(copyID, one));
-  const protectsTaskVolumes = waitsOnLoss(view);
+  const protectsTaskVolumes = settingOf('volume-prune-protection', view.cluster()) === 'on';
   for (const copy of view.list('VolumeCopy')) {
     // The loss of one of these only fails the work that fills it.
     if (copy.IsDiscarded || copy.Purpose === 'incoming' || copy.Purpose === 'staged') continue;

@@ -1,7 +1,7 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
-import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { uncheckedNodes } from '../../../manager/volumes/volume-checks.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -23,7 +23,8 @@ function unprotectedProblem(view: View, node: Node): Problem | undefined {
   const [level, name] = [levelOf('volume-recovery'), nodeDisplayName(node)];
   const isTooOld = supportedLevelOf(node) < level;
   const hasExposedCopy = () =>
-    waitsOnLoss(view) && [...view.list('VolumeCopy')].some(({ NodeID }) => NodeID === node.ID);
+    settingOf('volume-prune-protection', view.cluster()) === 'on' &&
+    [...view.list('VolumeCopy')].some(({ NodeID }) => NodeID === node.ID);
   if (node.Status?.State !== 'ready' || !(isTooOld ? hasExposedCopy() : node.ProtectionError)) return undefined;
   // The engine's message may name volumes of any stack.
   const cause = view.stackLimit ? '' : (node.ProtectionError ?? '');

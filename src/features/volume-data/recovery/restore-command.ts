@@ -1,8 +1,10 @@
+import { patiently } from '../../../cli/base/client/patiently.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, type Flag, type FlagValues, listFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
+import { mentionOldDefaults } from '../../../cli/base/output/old-defaults.js';
 import { createProgressLines } from '../../../cli/base/output/progress-lines.js';
 import { alignTable } from '../../../cli/base/output/table.js';
 import { ago, formatBytes } from '../../../cli/base/output/units.js';
@@ -15,7 +17,6 @@ import type { ApiType } from '../../../model/encoding/api-type.js';
 import { fileErrorMessage } from '../../../model/text-files.js';
 import type { RecoveryInfo } from '../../../model/types.js';
 import { shortSnapshotID } from '../backups/labels.js';
-import { patiently } from '../cli/move-client.js';
 
 type Info = ApiType<RecoveryInfo>;
 
@@ -63,7 +64,8 @@ export const swarmRestore: CommandSpec = {
     if (operands.length === 0) return restoreFromRepository(context, values);
     const other = repositoryFlags.find((flag) => values.has(flag));
     if (other) throw new CliError(`--${other.name} needs --repository instead of FILE`);
-    return restoreFromFile.run(context, values, operands);
+    await restoreFromFile.run(context, values, operands);
+    await mentionOldDefaults(context);
   },
 };
 
@@ -82,6 +84,7 @@ async function restoreFromRepository(context: CommandContext, values: FlagValues
   );
   await printJoinCommand(context, 'worker');
   if (plan.Nodes?.length) await follow(context);
+  await mentionOldDefaults(context);
 }
 
 async function readRequest(context: CommandContext, values: FlagValues): Promise<object> {

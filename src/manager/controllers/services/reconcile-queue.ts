@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { settingSourcesOf } from '../../../model/defaults/settings.js';
 import { isLowOnDisk } from '../../../model/node/disks.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
@@ -231,6 +232,12 @@ function placementFields(node: Node): unknown {
 }
 
 function planningFields(cluster: Cluster | undefined): string {
-  const { Orchestration, TaskDefaults, Labels } = cluster?.Spec ?? {};
-  return JSON.stringify([Orchestration, TaskDefaults, Labels, cluster?.FeatureLevel, routeSettingsOf(cluster)]);
+  const { Orchestration, TaskDefaults } = cluster?.Spec ?? {};
+  return JSON.stringify([
+    Orchestration,
+    TaskDefaults,
+    settingSourcesOf(cluster),
+    cluster?.FeatureLevel,
+    routeSettingsOf(cluster),
+  ]);
 }

@@ -1,4 +1,5 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
+import { patiently } from '../../../../cli/base/client/patiently.js';
 import { booleanFlag, textFlag } from '../../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
@@ -15,7 +16,7 @@ import { joinedNames } from '../../../../model/text.js';
 import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../model/volume/aliases.js';
 import { managedDirectoriesOf } from '../../../../model/volume/directories.js';
-import { explainOldDaemon, patiently } from '../../cli/move-client.js';
+import { explainOldDaemon } from '../../cli/move-client.js';
 import { withPathOperands } from '../../cli/path-operands.js';
 import { formatSeconds } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';

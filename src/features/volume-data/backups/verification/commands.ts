@@ -1,4 +1,5 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
+import { patiently } from '../../../../cli/base/client/patiently.js';
 import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { booleanFlag, type Flag, type FlagValues, textFlag } from '../../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
@@ -6,7 +7,7 @@ import { CliError } from '../../../../cli/base/errors.js';
 import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
 import type { BackupCheckInfo } from '../../../../model/types.js';
-import { lacksMoves, patiently } from '../../cli/move-client.js';
+import { lacksMoves } from '../../cli/move-client.js';
 import { withPathOperands } from '../../cli/path-operands.js';
 
 const poll_ms = 200;

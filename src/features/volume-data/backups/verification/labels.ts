@@ -1,3 +1,4 @@
+import { overriding } from '../../../../model/defaults/table.js';
 import { labelRow } from '../../../../model/labels/label-row.js';
 import { expecting } from '../../../../model/labels/label-values.js';
 import { durationBetween } from '../../labels.js';
@@ -18,10 +19,8 @@ const parseCommand = expecting('a shell command', (text) =>
 export const verificationLabels = {
   checkSchedule: labelRow('shoal.backup.check', String, {
     ...ofCluster,
-    flag: 'backup-check',
+    ...overriding('backup-check'),
     help: `Cron schedule for checking each backup repository for damage; or "${optedOut}"`,
-    default: optedOut,
-    inNewClusters: '0 5 * * 0',
   }),
   clusterSchedule: labelRow('shoal.backup.verify', String, {
     ...ofCluster,
