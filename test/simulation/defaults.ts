@@ -1,14 +1,8 @@
 import { rebalancingLabels } from '../../src/features/rebalancing/labels.js';
-import {
-  type DefaultsVersion,
-  defaultsFields,
-  defaultsVersions,
-  newestDefaults,
-} from '../../src/model/defaults/versions.js';
-import { complete } from '../../src/model/encoding/codec.js';
+import { defaultOf } from '../../src/model/defaults/table.js';
+import { type DefaultsVersion, defaultsVersions, newestDefaults } from '../../src/model/defaults/versions.js';
 import { messageOf } from '../../src/model/errors.js';
 import { newestLevel, versionOfLevel } from '../../src/model/feature-level.js';
-import { hasNewDefault } from '../../src/model/labels/cluster-setting.js';
 import { rowsOn } from '../../src/model/labels/label-table.js';
 import { seededRandom } from '../../src/model/random.js';
 import { splitKeyValues } from '../../src/model/shell-words.js';
@@ -25,12 +19,9 @@ export const newClusterDefaults: Defaults = { version: newestDefaults, labels: {
 
 /** Each cluster label whose default depends on the version, with its default in this one. */
 function labelDefaultsOf(version: DefaultsVersion): Labels {
-  const cluster = complete('Cluster', defaultsFields(version));
-  const rows = rowsOn('cluster').filter(({ inNewClusters }) => inNewClusters !== undefined);
-  return Object.fromEntries([
-    [rebalancingLabels.cluster.name, cluster.RebalancesByDefault ? 'on' : 'off'],
-    ...rows.map((row) => [row.name, hasNewDefault(row, cluster) ? row.inNewClusters : row.default]),
-  ]);
+  const { cluster: first } = rebalancingLabels; // the order decides what a seed mixes
+  const rows = new Set([first, ...rowsOn('cluster').filter(({ setting }) => setting !== undefined)]);
+  return Object.fromEntries([...rows].map(({ name, setting }) => [name, defaultOf(setting!, version)]));
 }
 
 const rowNamed = (name: string) => rowsOn('cluster').find((row) => row.name === name);
