@@ -5,7 +5,6 @@ import { packageRoot } from '../../src/model/package-root.js';
 
 /** All packages are `devDependencies`, since the program is bundled. These must stay out of it. */
 export const developmentPackages = [
-  'c8',
   'esbuild',
   'fast-check',
   'mocha',
