@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { engineRelease, satisfiesPackage } from '../../src/lab/engines/releases.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, dockerOutput, formCluster, useTestLab } from '../helpers/lab.js';
@@ -33,11 +34,12 @@ describe('engines that are upgraded one after the other', function () {
 
   it('keep their overlay networks connected, also for containers that they start themselves', async () => {
     await isConnected();
-    for (const [at, version] of ['28.5', '29'].entries()) {
+    for (const [at, version] of ['28.5+', '29'].entries()) {
       await host(at).replaceEngine(version);
       await isConnected();
     }
     const versions = await dockerOutput(host(0), 'node', 'ls', '--format', '{{.EngineVersion}}');
-    assert.match(versions, /^28\.5\.\S+\n28\.5\.\S+$/);
+    const isUpgraded = (version: string) => satisfiesPackage(version, engineRelease('28.5+').package!);
+    assert.deepEqual(versions.split('\n').map(isUpgraded), [true, true], versions);
   });
 });

@@ -12,6 +12,9 @@ const shoalLab = (...args: string[]) => {
   return tryRun(program, rest);
 };
 
+/** Engine 28.5 or later, with the oldest API version of 29. */
+const engine29 = /^(28\.[5-9]|29|[3-9]\d)\.\S* 1\.44$/;
+
 describe('engines of a test cluster', function () {
   this.timeout(180_000);
   const name = `e${process.pid.toString(36)}`.slice(0, 8);
@@ -26,7 +29,7 @@ describe('engines of a test cluster', function () {
     assert.equal(up.code, 0, up.stderr);
     assert.match(up.stdout, /^node1 .* up \(26\.1\) .*\nnode2 .* up \(29\) /m);
     assert.match(await versionOf(1), /^26\.1\.\S* 1\.24$/);
-    assert.match(await versionOf(2), /^28\.5\.\S* 1\.44$/);
+    assert.match(await versionOf(2), engine29);
     assert.equal((await docker(2, 'info', '--format', '{{.Driver}}')).trim(), 'overlayfs');
   });
 
@@ -35,7 +38,7 @@ describe('engines of a test cluster', function () {
     await docker(1, 'exec', 'kept', 'sh', '-c', 'echo written before >/data/file');
     const replaced = await shoalLab('engine', '--name', name, '29', 'node1');
     assert.equal(replaced.stdout, 'node1 29\n', replaced.stderr);
-    assert.match(await versionOf(1), /^28\.5\.\S* 1\.44$/);
+    assert.match(await versionOf(1), engine29);
     assert.equal(await docker(1, 'exec', 'kept', 'cat', '/data/file'), 'written before\n');
     assert.match((await shoalLab('status', '--name', name)).stdout, /^node1 .* up \(29\) /m);
   });
@@ -43,13 +46,13 @@ describe('engines of a test cluster', function () {
   it('stay what they are after a crash of the host', async () => {
     await shoalLab('crash', '--name', name, 'node1');
     assert.equal((await shoalLab('start', '--name', name, 'node1')).code, 0);
-    assert.match(await versionOf(1), /^28\.5\.\S* 1\.44$/);
+    assert.match(await versionOf(1), engine29);
   });
 
   it('must be a known version, or a folder with dockerd, of a host that exists', async () => {
     const empty = mkdtempSync(join(tmpdir(), 'engine-'));
     try {
-      assert.throws(() => parseEngine('19.03'), /no Docker Engine "19\.03": use 20\.10, 26\.1, 28\.5, 29, /);
+      assert.throws(() => parseEngine('19.03'), /no Docker Engine "19\.03": use 20\.10, 26\.1, 28\.5, 28\.5\+, 29, /);
       assert.throws(() => parseEngine(empty), /does not contain dockerd/);
     } finally {
       rmSync(empty, { recursive: true });

@@ -22,7 +22,7 @@ const stackServices = { shop_web: 2, shop_database: 1, shop_cache: 1 };
 describe(`a cluster of ${release.version} on four versions of Docker Engine`, function () {
   this.timeout(900_000);
   const older = useRelease(release);
-  const lab = useTestLab(5, { installation: older, engines: { 2: '26.1', 3: '28.5', 4: newestEngine } });
+  const lab = useTestLab(5, { installation: older, engines: { 2: '26.1', 3: '28.5+', 4: newestEngine } });
   const managers = () => lab().hosts.slice(0, 3) as [Host, Host, Host];
   const load = () => ({ lab: lab(), managers, members: lab().hosts, port });
 

@@ -67,7 +67,7 @@ function engineShards(): Shard[] {
     'integration/docker-engine',
     ...(isRecorded ? ['integration/mesh'] : []),
   ];
-  return [...(isRecorded ? ['20.10'] : []), '26.1', '28.5', '29'].map((engine) => ({
+  return [...(isRecorded ? ['20.10'] : []), '26.1', '28.5+', '29'].map((engine) => ({
     name: `engine-${engine}`,
     files,
     env: { SHOAL_LAB_ENGINE: engine },
@@ -90,7 +90,7 @@ export const suites = {
 /** The shards of `test:full` with these names; `extended` stands for `extended-1`, `extended-2` and so on. */
 export function shardsNamed(names: readonly string[]): Shard[] {
   const shards = names.flatMap((wanted) => {
-    const found = suites.full.filter(({ name }) => name === wanted || name.replace(/-[\d.]+$/, '') === wanted);
+    const found = suites.full.filter(({ name }) => name === wanted || name.replace(/-[\d.+]+$/, '') === wanted);
     if (found.length > 0) return found;
     throw new Error(`there is no shard "${wanted}"; the shards are ${suites.full.map(({ name }) => name).join(', ')}`);
   });

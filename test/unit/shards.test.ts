@@ -61,7 +61,7 @@ describe('the test commands', () => {
   it('find shards by name or directory, and list them for an unknown name', () => {
     assert.deepEqual(
       shardsNamed(['unit', 'engine', 'engine-29']).map(({ name }) => name),
-      ['unit', 'engine-26.1', 'engine-28.5', 'engine-29'],
+      ['unit', 'engine-26.1', 'engine-28.5+', 'engine-29'],
     );
     assert.throws(() => shardsNamed(['real']), /no shard "real"; the shards are unit, /);
   });

@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, syml
 import { basename, dirname, join } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { run, tryRun } from '../run.js';
-import { type DebianPackage, engineRelease } from './releases.js';
+import { type DebianPackage, engineRelease, satisfiesPackage } from './releases.js';
 
 /** Engines are installed once for all test clusters of the machine. */
 const cacheDirectory = '/var/cache/shoal/engines';
@@ -13,7 +13,11 @@ const librariesOfRunc = ['libc6', 'libseccomp2'];
 const patchelfPackages = ['patchelf', 'libstdc++6', 'libgcc-s1'];
 const programs = ['dockerd', 'docker-proxy', 'containerd', 'containerd-shim-runc-v2', 'runc'];
 
-const installDirectory = ({ version }: DebianPackage) => join(cacheDirectory, version);
+/** What may be a later version stays out of the directory of the exact one. */
+function installDirectory({ version, orLater }: DebianPackage): string {
+  const exact = join(cacheDirectory, version);
+  return orLater && !existsSync(exact) ? `${exact}-or-later` : exact;
+}
 
 /** The folder to put first in PATH for an engine that `installEngine` installed; undefined for the machine's own. */
 export function engineFolder(engine: string | undefined): string | undefined {
@@ -29,14 +33,12 @@ export async function needsInstallation(engine: string | undefined): Promise<boo
   return source !== undefined && engineFolder(engine) === undefined && !(await isMachinesOwn(source));
 }
 
-async function isMachinesOwn({ version }: DebianPackage): Promise<boolean> {
-  return isVersion(await versionOf('dockerd').catch(() => ''), version);
+async function isMachinesOwn(source: DebianPackage): Promise<boolean> {
+  return satisfiesPackage(await versionOf('dockerd').catch(() => ''), source);
 }
 
 const versionOf = async (dockerd: string) =>
   /version ([\w.]+)/.exec(await run(dockerd, ['--version']))?.[1] ?? 'unknown';
-
-const isVersion = (found: string, wanted: string) => found === wanted || found.startsWith(`${wanted}.`);
 
 /**
  * Makes sure that hosts can run the engine: downloads it from Debian's packages unless it is in the cache or is the machine's own. Changes
@@ -51,7 +53,7 @@ export async function installEngine(engine: string | undefined): Promise<void> {
     await unpackDebianPackages(source.suite, [...packages, ...librariesOfRunc, ...patchelfPackages], work);
     await linkPrograms(work, target);
     const found = await versionOf(join(work, 'bin', 'dockerd'));
-    if (!isVersion(found, source.version)) throw new Error(`Debian ${source.suite} has version ${found} now`);
+    if (!satisfiesPackage(found, source)) throw new Error(`Debian ${source.suite} has version ${found} now`);
     try {
       renameSync(work, target);
     } catch (error) {

@@ -17,16 +17,26 @@ export interface EngineRelease {
 export interface DebianPackage {
   version: string;
   suite: 'bookworm' | 'trixie' | 'testing';
+  /** A later version will do, once the suite has replaced this one. */
+  orLater?: boolean;
+}
+
+/** Whether a `dockerd` of version `found`, such as 28.5.2, is what the package stands for. */
+export function satisfiesPackage(found: string, { version, orLater }: DebianPackage): boolean {
+  if (found === version || found.startsWith(`${version}.`)) return true;
+  return orLater === true && /^\d/.test(found) && found.localeCompare(version, 'en', { numeric: true }) > 0;
 }
 
 const packaged28: DebianPackage = { version: '28.5', suite: 'testing' };
+const packaged28OrLater: DebianPackage = { ...packaged28, orLater: true };
 
 const releases: ReadonlyMap<string, EngineRelease> = new Map([
   ['20.10', { package: { version: '20.10', suite: 'bookworm' } }],
   ['26.1', { package: { version: '26.1', suite: 'trixie' } }],
   ['28.5', { package: packaged28 }],
-  // Debian has no Engine 29 yet. It differs from 28.5 mostly in defaults, and 28.5 has the settings for them.
-  ['29', { package: packaged28, environment: { DOCKER_MIN_API_VERSION: '1.44' }, usesContainerdStore: true }],
+  ['28.5+', { package: packaged28OrLater }],
+  // Debian may have no Engine 29 yet. It differs from 28.5 mostly in defaults, and 28.5 has the settings for them.
+  ['29', { package: packaged28OrLater, environment: { DOCKER_MIN_API_VERSION: '1.44' }, usesContainerdStore: true }],
 ]);
 
 export const engineVersions = [...releases.keys()];
