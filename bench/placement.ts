@@ -8,6 +8,7 @@ import { NodePool } from '../src/scheduler/nodes.js';
 import type { PlacementGroup } from '../src/scheduler/placement.js';
 import { Store } from '../src/store/store.js';
 import { encodeTransaction } from '../src/store/transaction-codec.js';
+import { newClusterFields } from '../test/helpers/new-cluster.js';
 import { median, printTable } from './figures.js';
 
 /** How tasks are spread over services, and what they require. */
@@ -84,6 +85,7 @@ function measurePlanning(shape: Shape, tasks: number, nodes: readonly Node[]): n
     const verdict = store.apply(store.index + 1, encodeTransaction({ Operations, Time: '2026-01-01T00:00:00Z' }));
     if (!verdict.ok) throw new Error(verdict.message);
   };
+  commit([{ Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields() } }]);
   commit(nodes.map((node) => ({ Action: 'create', Node: node })));
   const services = shape.services(tasks);
   const service = (at: number): ServiceInit => ({

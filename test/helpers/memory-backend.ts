@@ -17,6 +17,7 @@ import { EventHistory } from '../../src/manager/event-store/event-history.js';
 import type { NodeUsageSource } from '../../src/manager/usage/node-usage-client.js';
 import { UsageMonitor } from '../../src/manager/usage/usage-monitor.js';
 import { type Clock, systemClock } from '../../src/model/async/clock.js';
+import { type DefaultsVersion, defaultsFields } from '../../src/model/defaults/versions.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { ShoalError } from '../../src/model/errors.js';
 import { newestLevel } from '../../src/model/feature-level.js';
@@ -27,6 +28,7 @@ import { createAuthority } from '../../src/security/certificates/authority.js';
 import { Store } from '../../src/store/store.js';
 import type { Commit, View } from '../../src/store/view.js';
 import { LocalProposer } from './local-proposer.js';
+import { newClusterFields } from './new-cluster.js';
 
 export const localNodeID = 'local0000000000000000node';
 
@@ -73,7 +75,7 @@ export class MemoryBackend implements Backend {
           Action: 'create',
           Cluster: {
             ID: 'cluster000000000000000000',
-            FeatureLevel: level,
+            ...newClusterFields(level),
             Spec: withSwarmDefaults(complete('SwarmSpec', {})),
             JoinTokens: { Worker: 'SWMTKN-1-worker', Manager: 'SWMTKN-1-manager' },
             RootCA: { CertificatePEM: testRootPEM, KeyPEM: 'the root key' },
@@ -85,6 +87,12 @@ export class MemoryBackend implements Backend {
       ],
     });
     return this.addNode({ ID: localNodeID, Spec: { Role: 'manager', Availability: 'active' } }, 'node1');
+  }
+
+  useDefaults(version: DefaultsVersion): void {
+    this.commit({
+      Operations: [{ Action: 'update', Cluster: { ...this.view.cluster(), ...defaultsFields(version) } }],
+    });
   }
 
   addNode(node: NodeInit & { ID: string }, hostname: string): this {

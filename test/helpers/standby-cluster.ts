@@ -3,12 +3,13 @@ import { createStandbyController } from '../../src/features/volume-data/standby/
 import { standbyStatus } from '../../src/features/volume-data/standby/status.js';
 import type { Controller } from '../../src/manager/controllers/controller.js';
 import type { Judgement } from '../../src/manager/status/judgement.js';
-import { buildLabels, newestLevel } from '../../src/model/feature-level.js';
+import { buildLabels } from '../../src/model/feature-level.js';
 import { seededRandom } from '../../src/model/random.js';
 import type { NodeState, OperationInit, VolumeCopy, VolumeWork, VolumeWorkStatusInit } from '../../src/model/types.js';
 import { copyLabel, copyVolumeName } from '../../src/model/volume/copies.js';
 import type { ObjectKind } from '../../src/store/kinds.js';
 import { LocalProposer } from './local-proposer.js';
+import { newClusterFields } from './new-cluster.js';
 
 type Labels = Record<string, string>;
 
@@ -29,7 +30,7 @@ export class StandbyCluster {
     this.store.watch(({ changes }) => {
       for (const change of changes) if (this.#controller.concerns(change, this.store)) this.#wakeAt = this.now;
     });
-    this.create({ Cluster: { ID: 'cluster', FeatureLevel: newestLevel } });
+    this.create({ Cluster: { ID: 'cluster', ...newClusterFields() } });
     for (const id of nodeIDs) this.addNode(id);
   }
 

@@ -260,8 +260,10 @@ describe('the structure of the sources', () => {
   ];
   const filesWith = (text: RegExp, paths: readonly string[]) =>
     files
-      .filter((file) => paths.some((path) => fromRoot(file).startsWith(path)) && text.test(readFileSync(file, 'utf8')))
-      .map(fromRoot);
+      .map(fromRoot)
+      .filter(
+        (file) => paths.some((path) => file.startsWith(path)) && text.test(readFileSync(join(root, file), 'utf8')),
+      );
 
   it('keeps time, chance and I/O out of the pure parts', () => {
     const reached =

@@ -1,18 +1,11 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { defaultsFields } from '../../../src/model/defaults/versions.js';
 import { cli } from '../cli.js';
 import { app, FollowingCluster } from '../image-updates/following-cluster.js';
 
-/** A cluster with the defaults of new ones, in which the stack `shop` gets releases. Those named `bad…` fail. */
+/** A cluster in which the stack `shop` gets releases. Those named `bad…` fail. */
 export class ReleasingCluster extends FollowingCluster {
-  override async start(): Promise<this> {
-    await super.start();
-    this.setCluster(defaultsFields());
-    return this;
-  }
-
   setCluster(fields: object): void {
     this.api.backend.commit({ Operations: [{ Action: 'update', Cluster: { ...this.store.cluster(), ...fields } }] });
   }

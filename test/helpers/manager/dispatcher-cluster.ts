@@ -4,7 +4,6 @@ import { type ManagerAddress, managersFor } from '../../../src/manager/dispatche
 import type { SessionCall } from '../../../src/manager/dispatcher/sessions/session.js';
 import { StallTolerantClock } from '../../../src/model/async/stall-tolerant-clock.js';
 import { serviceClient, serviceDefinition } from '../../../src/model/encoding/rpc.js';
-import { newestLevel } from '../../../src/model/feature-level.js';
 import { seededRandom } from '../../../src/model/random.js';
 import type {
   Assignments,
@@ -24,6 +23,7 @@ import { DesiredRoutes } from '../../../src/network/routes/desired-routes.js';
 import { ManagerSession, type SessionState } from '../../../src/worker/session/session.js';
 import { eventually } from '../eventually.js';
 import { ManualClock } from '../manual-clock.js';
+import { newClusterFields } from '../new-cluster.js';
 import { type LogMember, TestLog } from '../test-log.js';
 import { silentLog } from '../worker/worker-node.js';
 
@@ -283,7 +283,7 @@ export class TestCluster {
     for (let at = 1; at <= managerCount; at++) cluster.managers.push(new TestManager(cluster, `manager${at}`));
     await Promise.all(cluster.managers.map((manager) => manager.listen()));
     await cluster.commit([
-      { Action: 'create', Cluster: { ID: 'cluster', FeatureLevel: newestLevel, Spec: { Name: 'default' } } },
+      { Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields(), Spec: { Name: 'default' } } },
     ]);
     for (const manager of cluster.managers) manager.serve();
     if (cluster.managers[0]) cluster.managers[0].leads = true;

@@ -1,7 +1,8 @@
 import type { Plan } from '../../../src/manager/reconcile/plan/plan.js';
 import { reconcile } from '../../../src/manager/reconcile/reconcile.js';
+import { type DefaultsVersion, defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { buildLabels, featureLevelOf, newestLevel } from '../../../src/model/feature-level.js';
+import { buildLabels, featureLevelOf } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
 import { isSpared } from '../../../src/model/task/spared-tasks.js';
@@ -21,6 +22,7 @@ import type {
   TransactionInit,
 } from '../../../src/model/types.js';
 import { LocalProposer } from '../local-proposer.js';
+import { newClusterFields } from '../new-cluster.js';
 
 const start_ms = Date.parse('2030-01-01T00:00:00Z');
 
@@ -42,7 +44,7 @@ export class ReconcileHarness {
   ) {
     this.random = seededRandom(seed);
     this.commit([
-      { Action: 'create', Cluster: { ID: 'cluster', FeatureLevel: newestLevel, Spec: { Name: 'default', ...swarm } } },
+      { Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields(), Spec: { Name: 'default', ...swarm } } },
     ]);
   }
 
@@ -56,6 +58,10 @@ export class ReconcileHarness {
 
   apply(transaction: TransactionInit): void {
     this.proposer.commit(transaction);
+  }
+
+  useDefaults(version: DefaultsVersion): void {
+    this.commit([{ Action: 'update', Cluster: { ...this.store.cluster(), ...defaultsFields(version) } }]);
   }
 
   /** As if a manager of 0.2.0 took part: what needs a higher level is not stored, until the level is raised. */

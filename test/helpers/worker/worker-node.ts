@@ -50,7 +50,7 @@ export class WorkerNode {
   agent: Agent | undefined;
   /** Of the next `start`. */
   acceptsTunnelTraffic = false;
-  restartsLocally = false;
+  restartsLocally = true;
   networks: NodeNetworks | undefined;
 
   constructor(
@@ -147,6 +147,7 @@ export class WorkerNode {
       RemovedConfigIDs: [],
       DataPathKeys: null,
       ClosesTaskPorts: true,
+      RotatesLogs: true,
       RestartsLocally: this.restartsLocally,
     });
   }

@@ -10,6 +10,7 @@ import { eventually } from '../../helpers/eventually.js';
 import { LocalProposer } from '../../helpers/local-proposer.js';
 import { logLines } from '../../helpers/log-lines.js';
 import { ManualClock } from '../../helpers/manual-clock.js';
+import { newClusterFields } from '../../helpers/new-cluster.js';
 
 describe('backups on a schedule', () => {
   let folder: string;
@@ -25,7 +26,7 @@ describe('backups on a schedule', () => {
 
   const start = async (passphrase: string | Buffer, itsClock: Clock = clock) => {
     const local = new LocalProposer();
-    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c1' } }] });
+    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c1', ...newClusterFields() } }] });
     const passphraseFile = join(folder, 'passphrase');
     await writeFile(passphraseFile, passphrase);
     const command = join(folder, 'copy');

@@ -5,6 +5,7 @@ import * as grpc from '@grpc/grpc-js';
 import winston from 'winston';
 import { nodeDiskHandlers } from '../../../src/features/disk-usage/node.js';
 import { findUnusedImages } from '../../../src/manager/images/needed-images.js';
+import { newestDefaults } from '../../../src/model/defaults/versions.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { buildLabels } from '../../../src/model/feature-level.js';
 import { sha256Hex } from '../../../src/model/sha256.js';
@@ -26,7 +27,7 @@ const retention_ms = 3_600_000;
 const base = Buffer.alloc(8192);
 const version = (number: number) => `app@sha256:${sha256Hex(String(number))}`;
 
-describe('the disk space of a node in an upgraded cluster', () => {
+describe('the disk space of a node', () => {
   let api: ApiFixture;
   let store: MemoryImageStore;
   let clock: ManualClock;
@@ -90,6 +91,22 @@ describe('the disk space of a node in an upgraded cluster', () => {
     server.forceShutdown();
     await api.stop();
   });
+
+  /** The API's notices. `shoal status` prints its line about old defaults instead. */
+  async function hints(): Promise<string> {
+    const { Notices = [] } = (await api.call('GET', '/shoal/status')).body;
+    return Notices.flatMap(
+      ({
+        Message,
+        Command,
+        Alternatives = [],
+      }: {
+        Message: string;
+        Command: string;
+        Alternatives?: { Command: string }[];
+      }) => [Message, Command, ...Alternatives.map((one) => one.Command)],
+    ).join('\n');
+  }
 
   it('is listed with task logs and free space, and what cannot be seen is unknown', async () => {
     await pull(version(1));
@@ -200,11 +217,12 @@ describe('the disk space of a node in an upgraded cluster', () => {
     assert.deepEqual(present(), ['own:1']);
   });
 
-  it('lets pulls expire once the hint of the status was followed, after a restart, and never without a quorum', async () => {
+  it('lets pulls expire in an upgraded cluster once the hint was followed, after a restart, and never without a quorum', async () => {
+    api.backend.useDefaults('0.3');
     await pull(version(1));
     await passChecks(2);
-    await must(...argumentsIn((await shoal('status')).out, 'swarm update --log-rotation on'));
-    assert.doesNotMatch((await shoal('status')).out, /rotate/);
+    await must(...argumentsIn(await hints(), 'swarm update --log-rotation on'));
+    assert.doesNotMatch(await hints(), /rotate/);
     unused.stop();
     startExpiry();
     await passChecks(1);
@@ -232,20 +250,23 @@ describe('the disk space of a node in an upgraded cluster', () => {
     assert.deepEqual(removed, ['step']);
   });
 
-  it('has a hint that does not fail the status, and that can be declined', async () => {
+  it('has a hint for upgraded clusters that does not fail the status, and that can be declined', async () => {
+    api.backend.useDefaults('0.3');
     await must('node', 'rm', '--force', 'worker');
-    await must(...argumentsIn(await must('status'), 'swarm update --log-rotation off'));
-    assert.doesNotMatch(await must('status'), /rotate/);
+    await must('status');
+    await must(...argumentsIn(await hints(), 'swarm update --log-rotation off'));
+    assert.doesNotMatch(await hints(), /rotate/);
   });
 
-  it('holds five unused pulls of a repository during the retention time, if pulls expire', async () => {
+  it('holds five unused pulls of a repository during the retention time, but all with the defaults of 0.3', async () => {
+    api.backend.useDefaults('0.3');
     const pullTen = async (first: number) => {
       for (let number = first; number < first + 10; number++) await pull(version(number));
       await prune('--dry-run'); // waits for the check
     };
     await pullTen(0);
     assert.equal(present().length, 10);
-    await must('swarm', 'update', '--image-expiry', 'all');
+    api.backend.useDefaults(newestDefaults);
     await pullTen(10);
     assert.deepEqual(present(), [15, 16, 17, 18, 19].map(version));
   });

@@ -25,7 +25,6 @@ describe('the clients of a service with one replica', () => {
     world = new ReconcileHarness();
     clock = new ManualClock();
     world.addNodes(2);
-    setCluster(defaultsFields());
     const IPAMOptions = { Configs: [{ Subnet: '10.0.1.0/24', Gateway: '10.0.1.1' }] };
     world.commit([{ Action: 'create', Network: { ID: 'net', Number: 1, Spec: { Name: 'net' }, IPAMOptions } }]);
     const publisher = new RoutePublisher(world.store);

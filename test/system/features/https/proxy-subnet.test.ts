@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { RouteCluster } from '../../../helpers/https/route-cluster.js';
 
 describe('the subnet of the HTTP proxy', () => {
@@ -7,7 +6,7 @@ describe('the subnet of the HTTP proxy', () => {
   beforeEach(async () => {
     api = await new RouteCluster().start();
     const pool = { DefaultAddrPool: ['10.253.82.0/23'], SubnetSize: 24 };
-    const Cluster = { ...api.view.cluster()!, ...pool, ...defaultsFields() };
+    const Cluster = { ...api.view.cluster()!, ...pool };
     api.backend.commit({ Operations: [{ Action: 'update', Cluster }] });
   });
   afterEach(() => api.stop());

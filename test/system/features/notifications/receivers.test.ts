@@ -67,6 +67,7 @@ describe('the settings of receivers', () => {
   });
 
   it('include logs in a cluster from before 0.4.0 only on request', async () => {
+    api.backend.useDefaults('0.3');
     const seen = [];
     for (const line of [
       `add --format slack --url ${address}`,
@@ -191,10 +192,13 @@ A test would send this request:
     );
     assert.match(
       await outputOf('update ops --severity error --new-signing-key'),
-      /would get errors\. Current problems:\n\n {4}ERROR: node2 is down\n\nA test/,
+      /would get errors, with logs\. Current problems:\n\n {4}ERROR: node2 is down\n\nA test/,
     );
     assert.match(await outputOf('test'), /ops: node1 would send.*signature: v1,…\n.*Bearer ….*"type":"test"/s);
-    assert.match(await outputOf('rm ops'), /ops \(webhook at .*\) would no longer get warnings and errors\.\n$/);
+    assert.match(
+      await outputOf('rm ops'),
+      /ops \(webhook at .*\) would no longer get warnings and errors, with logs\.\n$/,
+    );
     assert.equal(api.backend.view.index, index);
   });
 
@@ -217,9 +221,9 @@ A test would send this request:
         .map((line) => line.trim().split(/ {2,}/).join('|')),
       [
         'NAME|FORMAT|SERVER|GETS|STATE|ERROR',
-        'chat|slack|https://receiver.test|warnings and errors|Failing since 5 minutes ago|HTTP 404',
-        'ops|webhook|https://receiver.test|warnings and errors|Delivered 5 minutes ago',
-        'phone|ntfy|https://receiver.test|warnings and errors|Nothing to send yet',
+        'chat|slack|https://receiver.test|warnings and errors, with logs|Failing since 5 minutes ago|HTTP 404',
+        'ops|webhook|https://receiver.test|warnings and errors, with logs|Delivered 5 minutes ago',
+        'phone|ntfy|https://receiver.test|warnings and errors, with logs|Nothing to send yet',
         'up|heartbeat|https://receiver.test|a request every 1m|Working since 5 minutes ago',
       ],
     );

@@ -72,7 +72,6 @@ describe('verification of backups', () => {
 
   beforeEach(async () => {
     api = await new BackupCluster().start();
-    changeCluster(defaultsFields());
     await label();
     await backUp();
   });

@@ -187,6 +187,7 @@ describe('the leader, with backups of volumes,', () => {
   });
 
   it('reports a backup that two planned times have passed without, until one succeeds', async () => {
+    await api.shoal('swarm update --volume-backup-timeout 48h');
     await begin();
     api.lead('2030-01-03T03:00:00Z');
     assert.deepEqual(problems(), []);
@@ -196,7 +197,16 @@ describe('the leader, with backups of volumes,', () => {
     assert.deepEqual(problems(), []);
   });
 
-  it('stops when the labels are removed, and forgets the record after a month', async () => {
+  it('stops when the labels are removed, and keeps the record of a good backup while its volume exists', async () => {
+    await begin();
+    api.reportBackup();
+    await api.label({});
+    assert.equal(api.lead('2031-01-01T00:00:00Z'), undefined);
+    assert.deepEqual([api.records.map(({ NextAt }) => NextAt), api.works], [[''], []]);
+  });
+
+  it('stops when the labels are removed, and forgets the record after a month with the defaults of 0.3', async () => {
+    api.backend.useDefaults('0.3');
     await begin();
     api.reportBackup();
     await api.label({});

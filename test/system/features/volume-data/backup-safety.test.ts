@@ -6,8 +6,7 @@ import { dirname, join } from 'node:path';
 import { backupsBeforeChange } from '../../../../src/features/volume-data/backups/before-change.js';
 import { verificationLabels } from '../../../../src/features/volume-data/backups/verification/labels.js';
 import { trimCaches } from '../../../../src/features/volume-data/restic/program/cache.js';
-import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
+import { newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
 
@@ -99,6 +98,7 @@ describe('backup runs', () => {
   });
 
   it('without a time limit take turns, leave their command running, and are not retried, as in 0.3.0', async () => {
+    api.backend.useDefaults('0.3');
     await api.addService('shop_files', 'shop', 'shop_uploads');
     await api.label(backupLabelsOf(), 'shop_files');
     await begin();
@@ -171,6 +171,7 @@ describe('backup runs', () => {
   });
 
   it('create no repository after a move in an upgraded cluster', async () => {
+    api.backend.useDefaults('0.3');
     await begin({ repository: '/srv/backups' });
     api.reportBackup();
     assert.match((await api.shoal('volume move -d shop_data node3')).err, /the next backup fails/);
@@ -181,12 +182,13 @@ describe('backup runs', () => {
   });
 
   it('whose dump looks wrong hold up an image update only in a new cluster', async () => {
+    api.backend.useDefaults('0.3');
     await begin({ command: 'dump' });
     api.reportBackup({ Snapshots: [{ ID: 'b2', Suspicion: 'it had errors' }] });
     const [{ view }, times] = [api.backend, { from_ms: api.now, now_ms: api.now, retry_ms: 1 }];
     const awaited = () => backupsBeforeChange(view, view.byName('Service', 'shop_db')!, times);
     assert.equal(awaited(), undefined);
-    api.commit(updateIfUnchanged('Cluster', { ...view.cluster(), ...defaultsFields() }));
+    api.backend.useDefaults(newestDefaults);
     assert.equal(awaited()?.failure, 'it had errors');
   });
 
@@ -201,10 +203,11 @@ describe('backup runs', () => {
   });
 
   it('have a time limit and spare recent snapshots only in a new cluster', async () => {
+    api.backend.useDefaults('0.3');
     await begin();
     assert.deepEqual([api.works[0]!.Backup!.KeepWithinMilliseconds, api.lead()], [0, undefined]);
     api.reportBackup();
-    api.commit(updateIfUnchanged('Cluster', { ...api.backend.view.cluster(), ...defaultsFields() }));
+    api.backend.useDefaults(newestDefaults);
     api.leadAtNextTime();
     assert.deepEqual(
       [api.works[0]!.Backup!.KeepWithinMilliseconds, api.lead()! - api.now],

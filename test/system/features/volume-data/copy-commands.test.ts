@@ -67,7 +67,16 @@ describe('copies of a volume', () => {
     assert.deepEqual([Code, Details, others], ['volume-standby-missing', 'gone', []]);
   });
 
-  it('are offered before a node that is down is removed', async () => {
+  it('are offered when a node that is down is removed', async () => {
+    api.setState('node2', 'down');
+    const { code, err } = await api.shoal('node rm node2');
+    assert.equal(code, 0);
+    assert.match(err, /tasks wait until you recover it/);
+    assert.match(err, offer);
+  });
+
+  it('are offered before a node that is down is removed, which needs --force with the defaults of 0.3', async () => {
+    api.backend.useDefaults('0.3');
     api.setState('node2', 'down');
     const refused = await api.shoal('node rm node2');
     assert.match(refused.err, /would start with empty volumes\. Promote their copies first, or add --force/);

@@ -84,6 +84,8 @@ describe('a change that ends backups or copies', () => {
     api.reportBackup();
     assert.deepEqual(messages(), []);
     await api.label({});
+    assert.equal(messages().length, 1);
+    api.backend.useDefaults('0.3');
     assert.deepEqual(messages(), [], 'in an upgraded cluster');
     await api.shoal('swarm update --volume-on-loss wait');
     assert.deepEqual(

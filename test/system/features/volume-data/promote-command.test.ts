@@ -78,7 +78,12 @@ describe('shoal volume promote', () => {
     );
     api.commit(updateIfUnchanged('Volume', { ...api.backend.view.volumeOn('n2', 'shop_data')!, IsMissing: true }));
     api.commit(outdateStandby(api.copy('standby3')));
-    assert.match((await api.problems())[0]!.Details!, /It was a standby for node2, has the state of 2020/);
+    const problems = await api.problems();
+    assert.deepEqual(
+      problems.map(({ Code }) => Code),
+      ['volume-lost', 'volume-copy-outdated'],
+    );
+    assert.match(problems[1]!.Details!, /It was a standby for node2, has the state of 2020/);
     assert.equal((await api.shoal(`${promote} -d`)).code, 0);
     assert.equal(api.change.CopyID, 'standby3');
   });

@@ -9,6 +9,7 @@ describe('an upgraded cluster that gets cluster backups', () => {
   after(() => api.stop());
 
   it('prints a command that sets the safer defaults, except those that the owner has chosen', async () => {
+    api.backend.useDefaults('0.3');
     await api.addSecret('word');
     const { err } = await api.shoal(
       'swarm update --backup @daily --backup-repository /mnt/b --backup-password word --volume-backup-timeout 1h',

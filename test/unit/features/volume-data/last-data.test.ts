@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { advanceChange } from '../../../../src/features/volume-data/changes/advance.js';
 import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
-import { buildLabels, newestLevel } from '../../../../src/model/feature-level.js';
+import { buildLabels } from '../../../../src/model/feature-level.js';
 import type {
   ChangePhase,
   NodeState,
@@ -11,6 +11,7 @@ import type {
   WorkState,
 } from '../../../../src/model/types.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
+import { newClusterFields } from '../../../helpers/new-cluster.js';
 
 const now = Date.parse('2027-01-01T00:00:00Z');
 const Time = new Date(now).toISOString();
@@ -33,7 +34,7 @@ const oldCopy = (fields: VolumeCopyInit = {}) => ({
 function clusterWith(...objects: OperationInit[]) {
   const local = new LocalProposer();
   const { store } = local;
-  const all = [{ Cluster: { ID: 'c', FeatureLevel: newestLevel } }, ...objects];
+  const all = [{ Cluster: { ID: 'c', ...newClusterFields() } }, ...objects];
   const commit = (Operations: OperationInit[]) => local.commit({ Operations, Time });
   commit(all.map((object) => ({ Action: 'create', ...object })));
   return {

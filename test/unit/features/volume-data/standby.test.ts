@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { standbyRules } from '../../../../src/features/volume-data/standby/service-writes.js';
 import { replacesTasks } from '../../../../src/manager/reconcile/updates/replaces-tasks.js';
+import { type DefaultsVersion, defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { copyVolumeName } from '../../../../src/model/volume/copies.js';
 import { Store } from '../../../../src/store/store.js';
@@ -317,18 +318,30 @@ describe('a complete standby copy', () => {
     assert.deepEqual(cluster.shown, ['outdated on b', 'standby on b']);
   });
 
-  it('follows a source that joins again as another node', () => {
+  function joinSourceAgain(SuccessorID: string, defaults?: DefaultsVersion) {
     const cluster = protectedCluster();
+    cluster.update('Cluster', 'cluster', defaultsFields(defaults));
     cluster.setState('a', 'down');
     cluster.addNode('again');
+    cluster.update('Node', 'a', { SuccessorID });
     const location = { ID: 'db-data/db.1', Volume: 'db-data', ServiceName: 'db', Slot: 1, TaskIndex: 1_000 };
     cluster.commit(cluster.updateOf('Volume', 'db-data@a', { NodeID: 'again' }), {
       Action: 'create',
       VolumeLocation: { ...location, NodeID: 'again' },
     });
     cluster.remove('Node', 'a');
-    assert.deepEqual(cluster.shown, ['standby on b', 'incomplete standby on b']);
-    assert.ok(cluster.copies.every(({ SourceNodeID }) => SourceNodeID === 'again'));
+    return cluster;
+  }
+
+  it('follows a source that joins again as another node with proof, or without it under the defaults of 0.3', () => {
+    for (const cluster of [joinSourceAgain('again'), joinSourceAgain('', '0.3')]) {
+      assert.deepEqual(cluster.shown, ['standby on b', 'incomplete standby on b']);
+      assert.ok(cluster.copies.every(({ SourceNodeID }) => SourceNodeID === 'again'));
+    }
+  });
+
+  it('is kept as outdated when its source joins again without proof', () => {
+    assert.deepEqual(joinSourceAgain('').shown, ['outdated on b', 'incomplete standby on b']);
   });
 
   it('does not count while its own volumes are gone, and is not discarded for that', () => {

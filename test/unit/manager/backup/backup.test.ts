@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { createBackup } from '../../../../src/manager/backup/create-backup.js';
 import { type BackedUpState, openBackup, replaceManagers } from '../../../../src/manager/backup/open-backup.js';
-import { newestLevel } from '../../../../src/model/feature-level.js';
 import { objectKinds } from '../../../../src/store/kinds.js';
 import { Store } from '../../../../src/store/store.js';
 import type { View } from '../../../../src/store/view.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
+import { newClusterFields } from '../../../helpers/new-cluster.js';
 
 describe('a backup', () => {
   const local = new LocalProposer();
@@ -17,7 +17,7 @@ describe('a backup', () => {
     const Data = Buffer.from('hunter2');
     local.commit({
       Operations: [
-        { Action: 'create', Cluster: { ID: 'c', FeatureLevel: newestLevel, RootCA: { KeyPEM: 'the root key' } } },
+        { Action: 'create', Cluster: { ID: 'c', ...newClusterFields(), RootCA: { KeyPEM: 'the root key' } } },
         { Action: 'create', Secret: { ID: 's', Spec: { Name: 's', Data } } },
         ...Array.from({ length: 3_000 }, (_, at) => ({ Action: 'create', Task: { ID: `t${at}`, ServiceID: 'web' } })),
       ],
@@ -103,7 +103,7 @@ describe('a backup', () => {
     const moving = new LocalProposer();
     moving.commit({
       Operations: [
-        { Action: 'create', Cluster: { ID: 'c', FeatureLevel: newestLevel } },
+        { Action: 'create', Cluster: { ID: 'c', ...newClusterFields() } },
         { Action: 'create', VolumeChange: { ID: 'move', Phase: 'installing' } },
         { Action: 'create', VolumeWork: { ID: 'move.install' } },
         { Action: 'create', VolumeCopy: { ID: 'in place', Purpose: 'moved', IsInPlace: true } },

@@ -8,6 +8,7 @@ import { seededRandom } from '../../../../src/model/random.js';
 import type { Cluster, Node } from '../../../../src/model/types.js';
 import type { Member, RaftStatus } from '../../../../src/raft/node.js';
 import type { View } from '../../../../src/store/view.js';
+import { newClusterFields } from '../../../helpers/new-cluster.js';
 import { clusterID, nodeID } from '../../../helpers/security/certificates.js';
 import { scaled } from '../../../helpers/seeds.js';
 
@@ -20,7 +21,7 @@ class World {
   used = new Set<number>();
 
   view(): View {
-    const cluster: Cluster = complete('Cluster', { ID: clusterID });
+    const cluster: Cluster = complete('Cluster', { ID: clusterID, ...newClusterFields() });
     return {
       index: 1,
       get: (_kind: string, id: string) => this.nodes.get(id),

@@ -8,6 +8,7 @@ import {
 import { seededRandom } from '../../../../src/model/random.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
+import { newClusterFields } from '../../../helpers/new-cluster.js';
 
 describe('overlay encryption keys', () => {
   let local: LocalProposer;
@@ -16,7 +17,7 @@ describe('overlay encryption keys', () => {
   beforeEach(() => {
     local = new LocalProposer();
     clock = new ManualClock();
-    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c' } }] });
+    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c', ...newClusterFields() } }] });
   });
 
   const addNetwork = (Options: Record<string, string> = { encrypted: '' }) =>
@@ -26,7 +27,7 @@ describe('overlay encryption keys', () => {
   const keys = () => local.store.cluster()?.DataPathKeys ?? [];
   const generations = () => keys().map(({ Generation }) => Generation);
   const write = (DataPathKeys: ReturnType<typeof nextKeys>) =>
-    local.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'c', DataPathKeys } }] });
+    local.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'c', ...newClusterFields(), DataPathKeys } }] });
 
   it('do not exist without an encrypted network', () => {
     addNetwork({ encrypted: 'false' });

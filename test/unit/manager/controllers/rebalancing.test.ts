@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { RebalancingController } from '../../../../src/features/rebalancing/controller.js';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
 import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
@@ -311,9 +310,7 @@ describe('rebalancing', () => {
   it('is on in a new cluster until it is switched off', () => {
     const setLabels = (Labels: Record<string, string>) => {
       const current = cluster.store.cluster()!;
-      cluster.commit([
-        { Action: 'update', Cluster: { ...current, ...defaultsFields(), Spec: { ...current.Spec, Labels } } },
-      ]);
+      cluster.commit([{ Action: 'update', Cluster: { ...current, Spec: { ...current.Spec, Labels } } }]);
       settle();
     };
     cluster.addNodes(1);
@@ -326,6 +323,7 @@ describe('rebalancing', () => {
   });
 
   it('does nothing in a cluster of an earlier version that does not ask for it', () => {
+    cluster.useDefaults('0.1');
     const labels = { ...cluster.store.cluster()!, Spec: { ...cluster.store.cluster()!.Spec!, Labels: {} } };
     cluster.commit([{ Action: 'update', Cluster: labels }]);
     cluster.addNodes(1);

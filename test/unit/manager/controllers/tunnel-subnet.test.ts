@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { formerSubnetIdle_ms, planTunnelSubnet } from '../../../../src/manager/controllers/tunnel-subnet.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { newestLevel } from '../../../../src/model/feature-level.js';
 import { knownTunnelSubnets, tunnelSubnetCandidates } from '../../../../src/model/network/tunnel-subnet.js';
 import type { Cluster, Network, Node, NodeState, NodeTunnel } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
+import { newClusterFields } from '../../../helpers/new-cluster.js';
 
 const legacy = '100.96.0.0/14';
 const start = Date.parse('2030-01-01T00:00:00Z');
@@ -20,7 +20,7 @@ class World {
   readonly log: string[] = [];
 
   constructor(TunnelSubnet: string, Labels: Record<string, string> = {}) {
-    this.cluster = complete('Cluster', { ID: 'c', FeatureLevel: newestLevel, TunnelSubnet, Spec: { Labels } });
+    this.cluster = complete('Cluster', { ID: 'c', ...newClusterFields(), TunnelSubnet, Spec: { Labels } });
   }
 
   addNode(ID: string, { uses = [] as string[], isOld = false, State = 'ready' as NodeState } = {}): void {

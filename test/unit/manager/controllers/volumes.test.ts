@@ -3,6 +3,7 @@ import { volumesController } from '../../../../src/manager/controllers/volumes.j
 import { seededRandom } from '../../../../src/model/random.js';
 import type { TransactionInit } from '../../../../src/model/types.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
+import { newClusterFields } from '../../../helpers/new-cluster.js';
 
 const day_ms = 24 * 3_600_000;
 
@@ -11,7 +12,7 @@ describe('where the volumes of services are', () => {
     const local = new LocalProposer();
     const location = (ServiceName: string) => ({ ID: `data/${ServiceName}.1`, Volume: 'data', ServiceName, Slot: 1 });
     const Operations = [
-      { Action: 'create', Cluster: { ID: 'c', FeatureLevel: 3 } },
+      { Action: 'create', Cluster: { ID: 'c', ...newClusterFields() } },
       { Action: 'create', Service: { ID: 's', Spec: { Name: 'kept' } } },
       { Action: 'create', VolumeLocation: location('kept') },
       { Action: 'create', VolumeLocation: location('removed') },

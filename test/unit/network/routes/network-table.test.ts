@@ -6,6 +6,7 @@ import { buildLabels } from '../../../../src/model/feature-level.js';
 import type { NetworkService, Task } from '../../../../src/model/types.js';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js';
+import { HoldLimits } from '../../../../src/network/routes/hold-limits.js';
 import { NetworkTable } from '../../../../src/network/routes/network-table.js';
 import type { View } from '../../../../src/store/view.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
@@ -90,7 +91,7 @@ describe('updates of services on networks', () => {
       node.applyMessage(ran);
       assert.deepEqual([ran.NetworkServices, ran.NetworkServiceChanges[0]?.Endpoints.length], [[], 1]);
       const has = [...node.topology().services.values()];
-      assert.deepEqual(has, [...new NetworkTable(world.store).services.values()]);
+      assert.deepEqual(has, [...new NetworkTable(world.store, new HoldLimits(world.store)).services.values()]);
       assert.equal(has[0]?.Endpoints.length, replicas - 1);
       return [encode('Routes', failed).length, encode('Routes', ran).length];
     });

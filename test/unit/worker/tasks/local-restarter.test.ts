@@ -23,7 +23,6 @@ describe('a node without a manager', () => {
     clock = new ManualClock();
     engine = new SimulatedEngine(clock, ['web']);
     node = new WorkerNode(engine, clock);
-    node.restartsLocally = true;
   });
   afterEach(() => node.stop());
 

@@ -56,7 +56,12 @@ describe('what managers send to the entrance of a node', () => {
     await cluster.until(() => httpOf(proxy)?.routes.size === 2 && forwarder.routes.length === proxy.routes.length);
     const { Full, Settings, Routes, Certificates } = proxy.routes.at(-1)!.Http!;
     assert.deepEqual([Full, Settings, Routes.map(({ Hosts }) => Hosts), Certificates], [false, null, [['b.test']], []]);
-    assert.equal(forwarder.routes.at(-1)!.Http, null);
+    const { InternalHosts, ...rest } = forwarder.routes.at(-1)!.Http!;
+    assert.deepEqual(
+      InternalHosts?.Hosts.map(({ Name }) => Name),
+      ['a.test', 'b.test'],
+    );
+    assert.deepEqual([rest.Full, rest.Settings, rest.Routes, rest.Certificates], [false, null, [], []]);
     assert.deepEqual(proxy.routed, ['tcp/8080: task1']);
     await remove('a');
     await cluster.until(() => httpOf(proxy)?.routes.size === 1 && httpOf(proxy)?.certificates.size === 0);
@@ -70,8 +75,11 @@ describe('what managers send to the entrance of a node', () => {
     await cluster.until(
       () => httpOf(proxy)?.certificates.size === 1 && !!httpOf(forwarder)?.settings.ForwardingKey.length,
     );
+    // Every node gets the internal host names, which its containers resolve.
     const secretsOf = ({ routes }: TestNode) => {
-      const sent = Buffer.concat(routes.map((message) => encode('Routes', message)));
+      const sent = Buffer.concat(
+        routes.map((message) => encode('Routes', { ...message, Http: { ...message.Http, InternalHosts: undefined } })),
+      );
       return ['the key', 'the tickets', 'the token', 'a.test'].filter((text) => sent.includes(text));
     };
     assert.deepEqual([secretsOf(proxy).length, secretsOf(forwarder)], [4, []]);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { Session } from '../../../../../src/manager/dispatcher/sessions/session.js';
 import { TestCluster, type TestManager, TestNode } from '../../../../helpers/manager/dispatcher-cluster.js';
+import { newClusterFields } from '../../../../helpers/new-cluster.js';
 
 // How fast faults are noticed with a real Raft is in test/simulation/cluster/idle.ts.
 describe('heartbeats', () => {
@@ -61,7 +62,9 @@ describe('heartbeats', () => {
 
   it('do not pause if their period is shorter than that of Raft', async () => {
     const Dispatcher = { HeartbeatPeriod: 500e6 };
-    await cluster.commit([{ Action: 'update', Cluster: { ID: 'cluster', Spec: { Name: 'default', Dispatcher } } }]);
+    await cluster.commit([
+      { Action: 'update', Cluster: { ID: 'cluster', ...newClusterFields(), Spec: { Name: 'default', Dispatcher } } },
+    ]);
     const node = await leadersNode();
     await fallIdle();
     assert.deepEqual(await beatsWithin(10_000, node), { own: 0, requested: 20 });

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../../src/model/defaults/versions.js';
 import { TestCluster } from '../../../../helpers/manager/dispatcher-cluster.js';
 
 describe('overloaded managers', () => {
@@ -12,7 +11,6 @@ describe('overloaded managers', () => {
   async function overload() {
     const manager = cluster.managers[0]!;
     const node = await cluster.connected(manager);
-    await cluster.commit([{ Action: 'update', Cluster: { ...manager.store.cluster(), ...defaultsFields() } }]);
     await cluster.commit(Array.from({ length: 64 }, (_, at) => ({ Action: 'create', Node: { ID: `other${at}` } })));
     for (const _ of [1, 2]) {
       cluster.clock.skip(600);

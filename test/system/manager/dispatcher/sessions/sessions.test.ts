@@ -8,6 +8,7 @@ import { restartWindow_ms } from '../../../../../src/model/node/restart-window.j
 import type { FromNodeInit, TaskInit, TaskState } from '../../../../../src/model/types.js';
 import { logLines } from '../../../../helpers/log-lines.js';
 import { TestCluster, type TestManager, type TestNode } from '../../../../helpers/manager/dispatcher-cluster.js';
+import { newClusterFields } from '../../../../helpers/new-cluster.js';
 
 const task = (id: string, NodeID: string, over: TaskInit = {}): TaskInit => ({
   ID: id,
@@ -577,7 +578,9 @@ describe('sessions of nodes with managers', () => {
 
   it('of an idle manager are not taken for lost between its answers to the leader, however short the heartbeat period is', async () => {
     const Dispatcher = { HeartbeatPeriod: 300e6 };
-    await cluster.commit([{ Action: 'update', Cluster: { ID: 'cluster', Spec: { Name: 'default', Dispatcher } } }]);
+    await cluster.commit([
+      { Action: 'update', Cluster: { ID: 'cluster', ...newClusterFields(), Spec: { Name: 'default', Dispatcher } } },
+    ]);
     const node = await cluster.connected(two);
     const proposals = one.member.proposals;
     one.silence_ms.set(two.nodeID, 1_000);
@@ -618,7 +621,11 @@ describe('sessions of nodes with managers', () => {
       cluster.commit([
         {
           Action: 'update',
-          Cluster: { ID: 'cluster', Spec: { Name: 'default', Dispatcher: { HeartbeatPeriod: seconds * 1e9 } } },
+          Cluster: {
+            ID: 'cluster',
+            ...newClusterFields(),
+            Spec: { Name: 'default', Dispatcher: { HeartbeatPeriod: seconds * 1e9 } },
+          },
         },
       ]);
     await setPeriod(5);

@@ -11,6 +11,7 @@ import type {
   TaskState,
 } from '../../../../../src/model/types.js';
 import { LocalProposer } from '../../../../helpers/local-proposer.js';
+import { newClusterFields } from '../../../../helpers/new-cluster.js';
 
 describe('the assignments of a node', () => {
   /** The node's side: what it has after all messages, desired states by task and the ids of secrets. */
@@ -73,7 +74,7 @@ describe('the assignments of a node', () => {
     const Options = { encrypted: '' };
     local.commit({
       Operations: [
-        { Action: 'create', Cluster: { ID: 'c', DataPathKeys: [key(1), key(2)] } },
+        { Action: 'create', Cluster: { ID: 'c', ...newClusterFields(), DataPathKeys: [key(1), key(2)] } },
         { Action: 'create', Network: { ID: 'open', Spec: { Name: 'open' } } },
         { Action: 'create', Network: { ID: 'shut', Spec: { Name: 'shut', DriverConfiguration: { Options } } } },
       ],
@@ -98,7 +99,11 @@ describe('the assignments of a node', () => {
     });
     assert.deepEqual(generations(here.changes(local.store, ['a'])), [1, 2]);
     assert.equal(generations(there.changes(local.store, ['b'])), undefined);
-    local.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'c', DataPathKeys: [key(1), key(2), key(3)] } }] });
+    local.commit({
+      Operations: [
+        { Action: 'update', Cluster: { ID: 'c', ...newClusterFields(), DataPathKeys: [key(1), key(2), key(3)] } },
+      ],
+    });
     const rotated = here.changes(local.store, []);
     assert.deepEqual([generations(rotated), isEmptyAssignment(rotated)], [[1, 2, 3], false]);
     assert.ok(isEmptyAssignment(here.changes(local.store, [])) && isEmptyAssignment(there.changes(local.store, [])));
@@ -111,6 +116,7 @@ describe('the assignments of a node', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const local = new LocalProposer();
+        local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields() } }] });
         local.commit({ Operations: secretIDs.map((ID) => ({ Action: 'create', Secret: { ID, Spec: { Name: ID } } })) });
         let held: readonly string[] = [];
         const ledger = new AssignmentLedger(

@@ -6,6 +6,7 @@ import { ipv4Ruleset } from '../../../../../src/network/kernel/nft-rules.js';
 import { DesiredRoutes } from '../../../../../src/network/routes/desired-routes.js';
 import { Store } from '../../../../../src/store/store.js';
 import { encodeTransaction } from '../../../../../src/store/transaction-codec.js';
+import { newClusterFields } from '../../../../helpers/new-cluster.js';
 
 const node = (at: number): OperationInit => ({
   Action: 'create',
@@ -25,6 +26,7 @@ describe('addresses of other nodes', () => {
 
   beforeEach(() => {
     store = new Store();
+    commit({ Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields() } });
     news = new RoutePublisher(store);
     store.watch((one) => news.recordCommit(one));
   });

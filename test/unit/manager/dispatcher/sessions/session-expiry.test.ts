@@ -3,10 +3,12 @@ import { SessionExpiry } from '../../../../../src/manager/dispatcher/sessions/se
 import { trackFormerAddress } from '../../../../../src/manager/membership/moved-manager.js';
 import type { NodeState } from '../../../../../src/model/types.js';
 import { LocalProposer } from '../../../../helpers/local-proposer.js';
+import { newClusterFields } from '../../../../helpers/new-cluster.js';
 
 describe('nodes that are marked down', () => {
   const view = (SessionManager: string, SessionEpoch = 5, State: NodeState = 'ready') => {
     const local = new LocalProposer();
+    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields() } }] });
     local.commit({
       Operations: [{ Action: 'create', Node: { ID: 'n', Status: { State, SessionManager, SessionEpoch } } }],
     });
@@ -86,6 +88,7 @@ describe('nodes that are marked down', () => {
 
   it('had time to find this manager, if their session was at its former address', () => {
     const local = new LocalProposer();
+    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields() } }] });
     const register = (ID: string) => {
       local.commit({ Operations: [{ Action: 'create', Node: { ID } }] });
       local.commit({

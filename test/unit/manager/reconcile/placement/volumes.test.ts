@@ -13,8 +13,8 @@ describe('a service with a local volume', () => {
   });
   const nodesOf = (name: string) => cluster.nodesOf(name);
   const reasonsOf = (name: string) => cluster.reasonsOf(name);
-  const waitingFor = (node: string, why: string, name = 'db') =>
-    `waits for ${node}, which has the volume data (${why}); to start with an empty volume elsewhere: shoal service update --start-empty ${name}`;
+  const waitingFor = (node: string, why: string, name = 'db', advice = '') =>
+    `waits for ${node}, which has the volume data (${why})${advice}; to start with an empty volume elsewhere: shoal service update --start-empty ${name}`;
   /** Runs the service and returns its node. */
   const start = (name: string, spec = mounting([volume('data')])): string => {
     cluster.create(name, 1, spec);
@@ -223,7 +223,10 @@ describe('a service with a local volume', () => {
     });
     cluster.settle();
     assert.deepEqual(nodesOf('db'), [home]);
-    assert.deepEqual(reasonsOf('db'), [waitingFor(home, 'scheduling constraints not satisfied on 1 node')]);
+    const advice = `; to run where the data is: shoal service update --detach --constraint-rm 'node.id!=${home}' db`;
+    assert.deepEqual(reasonsOf('db'), [
+      waitingFor(home, 'scheduling constraints not satisfied on 1 node', 'db', advice),
+    ]);
   });
 
   it('is not held back by volumes that are not tied to a node', () => {

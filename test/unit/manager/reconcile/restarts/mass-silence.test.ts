@@ -19,7 +19,6 @@ describe('when most nodes go silent at once', () => {
   /** All tasks of `web` run on workers. */
   function deploy(workerCount = 2, replicas = 10, spec: ServiceSpecInit = {}): void {
     cluster = new ReconcileHarness(1, { Orchestration: { TaskHistoryRetentionLimit: 1 } });
-    setCluster(defaultsFields());
     workers = Array.from({ length: workerCount }, (_, at) => `w${at + 1}`);
     for (const id of workers) cluster.addNode(id, { Status: { SessionManager: 'manager' } });
     cluster.create('web', replicas, spec);
