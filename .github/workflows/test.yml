@@ -20,8 +20,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
         with:
           node-version: 20
       - run: npm run check
@@ -29,23 +29,61 @@ jobs:
         run: npm audit
 
   # The gate for each change; all tests at night, on demand and for a release.
-  engines:
+  list-shards:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 10
+    outputs:
+      shards: ${{ steps.list.outputs.shards }}
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - run: bash scripts/setup
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: node dist/test/runner/main.js test --gate --matrix >>dist/shards.json
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || inputs.full
+        run: node dist/test/runner/main.js full --matrix >>dist/shards.json
+      - id: list
+        run: echo "shards=$(jq --compact-output --slurp add dist/shards.json)" >>"$GITHUB_OUTPUT"
+
+  shard:
+    name: ${{ matrix.suite }} (${{ matrix.shard }})
+    needs: list-shards
+    strategy:
+      fail-fast: false
+      matrix:
+        include: ${{ fromJSON(needs.list-shards.outputs.shards) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    env:
+      SHARD: ${{ matrix.shard }}
     container:
       image: node:20-bookworm # the tests install Debian 12's packages
       # Labs create namespaces and cgroups, and their engines cannot keep images on the container's own overlay file system.
       options: --privileged --init --cgroupns=host --volume /tmp --volume /var/cache/shoal --volume /lib/modules:/lib/modules:ro --shm-size=1g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the upgrade tests build releases from the history
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: bash .ci/run
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || inputs.full
-        run: npm run test:full
+      - if: matrix.suite == 'gate'
+        run: bash .ci/run "$SHARD"
+      - if: matrix.suite == 'full'
+        run: npm run test:full -- "$SHARD"
+
+  simulate:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 80
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - run: bash scripts/setup
+      - run: npm run simulate -- all --minutes 60

@@ -7,12 +7,13 @@ import { fileTimesOf, secondsColumn, type TestResult, totalsOf } from './results
 import { runShard } from './run-shard.js';
 import { directoryOf, needsOf, type Shard, shardsNamed, suites, testFiles } from './shards.js';
 
-const usage = `npm run check                     lint, types, docs, and the tests that need nothing installed
-npm test                          also short simulations and, as root, the main paths on real engines
-npm test -- --gate                also the upgrade from the latest release, and each feature with its real program
+const usage = `npm run check                     lint, types, docs, and the fast tests that need nothing installed
+npm test                          also the slow ones, short simulations and, as root, the main paths on real engines
+npm test -- --gate [SHARD...]     also slower paths, the upgrade from the latest release, and features with real programs
 npm run test:full [-- SHARD...]   all tests, or these shards, with a fresh seed
 
 --list        print the shards and their files, and run nothing
+--matrix      print the shards as JSON for a workflow's matrix, and run nothing
 TEST_SEED     the seed of all randomised tests (default 1; fresh in test:full)
 TEST_SCALE    multiplies the numbers of seeds and generated cases; from 2 on, rare and slow cases run too`;
 
@@ -67,14 +68,19 @@ function runAll(shards: readonly Shard[], notes: readonly string[], repeatComman
 
 async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
-    options: { gate: { type: 'boolean' }, list: { type: 'boolean' }, help: { type: 'boolean', short: 'h' } },
+    options: {
+      gate: { type: 'boolean' },
+      list: { type: 'boolean' },
+      matrix: { type: 'boolean' },
+      help: { type: 'boolean', short: 'h' },
+    },
     allowPositionals: true,
   });
   if (values.help) return console.log(usage);
   const [command = '', ...names] = positionals;
   if (
     !Object.hasOwn(suites, command) ||
-    (names.length > 0 && command !== 'full') ||
+    (names.length > 0 && command !== 'full' && !values.gate) ||
     (values.gate && command !== 'test')
   )
     throw new Error(`unexpected arguments. Usage:\n\n${usage}`);
@@ -83,7 +89,8 @@ async function main(): Promise<void> {
   if (stray.length > 0)
     throw new Error(`${stray.join(', ')}: not in a directory that test/runner/directories.ts lists`);
   const suite = values.gate ? 'gate' : (command as keyof typeof suites);
-  const chosen: Shard[] = names.length > 0 ? shardsNamed(names) : suites[suite];
+  const chosen: Shard[] = names.length > 0 ? shardsNamed(names, suites[suite]) : suites[suite];
+  if (values.matrix) return console.log(JSON.stringify(chosen.map(({ name }) => ({ suite, shard: name }))));
   if (values.list) return console.log(chosen.map(({ name, files }) => [name, ...files].join('\n  ')).join('\n'));
 
   const leftOut = suite === 'test' && !isRoot ? chosen.filter(({ files }) => needsOf(files).root) : [];

@@ -23,11 +23,15 @@ export const testFiles = (): string[] =>
 
 export const directoryOf = (file: string) => file.split('/')[0] as Directory;
 
+const readJSON = (name: string) => JSON.parse(readFileSync(join(packageRoot(), 'test/runner', name), 'utf8'));
+
+/** Files that run one tier later than their directory: in `npm test` instead of `npm run check`, or in the gate instead of `npm test`. */
+export const slowFiles: readonly string[] = readJSON('slow-files.json');
+
 /** The seconds that slow files take in `test:full` on two cores, as it prints them. They only order and distribute the files. */
-export const durations_s: Readonly<Record<string, number>> = JSON.parse(
-  readFileSync(join(packageRoot(), 'test/runner/durations.json'), 'utf8'),
-);
-const duration_s = (file: string) => durations_s[file] ?? (needsOf([file]).root ? 10 : 1);
+export const durations_s: Readonly<Record<string, number>> = readJSON('durations.json');
+const duration_s = (file: string) =>
+  durations_s[file] ?? (needsOf([file]).root ? 10 : slowFiles.includes(file) ? 5 : 1);
 const total_s = (files: readonly string[]) => files.reduce((sum, file) => sum + duration_s(file), 0);
 
 /** The slowest first, so that jobs and shards end at about the same time. */
@@ -36,6 +40,11 @@ const filesIn = (...names: Directory[]) => ordered.filter((file) => names.includ
 
 function shortShard(...names: Directory[]): Shard {
   return { name: names.join(', '), files: filesIn(...names).filter((file) => !file.endsWith('.full')) };
+}
+
+function withoutSlowFiles(shard: Shard, ...names: Directory[]): Shard {
+  const isLeftOut = (file: string) => names.includes(directoryOf(file)) && slowFiles.includes(file);
+  return { ...shard, files: shard.files.filter((file) => !isLeftOut(file)) };
 }
 
 /** Leaves a fifth of a shard's ten minutes for noise. */
@@ -74,25 +83,25 @@ function engineShards(): Shard[] {
   }));
 }
 
-const test = [shortShard('unit', 'system', 'simulation'), shortShard('integration')];
+const core = [shortShard('unit', 'system', 'simulation'), shortShard('integration')];
 const features = [shortShard('extended', 'real-programs', 'package'), shortShard('failure-detection', 'heavy-load')];
 const newestNodeShards = [shortShard('unit', 'system'), shortShard('integration')].map(
   ({ files }, index): Shard => ({ name: `newest-node-${index + 1}`, files, usesNewestNode: true }),
 );
 
 export const suites = {
-  check: [shortShard('unit', 'system')],
-  test,
-  gate: [...test, ...features].map((shard) => ({ ...shard, usesShippedNode: true })),
+  check: [withoutSlowFiles(shortShard('unit', 'system'), 'unit', 'system')],
+  test: core.map((shard) => withoutSlowFiles(shard, 'simulation', 'integration')),
+  gate: [...core, ...features].map((shard) => ({ ...shard, usesShippedNode: true })),
   full: [...(Object.keys(directories) as Directory[]).flatMap(fullShards), ...engineShards(), ...newestNodeShards],
 } satisfies Record<string, Shard[]>;
 
-/** The shards of `test:full` with these names; `extended` stands for `extended-1`, `extended-2` and so on. */
-export function shardsNamed(names: readonly string[]): Shard[] {
+/** The shards of a suite with these names; `extended` stands for `extended-1`, `extended-2` and so on. */
+export function shardsNamed(names: readonly string[], suite: readonly Shard[] = suites.full): Shard[] {
   const shards = names.flatMap((wanted) => {
-    const found = suites.full.filter(({ name }) => name === wanted || name.replace(/-[\d.+]+$/, '') === wanted);
+    const found = suite.filter(({ name }) => name === wanted || name.replace(/-[\d.+]+$/, '') === wanted);
     if (found.length > 0) return found;
-    throw new Error(`there is no shard "${wanted}"; the shards are ${suites.full.map(({ name }) => name).join(', ')}`);
+    throw new Error(`there is no shard "${wanted}"; the shards are ${suite.map(({ name }) => name).join(', ')}`);
   });
   return [...new Set(shards)];
 }

@@ -3,7 +3,16 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { releases } from '../helpers/upgrades/releases.js';
-import { directoryOf, durations_s, needsOf, type Shard, shardsNamed, suites, testFiles } from '../runner/shards.js';
+import {
+  directoryOf,
+  durations_s,
+  needsOf,
+  type Shard,
+  shardsNamed,
+  slowFiles,
+  suites,
+  testFiles,
+} from '../runner/shards.js';
 
 const filesOf = (shards: readonly Shard[]) => shards.flatMap(({ files }) => files).sort();
 const filesWith = (text: RegExp, files: readonly string[]) =>
@@ -25,6 +34,23 @@ describe('the test commands', () => {
       filesOf(suites.gate),
       testFiles().filter((file) => !/^mutants\/|\.full$/.test(file)),
     );
+  });
+
+  it('run each slow file exactly one tier later than its directory', () => {
+    const added = (lower: Shard[], higher: Shard[], pattern: RegExp) => {
+      const earlier = filesOf(lower);
+      return filesOf(higher).filter((file) => pattern.test(file) && !earlier.includes(file));
+    };
+    const moved = [
+      ...added(suites.check, suites.test, /^(unit|system)\//),
+      ...added(suites.test, suites.gate, /^(unit|system|simulation|integration)\//),
+    ];
+    assert.deepEqual(moved.sort(), [...slowFiles].sort());
+  });
+
+  it('select exactly one shard by each name in the matrix of the workflow', () => {
+    for (const suite of [suites.gate, suites.full])
+      for (const shard of suite) assert.deepEqual(shardsNamed([shard.name], suite), [shard]);
   });
 
   it('have durations only of files that exist', () => {
