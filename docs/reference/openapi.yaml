@@ -4178,7 +4178,29 @@ components:
           type: array
           description: The progress of the latest change of the defaults.
           items:
-            $ref: "#/components/schemas/DefaultsRestart"
+            type: object
+            properties:
+              ServiceID:
+                type: string
+              Service:
+                type: string
+              State:
+                type: string
+                description: pending | restarting | done | skipped | failed
+                enum:
+                  - done
+                  - failed
+                  - pending
+                  - restarting
+                  - skipped
+              Message:
+                type: string
+                description: why it was skipped or has failed
+            required:
+              - ServiceID
+              - Service
+              - State
+              - Message
       required:
         - Defaults
         - Latest
@@ -4463,34 +4485,6 @@ components:
           type: array
           items:
             type: string
-    DefaultsRestart:
-      type: object
-      properties:
-        ServiceID:
-          type: string
-        Service:
-          type: string
-        State:
-          type: string
-          description: pending | restarting | done | skipped | failed
-          enum:
-            - done
-            - failed
-            - pending
-            - restarting
-            - skipped
-        Message:
-          type: string
-          description: why it was skipped or has failed
-        ForceUpdate:
-          type: number
-          description: of the new tasks
-      required:
-        - ServiceID
-        - Service
-        - State
-        - Message
-        - ForceUpdate
     DeployRequestInput:
       type: object
       properties:
@@ -7305,7 +7299,7 @@ components:
           type: string
         Effect:
           type: string
-          description: "'' unless it changes to the newest default."
+          description: "'' unless it changes to or from the newest default."
         Services:
           type: array
           description: The services that it concerns in particular.
@@ -7346,7 +7340,29 @@ components:
         Restarts:
           type: array
           items:
-            $ref: "#/components/schemas/DefaultsRestart"
+            type: object
+            properties:
+              ServiceID:
+                type: string
+              Service:
+                type: string
+              State:
+                type: string
+                description: pending | restarting | done | skipped | failed
+                enum:
+                  - done
+                  - failed
+                  - pending
+                  - restarting
+                  - skipped
+              Message:
+                type: string
+                description: why it was skipped or has failed
+            required:
+              - ServiceID
+              - Service
+              - State
+              - Message
         Warnings:
           type: array
           items:

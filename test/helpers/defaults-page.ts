@@ -44,7 +44,8 @@ If a service depends on the present value of a setting, it keeps that value when
 | \`http-default-port\` | With a route that has no port label, unless its port is known to stay the same, or to be wrong |
 | \`http-internal-dns\` to \`on\` | With an IP allow list on a route |
 | \`volume-anonymous\` to \`discard\` | Whose anonymous volumes are kept |
-| \`volume-backup-timeout\` | Whose last good backup took longer than the new timeout |
+| \`volume-backup-timeout\` | Whose last good backup, or the running one, has taken longer than the new timeout |
+| \`on-listen-timeout\` to \`fail\` | That is known to need longer than its \`--listen-timeout\` |
 
 The exception belongs to the service's name. It ends when \`--defaults\` finds that its cause is gone, or with \`shoal swarm update --confirm SETTING\`.
 While a manager is older than 0.5.0, a change that needs an exception is refused.
@@ -55,6 +56,8 @@ Managers cannot see what depends on the following settings. \`--defaults\` leave
 |---|---|---|
 | \`firewall-match\` | Services | Your own rules in \`DOCKER-USER\` |
 | \`http-proxy-subnet\` | HTTP routes | The trusted proxies of your applications. A subnet that a node or network uses is refused |
+| \`http-internal-dns\` to \`off\` | HTTP routes | Whether containers reach their hostnames by external DNS |
+| \`volume-on-loss\` to \`start-empty\` | Tasks that wait for data | Whether you can give that data up |
 | \`outbound-proxy\` | ACME certificates, receivers, S3 backups, image checks or an external CA | The daemons' \`HTTP_PROXY\`, \`HTTPS_PROXY\` and \`NO_PROXY\` |
 
 ## Restarts
@@ -62,7 +65,7 @@ Managers cannot see what depends on the following settings. \`--defaults\` leave
 Only \`task-ports\` needs a restart, and only of tasks whose ports are open. \`log-rotation\` reaches a service with its next update.
 
 The leader restarts one service at a time, by that service's update settings, and continues if you interrupt the command. A restart keeps the image and the rollback
-target. As in any update, established connections are drained, and files outside of volumes are lost. After a failed restart, no further service is restarted, and the
+target. As in any update, established connections are drained, and files outside of volumes are lost. If a restart fails, or makes no progress for ten minutes, no further service is restarted, and the
 command exits with 1.
 
 A service is named and left running if it, or a service that would restart with it:
@@ -70,7 +73,7 @@ A service is named and left running if it, or a service that would restart with 
 - has an anonymous volume that is not kept;
 - mounts a host path, and could start on another node;
 - has an image that is not [pinned](images.md#image-resolution);
-- would refuse clients: it has a port in host mode, a node runs 0.3.0, or all its tasks stop together and it has a UDP port or no connection hold;
+- would refuse clients: it has a port in host mode, a node runs 0.3.0, or all its tasks stop together and it has a UDP port or is known to need longer than its connection hold;
 - is a job, is being updated, is not fully up, or runs on a node that accepts no new tasks.
 `;
 }

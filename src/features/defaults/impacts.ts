@@ -1,8 +1,12 @@
 import { tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
+import { isTaskWanted } from '../../manager/status/service-slots.js';
 import { groupBy } from '../../model/collections.js';
 import type { SettingName } from '../../model/defaults/table.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
+import { hasReason } from '../../model/reasons/reasons.js';
 import { canaryPolicyOf } from '../../model/service/canary-policy.js';
 import { containerPortOf } from '../../model/service/http-backends.js';
+import { listenLabels } from '../../model/service/listen-labels.js';
 import { ingressPortKeys } from '../../model/service/published-ports.js';
 import type { Cluster, HttpRoute, Service } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
@@ -13,7 +17,7 @@ import { backupLabels } from '../volume-data/backups/labels.js';
 import { backupLabelsOf } from '../volume-data/backups/settings.js';
 import { hasBackupsOrCopies } from '../volume-data/mounts/track-mounts.js';
 import { writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
-import { runningTasksOf } from './restart-obstacles.js';
+import { runningTasksOf, slowestStart_ms } from './restart-obstacles.js';
 
 /** The state before a change of the settings, and the cluster as it would be if no value were kept. */
 export class ImpactContext {
@@ -22,6 +26,7 @@ export class ImpactContext {
   constructor(
     readonly view: View,
     readonly wanted: Cluster,
+    readonly now_ms: number,
   ) {}
 
   /** By service ID. */
@@ -57,8 +62,9 @@ const backupsOf = (view: View, name: string) =>
 /** A setting without an entry changes nothing that already runs. */
 export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'connection-hold': { concerns: isPublished },
+  'on-listen-timeout': { dependency: slowStart },
   'canary-traffic': { concerns: (_, { Spec }) => canaryPolicyOf(Spec) !== undefined },
-  'volume-on-loss': { concerns: hasVolumes },
+  'volume-on-loss': { concerns: hasVolumes, preparation: waitingForData },
   'volume-prune-protection': { concerns: hasVolumes },
   'volume-anonymous': {
     concerns: ({ view }, service) => hasBackupsOrCopies(view, service) && mounts(view, service, 'anonymous'),
@@ -83,8 +89,8 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'outbound-proxy': { preparation: proxyPreparation },
   'http-proxy-subnet': {
     concerns: hasRoutes,
-    conflict({ view, routes }, value) {
-      const collision = routes.size > 0 ? tunnelCollision(value, view) : undefined;
+    conflict({ view }, value) {
+      const collision = tunnelCollision(value, view);
       return (
         collision &&
         `${value} is ${collision}, so HTTP requests could fail. Choose a free subnet with --http-proxy-subnet.`
@@ -97,6 +103,10 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   },
   'http-internal-dns': {
     concerns: hasRoutes,
+    preparation: ({ routes }, value) =>
+      value === 'off' && routes.size > 0
+        ? 'Containers will resolve the hostnames of routes by external DNS. List those that they cannot reach that way in --http-internal-hosts.'
+        : undefined,
     dependency: ({ routes }, value, { ID }) =>
       value === 'on' && routes.get(ID)?.some(({ Steps }) => Steps.some((step) => step.Allowed || step.AllowedSources))
         ? 'Containers would reach its routes from other addresses. Check that its IP allow lists admit the containers that need them.'
@@ -105,13 +115,32 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'http-default-port': { dependency: movingPort },
 };
 
-function slowBackup({ view }: ImpactContext, value: string, { Spec }: Service): string | undefined {
+function slowStart({ view }: ImpactContext, value: string, service: Service): string | undefined {
+  const start_ms = slowestStart_ms(runningTasksOf(view, service));
+  if (value !== 'fail' || start_ms <= listenLabels.timeout.read(service.Spec!.Labels)) return undefined;
+  return `It took ${formatSpan(start_ms)} to listen, so its updates would fail. Give the service a longer --listen-timeout.`;
+}
+
+function waitingForData({ view }: ImpactContext, value: string): string | undefined {
+  const waiting = [...view.list('Task')].filter(
+    (task) =>
+      isTaskWanted(task) &&
+      hasReason(task.Status, 'volume-node', 'volume-missing', 'volume-unconfirmed', 'volume-empty'),
+  );
+  if (value === 'wait' || waiting.length === 0) return undefined;
+  const names = abbreviatedList([...new Set(waiting.map(({ ServiceName }) => ServiceName))]);
+  return `Tasks of ${names} wait for their data, and may start with an empty or older volume. "shoal status" shows how to recover the data.`;
+}
+
+function slowBackup({ view, now_ms }: ImpactContext, value: string, { Spec }: Service): string | undefined {
   const limit_ms = backupLabels.defaultTimeout.parse(value);
   if (limit_ms === 0 || backupLabels.timeout.read(Spec!.Labels) !== undefined) return undefined;
-  const runs = backupsOf(view, Spec!.Name).flatMap(({ LastGood }) => LastGood ?? []);
-  const slow_ms = runs.map((run) => Date.parse(run.EndedAt) - Date.parse(run.StartedAt)).find((ms) => ms > limit_ms);
+  const runs = backupsOf(view, Spec!.Name).flatMap(({ LastGood, Run }) => [LastGood ?? [], Run ?? []].flat());
+  const slow_ms = runs
+    .map((run) => (Date.parse(run.EndedAt) || now_ms) - Date.parse(run.StartedAt))
+    .find((ms) => ms > limit_ms);
   if (slow_ms === undefined) return undefined;
-  return `Its last good backup took ${formatSpan(slow_ms)}. Give the service its own --volume-backup-timeout.`;
+  return `Its backup has taken ${formatSpan(slow_ms)}. Give the service its own --volume-backup-timeout.`;
 }
 
 function proxyPreparation({ view, routes }: ImpactContext, value: string): string | undefined {

@@ -3,7 +3,7 @@ import { defaultOf, type SettingName, settingNames, settingTable } from '../../m
 import { type DefaultsVersion, defaultsVersionOf } from '../../model/defaults/versions.js';
 import { ShoalError } from '../../model/errors.js';
 import type { LabelMap } from '../../model/labels/label-row.js';
-import type { Cluster } from '../../model/types.js';
+import type { Cluster, DefaultsRestart } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { describeSetting } from './describe-settings.js';
 import { ImpactContext, impacts } from './impacts.js';
@@ -19,8 +19,12 @@ export interface SettingsRequest {
   confirmed: readonly SettingName[];
 }
 
+interface StoredPlan extends SettingsPlan {
+  Restarts: DefaultsRestart[];
+}
+
 /** Decides which values change, and which stay because something depends on them. Throws if a flag's value cannot work. */
-export function planSettings(view: View, request: SettingsRequest, now_ms: number): SettingsPlan {
+export function planSettings(view: View, request: SettingsRequest, now_ms: number): StoredPlan {
   const cluster = view.cluster()!;
   const From = defaultsVersionOf(cluster);
   const To = request.version ?? From;
@@ -32,7 +36,7 @@ export function planSettings(view: View, request: SettingsRequest, now_ms: numbe
   const Overridden = settingNames
     .filter((name) => settingText(name, wanted) !== defaultOf(name, To))
     .map((name) => describeSetting(name, wanted));
-  const plan: SettingsPlan = {
+  const plan: StoredPlan = {
     From,
     To,
     Changes: [],
@@ -42,7 +46,7 @@ export function planSettings(view: View, request: SettingsRequest, now_ms: numbe
     Restarts: [],
     Warnings: [],
   };
-  const context = new ImpactContext(view, wanted);
+  const context = new ImpactContext(view, wanted, now_ms);
   for (const name of settingNames) planSetting(plan, context, request, name);
   if (request.version)
     plan.Restarts = planRestarts(view, { ...wanted, Defaults: { Version: To, Kept: plan.Kept } }, now_ms);
@@ -68,6 +72,9 @@ function planSetting(plan: SettingsPlan, context: ImpactContext, request: Settin
     return;
   }
   if (Reason) plan.Warnings.push(`${Name}: ${Reason}`);
+  // A removed stack may be deployed again, and cannot be examined meanwhile.
+  const ofRemoved = kept.filter(({ Service }) => Service !== '' && !context.view.byName('Service', Service));
+  if (!isConfirmed) plan.Kept.push(...ofRemoved.filter((one) => one.Value !== wanted));
   changeSetting(plan, context, Name, isConfirmed);
 }
 
@@ -82,13 +89,16 @@ function changeSetting(plan: SettingsPlan, context: ImpactContext, Name: Setting
     const Service = service.Spec!.Name;
     const Value = settingText(Name, cluster, Service);
     if (Value === After) continue;
-    const Reason = isConfirmed ? undefined : dependency?.(context, After, service);
-    if (Reason) plan.Kept.push({ Name, Value, Service, Reason });
+    const Reason = dependency?.(context, After, service);
+    if (Reason && isConfirmed) plan.Warnings.push(`${Name} changes for ${Service} too. ${Reason}`);
+    if (Reason && !isConfirmed) plan.Kept.push({ Name, Value, Service, Reason });
     else if (Value !== ofCluster || concerns?.(context, service)) {
       Services.push(Service);
       if (Before === After) Before = Value; // only services change, which had kept it
     }
   }
-  const Effect = After === defaultOf(Name) ? settingTable[Name].effect : '';
+  const { effect } = settingTable[Name];
+  const isUndone = Before === defaultOf(Name) && After === defaultOf(Name, defaultsVersionOf(context.wanted));
+  const Effect = After === defaultOf(Name) ? effect : isUndone ? `No longer true: ${effect}` : '';
   if (Before !== After) plan.Changes.push({ Name, Before, After, Effect, Services: Services.sort() });
 }

@@ -13,6 +13,8 @@ export interface Setting {
   Effect: string;
 }
 
+export type ServiceRestart = Pick<DefaultsRestart, 'ServiceID' | 'Service' | 'State' | 'Message'>;
+
 export interface ClusterSettings {
   /** The cluster's defaults version. */
   Defaults: string;
@@ -20,14 +22,14 @@ export interface ClusterSettings {
   Settings: Setting[];
   Kept: KeptSetting[];
   /** The progress of the latest change of the defaults. */
-  Restarts: DefaultsRestart[];
+  Restarts: ServiceRestart[];
 }
 
 export interface SettingChange {
   Name: string;
   Before: string;
   After: string;
-  /** '' unless it changes to the newest default. */
+  /** '' unless it changes to or from the newest default. */
   Effect: string;
   /** The services that it concerns in particular. */
   Services: string[];
@@ -43,8 +45,8 @@ export interface SettingsPlan {
   Unconfirmed: string[];
   /** Settings whose flag keeps them from getting the default. */
   Overridden: Setting[];
-  Restarts: DefaultsRestart[];
+  Restarts: ServiceRestart[];
   Warnings: string[];
 }
 
-export const isUnfinished = ({ State }: DefaultsRestart): boolean => State === 'pending' || State === 'restarting';
+export const isUnfinished = ({ State }: ServiceRestart): boolean => State === 'pending' || State === 'restarting';

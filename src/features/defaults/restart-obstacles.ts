@@ -20,6 +20,7 @@ import type { Cluster, Service, Task } from '../../model/types.js';
 import { anonymousVolumeName, slotTemplate } from '../../model/volume/aliases.js';
 import { hostPathOf, isSystemPath, managedDirectoriesOf } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
+import { timeToListen_ms } from '../readiness/status.js';
 import { volumeDataLabels } from '../volume-data/labels.js';
 import { hasBackupsOrCopies } from '../volume-data/mounts/track-mounts.js';
 import { writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
@@ -39,6 +40,10 @@ type Check = (restart: Restart, service: Service, tasks: readonly Task[]) => str
 
 export const runningTasksOf = (view: View, { ID }: Service): Task[] =>
   [...view.tasksOfService(ID)].filter(isTaskRunning);
+
+/** The time to listen; 0 if it is unknown. */
+export const slowestStart_ms = (tasks: readonly Task[]): number =>
+  tasks.reduce((slowest, task) => Math.max(slowest, timeToListen_ms(task)), 0);
 
 /** Why the service's tasks cannot safely be replaced, as a clause; undefined if they can. */
 export function restartObstacle(restart: Restart, service: Service): string | undefined {
@@ -95,7 +100,7 @@ const lostVolume: Check = ({ view, cluster, isPreview }, service, tasks) => {
       kind === 'anonymous' ? !isKept(task.Slot, target) : view.volumeOn(task.NodeID, source)?.Description?.Anonymous,
     );
     if (lost)
-      return `it would lose the data in its anonymous volume at ${lost.target}, which only a service with backups keeps`;
+      return `it would lose the data in its anonymous volume at ${lost.target}. Shoal keeps that volume if the service has --volume-backup or --volume-copies`;
   }
   return undefined;
 };
@@ -110,7 +115,10 @@ const otherFiles: Check = ({ view }, service, tasks) => {
   const loose =
     paths.find((path) => !isSystemPath(path) && !managedDirectoriesOf(Labels).includes(path)) ??
     volumes.find(({ kind }) => kind === 'named')?.source;
-  return loose && `it could start on another node without the files in ${loose}, as no constraint keeps it on its node`;
+  const [nodeID, other] = new Set(tasks.map(({ NodeID }) => NodeID));
+  const remedy =
+    nodeID && !other ? `. To keep it on its node, give it the placement constraint node.id==${nodeID}` : '';
+  return loose && `it could start on another node without the files in ${loose}${remedy}`;
 };
 
 const otherImage: Check = (_, { Spec }) =>
@@ -128,8 +136,8 @@ const lostRequests: Check = ({ view, cluster }, service, tasks) => {
   const { parallelism, startFirst } = updatePolicyOf(service);
   const overlaps = startFirst && tasks.every((task) => writableMountsOf(view, task).length === 0);
   if (tasks.length > parallelism || overlaps) return undefined;
-  if (holdTime_ms(service.Spec!.Labels, cluster) === 0)
-    return 'its clients would be refused during the restart, because its --connection-hold is 0s';
+  if (holdTime_ms(service.Spec!.Labels, cluster) <= slowestStart_ms(tasks))
+    return 'its clients would be refused during the restart, which takes longer than its --connection-hold';
   return ports.some(({ Protocol }) => Protocol === 'udp')
     ? 'its UDP ports would be closed during the restart'
     : undefined;

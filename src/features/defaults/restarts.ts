@@ -1,4 +1,4 @@
-import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
+import { isPaused, isUpdating, updatePolicyOf } from '../../manager/reconcile/policy.js';
 import { forceUpdateOf, withRestart } from '../../manager/reconcile/updates/own-changes.js';
 import { unacceptedLimitations } from '../../manager/status/limited-nodes.js';
 import { complete } from '../../model/encoding/codec.js';
@@ -7,10 +7,14 @@ import { taskPortsLabel } from '../../model/network/task-ports-label.js';
 import { compareCodeUnits } from '../../model/text.js';
 import type { Cluster, DefaultsRestart, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { isFullyUp, restartedWith, restartObstacle } from './restart-obstacles.js';
+import { isFullyUp, restartedWith, restartObstacle, runningTasksOf } from './restart-obstacles.js';
 
 /** Time for the new settings to take effect, such as for anonymous volumes to be recorded. */
 const obstacleWait_ms = 60_000;
+/** A dependent service begins its restart in a later plan than the one that completes the update before it. */
+const followUp_ms = 3_000;
+/** As long as a deployment waits for progress. */
+const stall_ms = 10 * 60_000;
 
 /** The IDs of the services with tasks that only a new container brings in line with the cluster's settings. */
 function outdatedServices(view: View, cluster: Cluster): Set<string> {
@@ -54,20 +58,41 @@ export function nextRestartStep(view: View, restart: DefaultsRestart, now_ms: nu
     ...withRestart(view, service, 'for the new defaults', now_ms),
     BackgroundWrites: null,
   };
-  return { fields: { State: 'restarting', ForceUpdate: forceUpdateOf(restarted) }, service: restarted };
+  const OtherIDs = [...restartedWith(view, service)].slice(1).map(({ ID }) => ID);
+  return { fields: { State: 'restarting', ForceUpdate: forceUpdateOf(restarted), OtherIDs }, service: restarted };
 }
 
 function outcomeOf(
   view: View,
   service: Service,
-  { ForceUpdate }: DefaultsRestart,
+  { ForceUpdate, OtherIDs }: DefaultsRestart,
   now_ms: number,
 ): RestartStep | undefined {
-  const status = service.UpdateStatus;
-  if (isPaused(status) || forceUpdateOf(service) < ForceUpdate)
-    return { fields: { State: 'failed', Message: status?.Message || 'the restart was rolled back' } };
-  if ([...restartedWith(view, service)].some(({ UpdateStatus }) => isUpdating(UpdateStatus))) return undefined;
-  if (isFullyUp(view, service, now_ms)) return { fields: { State: 'done' } };
-  const isStarting = now_ms - Date.parse(status?.CompletedAt || service.UpdatedAt) < obstacleWait_ms;
-  return isStarting ? undefined : { fields: { State: 'failed', Message: 'not all of its new tasks are up' } };
+  const fail = (Message: string): RestartStep => ({ fields: { State: 'failed', Message } });
+  if (forceUpdateOf(service) < ForceUpdate) return fail('it was rolled back');
+  const all = [service, ...OtherIDs.flatMap((id) => view.get('Service', id) ?? [])];
+  const paused = all.find(({ UpdateStatus }) => isPaused(UpdateStatus));
+  if (paused) return fail(`${paused.Spec!.Name}: ${paused.UpdateStatus!.Message}`);
+  const awaited = all.find((one) => isUpdating(one.UpdateStatus) || !isFullyUp(view, one, now_ms));
+  const hasJustEnded = ({ UpdateStatus }: Service) =>
+    now_ms - Date.parse(UpdateStatus?.CompletedAt ?? '') < followUp_ms;
+  if (awaited === undefined)
+    return all.length > 1 && all.some(hasJustEnded) ? undefined : { fields: { State: 'done' } };
+  return now_ms < deadlineOf(view, awaited)
+    ? undefined
+    : fail(`not all new tasks of ${awaited.Spec!.Name} have come up`);
+}
+
+/** Each task that an update gets running is progress. After the update, a new task is another crash. */
+function deadlineOf(view: View, service: Service): number {
+  const { delay_ms, monitor_ms } = updatePolicyOf(service);
+  const { StartedAt = '', CompletedAt = '' } = service.UpdateStatus ?? {};
+  const tasks = isUpdating(service.UpdateStatus) ? runningTasksOf(view, service) : [];
+  const times = [
+    view.cluster()!.Restarts!.ChangedAt,
+    StartedAt,
+    CompletedAt,
+    ...tasks.map(({ Status }) => Status!.RunningAt),
+  ];
+  return times.reduce((latest, time) => Math.max(latest, Date.parse(time) || 0), 0) + delay_ms + monitor_ms + stall_ms;
 }

@@ -10,12 +10,19 @@ import { validateSwarmSpec } from '../../model/validate/swarm.js';
 import { describeSetting } from './describe-settings.js';
 import { planSettings } from './plan-settings.js';
 import { readSettingsRequest } from './read-request.js';
-import type { ClusterSettings } from './responses.js';
+import type { ClusterSettings, ServiceRestart } from './responses.js';
 
 export const settingsRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/settings', access: 'admins', handle: listSettings },
   { method: 'POST', pattern: '/shoal/settings/plan', access: 'admins', handle: sendPlan },
 ];
+
+const describeRestart = ({ ServiceID, Service, State, Message }: ServiceRestart) => ({
+  ServiceID,
+  Service,
+  State,
+  Message,
+});
 
 async function listSettings(api: Api, context: RequestContext): Promise<void> {
   const cluster = requireCluster(await requireManager(api).read());
@@ -24,7 +31,7 @@ async function listSettings(api: Api, context: RequestContext): Promise<void> {
     Latest: newestDefaults,
     Settings: settingNames.map((name) => describeSetting(name, cluster)),
     Kept: cluster.Defaults?.Kept ?? [],
-    Restarts: cluster.Restarts?.Services ?? [],
+    Restarts: cluster.Restarts?.Services.map(describeRestart) ?? [],
   };
   sendJSON(context, 200, settings);
 }
@@ -38,5 +45,6 @@ async function sendPlan(api: Api, context: RequestContext): Promise<void> {
   const view = await manager.read();
   const { Spec } = requireCluster(view);
   const request = readSettingsRequest(view, body.has('Labels') ? given.Labels : Spec!.Labels, body);
-  sendJSON(context, 200, planSettings(view, request, api.clock.now()));
+  const plan = planSettings(view, request, api.clock.now());
+  sendJSON(context, 200, { ...plan, Restarts: plan.Restarts.map(describeRestart) });
 }

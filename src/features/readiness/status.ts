@@ -57,7 +57,7 @@ export const readinessStatus: FeatureStatus = {
 };
 
 /** How long the task took to open its ports; 0 if that is unknown. */
-function timeToListen_ms(task: Task): number {
+export function timeToListen_ms(task: Task): number {
   const { Status } = task;
   const hasListened = expectedPortsOf(task).every((port) => Status?.Listening?.Ports.includes(port));
   return hasListened && Status?.ReadyAt ? Date.parse(Status.ReadyAt) - Date.parse(Status.RunningAt) : 0;

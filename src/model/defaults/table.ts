@@ -64,7 +64,8 @@ const rows = {
   },
   'volume-anonymous': {
     values: { '0.1': 'discard', '0.4': 'keep' },
-    effect: 'A service with backups or copies keeps its anonymous volumes when a task is replaced',
+    effect:
+      'A service with backups or copies keeps its anonymous volumes when a task is replaced, and therefore runs only on the node that has them',
     label: 'shoal.volume.anonymous',
   },
   'volume-missing-external': {

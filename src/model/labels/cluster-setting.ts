@@ -1,7 +1,7 @@
 import { getOrAdd, memoized } from '../collections.js';
 import { settingText } from '../defaults/settings.js';
 import { defaultOf } from '../defaults/table.js';
-import { defaultsVersionOf } from '../defaults/versions.js';
+import { defaultsVersionOf, defaultsVersions } from '../defaults/versions.js';
 import type { Cluster } from '../types.js';
 import { type LabelRow, valueProblem } from './label-row.js';
 
@@ -19,5 +19,8 @@ export function clusterSetting<T>(row: LabelRow<T, never>, cluster: Cluster | un
 }
 
 /** A label's help, with a hint if its default depends on the defaults version. */
-export const helpOf = ({ help, setting }: LabelRow): string =>
-  setting === undefined ? help : `${help}; older defaults use "${defaultOf(setting, '0.1')}"`;
+export function helpOf({ help, setting }: LabelRow): string {
+  if (setting === undefined) return help;
+  const last = defaultsVersions.findLast((version) => defaultOf(setting, version) !== defaultOf(setting));
+  return `${help}; "${defaultOf(setting, last)}" with the defaults of ${last}`;
+}

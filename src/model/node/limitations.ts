@@ -113,7 +113,7 @@ const rows = {
   'task-ports-exposed': {
     effect:
       'has tasks that anyone can reach at a port from 32768 up, bypassing firewall rules for their published ports',
-    fix: 'Make sure that the cluster has --task-ports closed, then adopt the newest defaults, which replaces the affected tasks and keeps their images.',
+    fix: 'Make sure that the cluster has --task-ports closed, then adopt the newest defaults once all nodes are upgraded. That replaces the affected tasks with the same images, or says why it cannot do so safely.',
     command: (_name, cluster) =>
       overrideOf('task-ports', cluster?.Spec?.Labels) === 'open'
         ? 'shoal swarm update --task-ports closed'

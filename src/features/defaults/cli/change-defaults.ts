@@ -6,9 +6,8 @@ import { createProgressLines } from '../../../cli/base/output/progress-lines.js'
 import { oneLine } from '../../../cli/base/output/table.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { askYesOrNo } from '../../../cli/base/prompt.js';
-import type { DefaultsRestart } from '../../../model/types.js';
 import { countOf } from '../../../model/wording.js';
-import { type ClusterSettings, isUnfinished, type SettingsPlan } from '../responses.js';
+import { type ClusterSettings, isUnfinished, type ServiceRestart, type SettingsPlan } from '../responses.js';
 import { confirmCommand, settingsPlanText, skippedText } from './plan-text.js';
 
 interface DefaultsChange {
@@ -36,7 +35,7 @@ export async function changeDefaults(context: CommandContext, change: DefaultsCh
   const hasWork = plan.From !== plan.To || plan.Changes.length > 0 || plan.Restarts.some(isUnfinished);
   if (!hasWork && !change.hasOverrides) return void out.write('Nothing to change.\n');
   if (!change.isConfirmed && !(await askYesOrNo(input, err, 'Apply these changes?')))
-    throw new CliError('Nothing was changed. Answer y, or add --yes.');
+    throw new CliError('Nothing was changed. To apply the changes without a prompt, add --yes.');
 
   await change.update().catch((cause: unknown) => {
     if (!(cause instanceof DaemonError) || cause.code !== 'out-of-sequence') throw cause;
@@ -52,7 +51,7 @@ export async function changeDefaults(context: CommandContext, change: DefaultsCh
         'No further service was restarted. Fix the cause that "shoal status" shows, then repeat this command.',
     );
   }
-  out.write(skippedText(restarts));
+  out.write(skippedText(restarts, plan.To));
   out.write(`\nThe cluster has the defaults of ${plan.To}.\n`);
   const { length } = plan.Unconfirmed;
   if (length > 0)
@@ -61,7 +60,7 @@ export async function changeDefaults(context: CommandContext, change: DefaultsCh
     );
 }
 
-async function followRestarts(context: CommandContext, signal: AbortSignal): Promise<DefaultsRestart[]> {
+async function followRestarts(context: CommandContext, signal: AbortSignal): Promise<ServiceRestart[]> {
   const lines = createProgressLines(context.out);
   for (; ; await context.sleep(poll_ms, signal)) {
     const found = await patiently(context, () => context.client.get<ClusterSettings>('/shoal/settings'), signal);

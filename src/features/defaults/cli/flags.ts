@@ -29,7 +29,9 @@ const plannedFlags = [...settingNames, ...[...flags, dryRunFlag].map(({ name }) 
 export const defaultsFlags: ClusterFlags = {
   flags,
   async requestFields(context, values) {
-    if (!values.has(versionFlag) && !values.has(confirmFlag)) return {};
+    const isUsed = values.has(versionFlag) || values.has(confirmFlag);
+    if (!isUsed && values.has(yesFlag)) throw new CliError('--yes needs --defaults', { exitCode: 125 });
+    if (!isUsed) return {};
     await requireDefaultsVersions(context);
     return { Defaults: values.get(versionFlag), Confirm: values.get(confirmFlag)?.flat() };
   },

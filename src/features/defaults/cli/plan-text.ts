@@ -1,8 +1,9 @@
 import { oneLine } from '../../../cli/base/output/table.js';
+import { defaultOf } from '../../../model/defaults/table.js';
+import { defaultsVersions } from '../../../model/defaults/versions.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
-import type { DefaultsRestart } from '../../../model/types.js';
 import { describeKept } from '../describe-kept.js';
-import { isUnfinished, type SettingChange, type SettingsPlan } from '../responses.js';
+import { isUnfinished, type ServiceRestart, type SettingChange, type SettingsPlan } from '../responses.js';
 
 const names_max = 10;
 
@@ -26,7 +27,7 @@ export function settingsPlanText(plan: SettingsPlan, version: string): string {
       'Then these services restart to close their task ports, one at a time, with the same images and volumes:',
       Restarts.filter(isUnfinished).map(({ Service }) => Service),
     ),
-    skippedText(Restarts),
+    skippedText(Restarts, To),
     titledList(
       'Set by a flag, and left as they are:',
       Overridden.filter(({ Name, Flag }) => Name === Flag && !Changes.some((change) => change.Name === Name)).map(
@@ -42,11 +43,14 @@ export function settingsPlanText(plan: SettingsPlan, version: string): string {
 export const confirmCommand = ({ Unconfirmed }: SettingsPlan, version: string): string =>
   `shoal swarm update --defaults ${version} --confirm ${Unconfirmed.join()}`;
 
-export function skippedText(restarts: readonly DefaultsRestart[]): string {
+export function skippedText(restarts: readonly ServiceRestart[], version: string): string {
   const skipped = restarts.filter(({ State }) => State === 'skipped');
   if (skipped.length === 0) return '';
+  const caveat = defaultsVersions.some((one) => one === version && defaultOf('restart-image', one) === 'newest')
+    ? ', which also deploys the newest image of its tag'
+    : '';
   return titledList('Not restarted, so their task ports stay open until their next update:', [
     ...skipped.map(({ Service, Message }) => `${Service}: ${Message}.`),
-    'Remove the cause and repeat this command, or accept it with "shoal service restart SERVICE".',
+    `Fix that, also in the Compose file, and repeat this command. To accept the consequence instead, run "shoal service restart SERVICE"${caveat}.`,
   ]);
 }

@@ -20,6 +20,7 @@ const listingOf = ({ Defaults, Kept }: ClusterSettings): ListFormat<Setting> => 
     },
     { name: 'Latest', header: 'LATEST DEFAULT', value: ({ Latest }) => Latest },
     { name: 'Defaults', header: 'DEFAULTS', value: () => Defaults },
+    { name: 'Flag', header: 'FLAG', value: ({ Flag }) => Flag },
     { name: 'Effect', header: 'EFFECT', value: ({ Effect }) => Effect },
     {
       name: 'Exceptions',

@@ -69,8 +69,8 @@ function routeHosts(view: View, routes: Iterable<HttpRoute>): InternalHost[] {
   const all = [...routes];
   const isOff = ({ ServiceID }: HttpRoute) =>
     clusterSetting(httpClusterLabels.internalDNS, view.cluster(), view.get('Service', ServiceID)?.Spec?.Name) === 'off';
-  // A name resolves in the same way for all of its routes.
-  const external = new Set(all.filter(isOff).flatMap(({ Hosts }) => Hosts));
+  // A name resolves in the same way for all of its routes, and falls back to its wildcard.
+  const external = new Set(all.filter(isOff).flatMap(({ Hosts }) => [...Hosts, ...Hosts.map(wildcardOf)]));
   const listed = httpClusterLabels.internalHosts.read(view.cluster()?.Spec?.Labels) ?? [];
   const hosts = new Map<string, InternalHost>();
   for (const route of all) {

@@ -64,6 +64,32 @@ describe('adopting the newest defaults in a cluster with open task ports', () =>
     });
   }
 
+  it('stops if a service that restarts with another one fails', async () => {
+    await createTwo();
+    await cluster.run('service create -d --name follower --depends-on a:started:restart local:1');
+    cluster.isBroken = (image) => image.startsWith('local');
+    assert.match((await cluster.adopt()).err, /restart of a has failed: follower: update paused/);
+    assert.deepEqual(exposed(), ['b']);
+  });
+
+  it('gives up a restart whose new task never arrives', async () => {
+    await createTwo();
+    const onSleep = () => {
+      cluster.clock.skip(11 * 60_000);
+      cluster.pass(0.1);
+    };
+    assert.match((await cluster.adopt('', { onSleep })).err, /not all new tasks of a have come up/);
+  });
+
+  it('neither restarts a service that needs six minutes to listen, nor makes its updates fail', async () => {
+    await cluster.create('a', '-p 8080:80');
+    cluster.report({ State: 'running', Listening: { Closed: [80] } });
+    cluster.pass(360);
+    cluster.report({ State: 'running', Listening: { Ports: [80] } });
+    assert.match((await cluster.adopt()).out, /longer than its --connection-hold.*stays "continue" for a\./s);
+    assert.deepEqual(exposed(), ['a']);
+  });
+
   it('keeps the anonymous volume of a service with copies before it replaces the task', async () => {
     await createTwo('--volume-copies 1 --mount source=files,target=/files');
     const volume = cluster.addAnonymousVolume('a');

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { internalHostsOf } from '../../../../src/features/https/publishing/internal-hosts.js';
 import { httpRoutesOf } from '../../../../src/features/https/routes/http-routes.js';
 import { timeLimit_ms } from '../../../../src/features/volume-data/backups/runs.js';
+import { tryRun } from '../../../../src/lab/run.js';
 import { defaultsFields, newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { levelLabel } from '../../../../src/model/feature-level.js';
+import { packageRoot } from '../../../../src/model/package-root.js';
 import { httpTargetsOf } from '../../../../src/model/service/http-backends.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';
@@ -129,12 +132,13 @@ describe('the settings of a cluster of 0.3', () => {
 
     it(`changed by ${way} leave a hostname with an allow list to external DNS until that is confirmed`, async () => {
       await cluster.create('web', site);
-      await cluster.create('admin', '--http-host admin.internal --http-port 80 --http-allow 192.0.2.0/24');
+      await cluster.create('admin', '--http-host admin.office.internal --http-port 80 --http-allow 192.0.2.0/24');
+      await cluster.create('any', '--http-host *.office.internal --http-port 80');
       const internal = () => internalHostsOf(cluster.store, httpRoutesOf(cluster.store)).map(({ Name }) => Name);
       const said = await change('--http-internal-dns on');
       assert.deepEqual(internal(), ['shop.internal']);
       await cluster.follow(said, 'swarm update --confirm');
-      assert.deepEqual(internal(), ['admin.internal', 'shop.internal']);
+      assert.deepEqual(internal(), ['*.office.internal', 'admin.office.internal', 'shop.internal']);
     });
 
     it(`changed by ${way} give no backup a timeout that it would exceed`, async () => {
@@ -150,12 +154,32 @@ describe('the settings of a cluster of 0.3', () => {
     });
   }
 
+  it('keep the exception of a removed service for its next deployment', async () => {
+    await cluster.create('web', '--http-host shop.internal');
+    const { out } = await cluster.adopt();
+    await cluster.run('service rm web');
+    await cluster.follow(out, 'swarm update --defaults');
+    assert.equal((await cluster.settings())['http-default-port']!.Exceptions, 'web=fixed');
+  });
+
+  it('go back to an earlier version without the values that waiting tasks and internal hostnames need', async () => {
+    await cluster.adopt();
+    await cluster.create('db', `${site} --mount source=files,target=/files`);
+    await cluster.run(`node update --availability drain ${cluster.running('db')[0]!.NodeID}`);
+    const { out } = await cluster.follow('shoal swarm update --defaults 0.3');
+    assert.match(out, /volume-on-loss stays "wait"\. Tasks of db wait.*http-internal-dns stays "on"/s);
+  });
+
   it('go back to an earlier version, but a service keeps its anonymous volume', async () => {
     await cluster.adopt();
     await cluster.create('db', '--volume-copies 1 --mount source=files,target=/files');
     const volume = cluster.addAnonymousVolume('db');
     assert.match((await cluster.follow('shoal swarm update --defaults 0.3')).out, /stays "keep" for db/);
     assert.equal((await cluster.settings())['volume-anonymous']!.Value, 'discard');
+    assert.match(
+      await cluster.run('swarm update --confirm volume-anonymous --dry-run'),
+      /keep -> discard.*for db too.*lose the data/s,
+    );
     cluster.pass(5);
     await cluster.change('service restart -d db');
     assert.equal(cluster.running('db')[0]!.KeptVolumes?.Mounts[0]?.Source, volume);
@@ -174,8 +198,14 @@ describe('the settings of a cluster of 0.3', () => {
     assert.equal(await buildAfter('update --force', 'fourth'), 'fourth');
   });
 
+  it('that only keep old behaviour have their flags at the end of the help', async () => {
+    const { stdout } = await tryRun(join(packageRoot(), 'bin/shoal'), ['swarm', 'update', '--help']);
+    assert.match(stdout, /--max-snapshots.*\nBehaviour of earlier versions:.*--task-ports/s);
+  });
+
   it('name what is wrong with a version, a confirmation or another flag', async () => {
     for (const [flags, error] of [
+      ['--yes', /--yes needs --defaults/],
       ['--defaults 9.9', /expected latest, or one of 0\.1, 0\.3, 0\.4/],
       ['--defaults latest --confirm firewall', /cannot confirm "firewall"/],
       ['--defaults latest --autolock', /--autolock cannot be combined/],
