@@ -130,7 +130,9 @@ export abstract class Owner extends MachinesScenario {
     const skipped = ['logs', 'ps', 'ls', 'inspect', ...(this.database.isServing ? [] : ['rollback'])];
     // A move is to be repeated only once its target's directory is empty, and this owner deletes none.
     if (/the volume dir\.\S+ has data/.test(output)) skipped.push('move');
-    return { commands: commands.filter((one) => !skipped.includes(one.split(' ')[2]!)), output };
+    // Older defaults come with advice to change settings, whose handler needs a CA. A simulated cluster has none.
+    const isSkipped = (one: string) => skipped.includes(one.split(' ')[2]!) || one.startsWith('shoal swarm update ');
+    return { commands: commands.filter((one) => !isSkipped(one)), output };
   }
 
   protected async follow(command: string): Promise<void> {
