@@ -19,7 +19,7 @@ import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { systemClock } from '../src/model/async/clock.js';
 import { StallTolerantClock } from '../src/model/async/stall-tolerant-clock.js';
-import { type RunningCopier, startCopiers } from '../test/helpers/copier.js';
+import { type RunningProgram, startCopiers } from '../test/helpers/copier.js';
 import { printTable } from './figures.js';
 
 const mebibyte = 1024 ** 2;
@@ -162,6 +162,6 @@ function processorTimeOf(pid: number | undefined): number {
   return (Number(fields[11]) + Number(fields[12])) / 100;
 }
 
-function peakMemoryOf({ child }: RunningCopier): number {
+function peakMemoryOf({ child }: RunningProgram): number {
   return Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) / 1024);
 }

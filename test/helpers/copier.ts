@@ -8,7 +8,7 @@ import { type CopierEnds, startTransfer } from '../../src/features/volume-data/c
 import { systemClock } from '../../src/model/async/clock.js';
 import { packageRoot } from '../../src/model/package-root.js';
 
-export interface RunningCopier {
+export interface RunningProgram {
   child: ChildProcessWithoutNullStreams;
   stream: Duplex;
   /** Its exit code. */
@@ -42,7 +42,7 @@ export function startCopier(
   folder: string,
   roots: readonly string[],
   node: readonly string[] = [process.execPath],
-): RunningCopier {
+): RunningProgram {
   const program = join(packageRoot(), 'dist/bundle/volume-copier.js');
   const child = spawn(node[0] as string, [...node.slice(1), program, mode, folder, ...roots]);
   child.stderr.pipe(process.stderr, { end: false });

@@ -5,9 +5,7 @@ import winston from 'winston';
 import { expiredSnapshots } from '../../src/features/volume-data/backups/retention.js';
 import { noShellText } from '../../src/features/volume-data/backups/shell-syntax.js';
 import type { RepositoryUse, SaveRequest } from '../../src/features/volume-data/machine/backup-machine.js';
-import { CopierContainers } from '../../src/features/volume-data/machine/copier-containers.js';
 import { CopyVolumes } from '../../src/features/volume-data/machine/copy-volumes.js';
-import { EngineCalls } from '../../src/features/volume-data/machine/engine-calls.js';
 import { readCommandOutput } from '../../src/features/volume-data/restic/command-output.js';
 import { ResticMachine } from '../../src/features/volume-data/restic/restic-machine.js';
 import { type Clock, systemClock as clock } from '../../src/model/async/clock.js';
@@ -18,6 +16,7 @@ import type { BackupSnapshot } from '../../src/model/types.js';
 import { copyVolumeName } from '../../src/model/volume/copies.js';
 import { labelNames } from '../../src/worker/container/labels.js';
 import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
+import { ProgramContainers } from '../../src/worker/helper-containers/program-containers.js';
 import { assertSameTree, bashIn } from '../helpers/copier-trees.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker } from '../helpers/lab.js';
@@ -50,8 +49,8 @@ describe('restic in a container of the engine', function () {
   }
 
   function machineOf(nodeID: string, diskReserve = defaultDiskReserve): ResticMachine {
-    const [calls, log] = [new EngineCalls(engine.access), winston.createLogger({ silent: true })];
-    const containers = new CopierContainers(calls, nodeID, log, diskReserve);
+    const [calls, log] = [engine.access, winston.createLogger({ silent: true })];
+    const containers = new ProgramContainers(calls, nodeID, log, diskReserve);
     return new ResticMachine({ nodeID, engine: calls, volumes, containers, clock, log, alone: (_, work) => work() });
   }
 
@@ -104,7 +103,7 @@ describe('restic in a container of the engine', function () {
   before(async () => {
     await loadImage(lab().hosts, image);
     engine = new DockerEngine(lab().hosts[0]!.engineSocket, clock);
-    volumes = new CopyVolumes(new EngineCalls(engine.access));
+    volumes = new CopyVolumes(engine.access);
     backups = machineOf('one');
     await run(
       'run',
@@ -162,7 +161,7 @@ describe('restic in a container of the engine', function () {
 
   it('runs a command once its container is no longer paused', async () => {
     await run('pause', 'task');
-    const calls = new EngineCalls(engine.access);
+    const calls = engine.access;
     const output: Buffer[] = [];
     let waits = 0;
     const after: Clock['after'] = (delay_ms, call) => {

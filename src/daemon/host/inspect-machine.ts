@@ -141,7 +141,7 @@ export async function inspectWithoutDaemon(options: DaemonOptions): Promise<Mach
     return await inspectMachine({ ...runtime, options, engine, kernel, daemon: undefined }, 0);
   } finally {
     clearInterval(keepAlive);
-    engine.access.requests.reset();
+    engine.reset();
   }
 }
 

@@ -5,7 +5,6 @@ import type { Task, ToNode, VolumeWork, VolumeWorkReport } from '../../model/typ
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import { hasItsData } from './lost/empty-start-guard.js';
-import { EngineCalls } from './machine/engine-calls.js';
 import { NodeVolumeMachine } from './machine/node-volume-machine.js';
 import type { VolumeMachine } from './machine/volume-machine.js';
 import { ProtectionContainer } from './protection/protection-container.js';
@@ -20,7 +19,7 @@ const longActions = [...copyingActions, 'send', 'restore'];
 export const startVolumeWorker: StartNodeFeature = (node) => {
   const { nodeID, host } = node;
   if (host?.engineAccess === undefined) return undefined;
-  const container = new ProtectionContainer(new EngineCalls(host.engineAccess), nodeID, node.random);
+  const container = new ProtectionContainer(host.engineAccess, nodeID, node.random);
   const protection = new VolumeProtection(node, container);
   const machine = new NodeVolumeMachine({
     protection,

@@ -3,7 +3,7 @@ import type { VolumeCopy } from '../types.js';
 /** Of the engine's volumes that make up a VolumeCopy: its id. */
 export const copyLabel = 'shoal.copy';
 
-/** Of the containers that copy volumes: the id of their node. */
+/** Of all helper containers, such as those that copy volumes: their owner, usually the id of their node. */
 export const copierLabel = 'shoal.copier';
 
 /** The engine's volume that has a copy's data of `volume`; without one, that which has its state. */

@@ -3,6 +3,7 @@ import type Docker from 'dockerode';
 import { errorStream, LogFrameDecoder } from '../../model/encoding/log-frames.js';
 import { outputLines_max } from '../../model/task/task-output.js';
 import type { Platform } from '../../model/types.js';
+import { dialEngine } from './dial-engine.js';
 
 /** What an engine knows about why a container does not work. */
 export interface ContainerEvidence {
@@ -40,13 +41,8 @@ export async function readContainerEvidence(
 /** As a stream, because dockerode would parse a log that looks like JSON. An engine splits lines at 16 KiB, which limits the size. */
 async function readLogTail(modem: Docker['modem'], id: string, abortSignal: AbortSignal): Promise<Buffer> {
   const options = { stdout: true, stderr: true, tail: outputLines_max };
-  const request = { method: 'GET', path: `/containers/${id}/logs?`, options, statusCodes: { 200: true } };
-  const stream = await new Promise((resolve, reject) =>
-    modem.dial({ ...request, isStream: true, abortSignal }, (error, result) =>
-      error ? reject(error) : resolve(result),
-    ),
-  );
-  return buffer(stream as NodeJS.ReadableStream);
+  const request = { method: 'GET', path: `/containers/${id}/logs?`, options, isStream: true, abortSignal };
+  return buffer(await dialEngine<NodeJS.ReadableStream>(modem, request));
 }
 
 function withoutFrames(log: Buffer): Buffer {

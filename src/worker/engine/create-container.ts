@@ -2,12 +2,10 @@ import type Docker from 'dockerode';
 import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import { withExactIntegers } from '../../model/encoding/int64.js';
 import type { ContainerConfig } from './container.js';
+import { dialEngine } from './dial-engine.js';
 
 /** JavaScript rounds this limit to a number that engines reject, so it is sent exactly. */
 const int64Max = 2n ** 63n - 1n;
-
-/** Status codes that dockerode accepts; the engine's own message replaces these texts. */
-const statusCodes = { 200: true, 201: true, 400: 'bad parameter', 404: 'no such image', 409: 'conflict', 500: 'error' };
 
 /** The engine's answer; it may lack any field. */
 type CreateAnswer = { Id?: unknown; Warnings?: string[] | null } | undefined;
@@ -22,19 +20,12 @@ export function createContainer(
   config: ContainerConfig,
   abortSignal: AbortSignal,
 ): Promise<CreateAnswer> {
-  const request = {
+  return dialEngine(docker.modem, {
     path: '/containers/create?',
     method: 'POST',
     options: { _query: { name } },
     file: Buffer.from(stringifyJSON(withExactIntegers(config, int64Max))),
     headers: { 'Content-Type': 'application/json' },
     abortSignal,
-    statusCodes,
-  };
-  return new Promise((resolve, reject) => {
-    docker.modem.dial(request, (error: unknown, answer: unknown) => {
-      if (error) reject(error);
-      else resolve(answer as CreateAnswer);
-    });
   });
 }

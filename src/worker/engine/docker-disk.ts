@@ -1,7 +1,8 @@
 import type Docker from 'dockerode';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import type { BuildCacheRecord, EngineDisk, EngineSizes, ImageStep } from '../images/engine-disk.js';
-import { dialEngine, type EngineRequests, ignoreStatuses } from './engine-requests.js';
+import { dialEngine } from './dial-engine.js';
+import { type EngineRequests, ignoreStatuses } from './engine-requests.js';
 import type { ImageContent } from './image-key.js';
 
 /** The engine walks through every volume. */

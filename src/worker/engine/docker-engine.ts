@@ -44,7 +44,6 @@ const pausedRetry_ms = 100;
 interface UntypedCalls {
   ping(options: { abortSignal: AbortSignal }): Promise<unknown>;
   info(options: { abortSignal: AbortSignal }): Promise<unknown>;
-  getEvents(options: { filters: string; abortSignal: AbortSignal }): Promise<NodeJS.ReadableStream>;
 }
 
 /** The real engine, through dockerode. Shoal changes the engine only through this class. */
@@ -65,15 +64,16 @@ export class DockerEngine implements Engine {
     private readonly clock: Clock,
     private readonly metrics?: Metrics,
   ) {
-    this.requests = new EngineRequests(clock);
     const currentPath = typeof host === 'string' ? () => socketPathOf(host) : host;
     this.httpAgent = new EngineHTTPAgent(currentPath);
     const docker = new Docker(connectionOptions(currentPath(), this.httpAgent));
     this.docker = docker;
+    this.requests = new EngineRequests(docker.modem, clock);
     this.newcomer = new Docker(connectionOptions(currentPath(), new EngineHTTPAgent(currentPath, false)));
     this.images = new DockerImages(docker, this.requests);
     this.volumes = new DockerVolumes(docker, this.requests);
-    this.access = { modem: docker.modem, requests: this.requests, images: this.images, socketPath: currentPath };
+    const { request, hijack, events } = this.requests;
+    this.access = { request, hijack, events, images: this.images, socketPath: currentPath };
   }
 
   /** The returned function records a container action that has succeeded. */
@@ -213,20 +213,16 @@ export class DockerEngine implements Engine {
   }
 
   async events(labels: Readonly<Record<string, string>>, call: (event: ContainerEvent) => void): Promise<EventStream> {
-    const filters = JSON.stringify({
+    const filters = {
       type: ['container'],
       event: ['start', 'kill', 'die', 'destroy', 'health_status'],
       label: labelFilter(labels),
-    });
-    return this.requests.stream('the event stream', readTimeout_ms, async (abortSignal) => {
-      const stream = await this.docker.getEvents({ filters, abortSignal });
-      return async () => {
-        for await (const line of jsonLines(stream)) {
-          const event = parseContainerEvent(line);
-          if (event !== undefined) call(event);
-        }
-      };
-    });
+    };
+    const onLine = (line: unknown) => {
+      const event = parseContainerEvent(line);
+      if (event !== undefined) call(event);
+    };
+    return this.requests.events(filters, onLine, { what: 'the event stream', timeout_ms: readTimeout_ms });
   }
 
   async networks(label?: string): Promise<EngineNetwork[]> {

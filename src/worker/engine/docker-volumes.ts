@@ -1,8 +1,7 @@
 import type Docker from 'dockerode';
 import type { VolumeDescription } from '../../model/types.js';
 import type { EngineVolumes, EventStream, MountedVolume, VolumeEvent } from './engine.js';
-import { type EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
-import { jsonLines } from './json-lines.js';
+import { type EngineEvent, type EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
 
 // The engine asks every plugin for its volumes, and waits for one that does not answer.
 const timeout_ms = 90_000;
@@ -56,16 +55,11 @@ export class DockerVolumes implements EngineVolumes {
   }
 
   events(call: (event: VolumeEvent) => void): Promise<EventStream> {
-    const filters = JSON.stringify({ type: ['volume'], event: eventKinds });
-    return this.requests.stream('a request for volume events', timeout_ms, async (abortSignal) => {
-      const stream = await this.docker.getEvents({ filters, abortSignal });
-      return async () => {
-        for await (const line of jsonLines(stream)) {
-          const { Action, Actor } = (line ?? {}) as { Action?: string; Actor?: { ID?: string } };
-          const kind = eventKinds.find((one) => one === Action);
-          if (kind !== undefined) call({ kind, name: Actor?.ID ?? '' });
-        }
-      };
-    });
+    const onEvent = (event: Partial<EngineEvent> | null) => {
+      const kind = eventKinds.find((one) => one === event?.Action);
+      if (kind !== undefined) call({ kind, name: event?.Actor?.ID ?? '' });
+    };
+    const filters = { type: ['volume'], event: eventKinds };
+    return this.requests.events(filters, onEvent, { what: 'a request for volume events', timeout_ms });
   }
 }

@@ -1,24 +1,70 @@
+import type { Socket } from 'node:net';
+import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import type { Clock } from '../../model/async/clock.js';
 import { startDeadline } from '../../model/async/stall-tolerant-clock.js';
 import { type ErrorCode, messageOf, ShoalError } from '../../model/errors.js';
 import type { ImageStore } from '../images/image-store.js';
+import { dialEngine } from './dial-engine.js';
 import type { EventStream } from './engine.js';
+import { jsonLines } from './json-lines.js';
 
-/** For a feature that makes calls of its own to the real engine. */
-export interface EngineAccess {
-  modem: Docker['modem'];
-  requests: EngineRequests;
+export interface EngineCall {
+  query?: Record<string, string | boolean>;
+  body?: object;
+  /** A tar archive. */
+  upload?: Readable;
+  timeout_ms?: number;
+}
+
+export interface EngineEvent {
+  Action: string;
+  Actor: { ID: string; Attributes: Record<string, string | undefined> };
+}
+
+const timeout_ms_default = 120_000;
+
+/** The real engine's client, for requests that `Engine` lacks. */
+export interface EngineAccess extends Pick<EngineRequests, 'request' | 'hijack' | 'events'> {
   images: ImageStore;
   /** Where the engine listens at present. */
   socketPath(): string;
 }
 
-/** Tracks the calls to one engine: each has a timeout, and all can be aborted at once. */
+/** Makes the calls to one engine: each has a timeout, and all can be aborted at once. */
 export class EngineRequests {
   private readonly aborts = new Set<AbortController>();
 
-  constructor(private readonly clock: Clock) {}
+  constructor(
+    private readonly modem: Docker['modem'],
+    private readonly clock: Clock,
+  ) {}
+
+  /** `what`: for the message of a timeout. */
+  readonly request = <Response>(what: string, method: string, path: string, call: EngineCall = {}): Promise<Response> =>
+    this.run(what, call.timeout_ms ?? timeout_ms_default, (abortSignal) =>
+      dialEngine<Response>(this.modem, { ...modemRequest(method, path, call), abortSignal }),
+    );
+
+  /** A POST after which the connection carries standard input and multiplexed output. */
+  readonly hijack = (what: string, path: string, call: Pick<EngineCall, 'query' | 'body'>): Promise<Socket> =>
+    this.run(what, timeout_ms_default, (abortSignal) =>
+      dialEngine<Socket>(this.modem, { ...modemRequest('POST', path, call), hijack: true, abortSignal }),
+    );
+
+  /** Resolves once the engine has responded. */
+  readonly events = <Event = EngineEvent>(
+    filters: Record<string, readonly string[]>,
+    onEvent: (event: Event) => void,
+    { what = 'the stream of events', timeout_ms = timeout_ms_default } = {},
+  ): Promise<EventStream> =>
+    this.stream(what, timeout_ms, async (abortSignal) => {
+      const request = modemRequest('GET', '/events', { query: { filters: JSON.stringify(filters) } });
+      const stream = await dialEngine<Readable>(this.modem, { ...request, isStream: true, abortSignal });
+      return async () => {
+        for await (const line of jsonLines(stream)) onEvent(line as Event);
+      };
+    });
 
   /** Runs one call. Throws `unavailable` if it takes longer than `timeout_ms`. */
   run<T>(what: string, timeout_ms: number, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
@@ -93,6 +139,15 @@ export class EngineRequests {
   }
 }
 
+function modemRequest(method: string, path: string, { query, body, upload }: EngineCall) {
+  const target = query ? { path: `${path}?`, options: { _query: query, _body: {} } } : { path };
+  // Even an empty body has a length: else it would be sent in chunks, whose end an attached container would read.
+  const content = upload
+    ? { file: upload }
+    : { file: Buffer.from(body ? JSON.stringify(body) : ''), headers: { 'Content-Type': 'application/json' } };
+  return { method, ...target, ...((method === 'POST' || method === 'PUT') && content) };
+}
+
 function timeoutError(what: string, timeout_ms: number): ShoalError {
   return new ShoalError('unavailable', `the engine did not respond to ${what} within ${timeout_ms / 1000} s`);
 }
@@ -146,15 +201,4 @@ function httpStatusOf(cause: unknown): number {
 /** The engine's filter for objects that have all these labels. */
 export function labelFilter(labels: Readonly<Record<string, string>>): string[] {
   return Object.entries(labels).map(([name, value]) => `${name}=${value}`);
-}
-
-/** For what dockerode's own calls lack: options of the request, and a way to abort it. The modem drops the last character of a path with a query. */
-export function dialEngine<T>(
-  modem: Docker['modem'],
-  request: { path: string; method: string; abortSignal: AbortSignal; isStream?: boolean },
-): Promise<T> {
-  const statusCodes = { 200: true, 404: 'no such image', 500: 'server error' };
-  return new Promise((resolve, reject) => {
-    modem.dial({ ...request, statusCodes }, (error, response) => (error ? reject(error) : resolve(response as T)));
-  });
 }

@@ -2,9 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { serviceDefinition } from '../../../model/encoding/rpc.js';
 import type { RelayRequest, RelayResponseInit } from '../../../model/types.js';
 import { unaryHandler } from '../../../security/grpc-calls.js';
+import { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import type { StartNodeFeature } from '../../../worker/tasks/node-feature.js';
-import { CopierContainers } from '../../volume-data/machine/copier-containers.js';
-import { EngineCalls } from '../../volume-data/machine/engine-calls.js';
 
 /** Enough for the most connections, all stalled. */
 const memory_bytes_max = 512 * 1024 * 1024;
@@ -12,8 +11,7 @@ const memory_bytes_max = 512 * 1024 * 1024;
 /** Starts the relays of port forwards. The daemon itself lacks the capability to enter a task's network namespace. */
 export const startPortRelays: StartNodeFeature = ({ nodeID, host }) => {
   if (host?.engineAccess === undefined) return undefined;
-  const engine = new EngineCalls(host.engineAccess);
-  const containers = new CopierContainers(engine, `relay-${nodeID}`, host.log, host.diskReserve);
+  const containers = new ProgramContainers(host.engineAccess, `relay-${nodeID}`, host.log, host.diskReserve);
   const Start = unaryHandler<RelayRequest, RelayResponseInit>(async ({ ContainerID, TaskName, Ports, UsernsMode }) => ({
     ContainerID: await containers.startDetached({
       name: `port-forward-${randomBytes(8).toString('hex')}`,

@@ -10,7 +10,7 @@ import { recordActivity } from '../../../api/system/record-activity.js';
 import { startPortRelay } from '../../../manager/engine-tunnel/client.js';
 import { stdoutStream } from '../../../model/encoding/log-frames.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
-import { OutputPieces } from '../../volume-data/machine/output-pieces.js';
+import { OutputPieces } from '../../../worker/helper-containers/output-pieces.js';
 import { inspectTaskContainer } from '../inspect-container.js';
 import { whileNodeResponds } from '../node-watch.js';
 import { reachTask, type TaskTarget } from '../task-target.js';

@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { diskSpaceOf } from '../../../model/node/disks.js';
+import { inheritedReserve } from '../../../worker/helper-containers/reserve-variable.js';
 import { CopierRefusal, type DaemonLink } from './daemon-link.js';
-import { inheritedReserve } from './reserve-variable.js';
 import { pathOfPinned, statusOfOpen, syncFileSystem } from './system-calls.js';
 
 /** At most twice as much waits in memory: another program's fsync, such as Raft's, may have to wait for it. */

@@ -4,9 +4,9 @@ import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
 import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { boundDirectoryOf, isPathWithin } from '../../../model/volume/directories.js';
 import { labelNames } from '../../../worker/container/labels.js';
+import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
-import type { EngineCalls } from './engine-calls.js';
 import type { VolumeUser } from './volume-machine.js';
 
 /** The engine deletes all files before it answers. */
@@ -39,7 +39,7 @@ export function requirePlainVolume({ Name, Driver, Options }: Omit<EngineVolume,
 /** The engine's volumes, and those that make up copies. */
 export class CopyVolumes {
   constructor(
-    private readonly engine: EngineCalls,
+    private readonly engine: EngineAccess,
     private readonly protection?: VolumeProtection,
     private readonly aliases: ReadonlyMap<string, VolumeAlias> = new Map(),
   ) {}

@@ -6,13 +6,13 @@ import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
+import { ProgramContainers, type RunningProgram } from '../../../worker/helper-containers/program-containers.js';
 import { finishCopy } from '../copier/finish-copy.js';
 import { startTransfer } from '../copier/transfer.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 import { ResticMachine } from '../restic/restic-machine.js';
-import { CopierContainers, type RunningCopier, receiverCapabilities, senderCapabilities } from './copier-containers.js';
+import { receiverCapabilities, senderCapabilities } from './copier-capabilities.js';
 import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
-import { EngineCalls } from './engine-calls.js';
 import { Freezes } from './freeze/freezes.js';
 import type { PauseSurroundings } from './freeze/pause-records.js';
 import { HostDirectories } from './host-directories.js';
@@ -36,7 +36,7 @@ export interface VolumeMachineOptions extends Pick<Runtime, 'clock' | 'log'> {
 export class EngineVolumeMachine implements VolumeMachine {
   readonly backups: ResticMachine;
   readonly #volumes: CopyVolumes;
-  readonly #containers: CopierContainers;
+  readonly #containers: ProgramContainers;
   readonly #directories: HostDirectories;
   readonly #swaps: VolumeSwaps;
   readonly #incoming: IncomingTransfers;
@@ -45,7 +45,7 @@ export class EngineVolumeMachine implements VolumeMachine {
   readonly #outgoing = new Map<(error: Error) => void, TransferRequest>();
   readonly #closing = new AbortController();
   /** By the id of a copy that has work, or a copier that may still write to it. */
-  readonly #copies = new Map<string, { queue: SerialQueue; calls: number; receiver?: RunningCopier | undefined }>();
+  readonly #copies = new Map<string, { queue: SerialQueue; calls: number; receiver?: RunningProgram | undefined }>();
 
   constructor(
     private readonly options: VolumeMachineOptions,
@@ -53,9 +53,9 @@ export class EngineVolumeMachine implements VolumeMachine {
     inherited: Promise<void>,
     aliases?: ReadonlyMap<string, VolumeAlias>,
   ) {
-    const engine = new EngineCalls(options.engine);
+    const engine = options.engine;
     this.#volumes = new CopyVolumes(engine, options.protection, aliases);
-    this.#containers = new CopierContainers(engine, options.nodeID, options.log, options.diskReserve);
+    this.#containers = new ProgramContainers(engine, options.nodeID, options.log, options.diskReserve);
     this.#directories = new HostDirectories(this.#containers, options.clock);
     this.#swaps = new VolumeSwaps(this.#volumes, this.#containers, options.clock, this.#directories);
     this.#freezes = new Freezes(engine, this.#volumes, pauses, inherited);
@@ -186,7 +186,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     }
   }
 
-  async #startSender({ copyID, volumes }: TransferRequest): Promise<RunningCopier> {
+  async #startSender({ copyID, volumes }: TransferRequest): Promise<RunningProgram> {
     await this.#containers.image.provide();
     for (const directory of this.#volumes.directories(volumes))
       await this.#directories.requireRealPath(directory, copyID);
@@ -211,7 +211,7 @@ export class EngineVolumeMachine implements VolumeMachine {
   #startReceiver(
     { copyID, volumes, isMove, baseCopyID }: Omit<TransferPermit, 'fromNodeID'>,
     signal: AbortSignal,
-  ): Promise<RunningCopier> {
+  ): Promise<RunningProgram> {
     return this.#alone(copyID, async () => {
       signal.throwIfAborted();
       await this.#volumes.requireNoLoss(copyID, volumes);

@@ -5,9 +5,10 @@ import { ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
-import { reserveVariable } from '../copier/reserve-variable.js';
+import type { ProgramContainer, ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
+import { reserveVariable } from '../../../worker/helper-containers/reserve-variable.js';
 import { startTransfer } from '../copier/transfer.js';
-import { type CopierContainer, type CopierContainers, receiverCapabilities } from './copier-containers.js';
+import { receiverCapabilities } from './copier-capabilities.js';
 import type { HostDirectory } from './copy-volumes.js';
 import type { DirectoryState } from './inspect-directory.js';
 
@@ -19,7 +20,7 @@ const topOf = (path: string) => `/${path.split('/')[1]}`;
 /** Copies between host directories and the volumes of copies. No rename would do: a directory may be a mount point, or on another file system. */
 export class HostDirectories {
   constructor(
-    private readonly containers: CopierContainers,
+    private readonly containers: ProgramContainers,
     private readonly clock: Clock,
   ) {}
 
@@ -100,7 +101,7 @@ export class HostDirectories {
   }
 
   /** `sources`: host paths or volumes. As `Binds`, by which engines of all versions create a missing directory. */
-  #start(name: string, program: CopierContainer['program'], args: string[], sources: string[], config = {}) {
+  #start(name: string, program: ProgramContainer['program'], args: string[], sources: string[], config = {}) {
     return this.containers.start({
       name,
       program,

@@ -8,7 +8,7 @@ import { ShoalError } from '../../../model/errors.js';
 import type { VolumeChunk } from '../../../model/types.js';
 import { widenWindow } from '../../../security/flow-window.js';
 import type { IdentityOf } from '../../../security/identity.js';
-import type { RunningCopier } from './copier-containers.js';
+import type { RunningProgram } from '../../../worker/helper-containers/program-containers.js';
 import { channelOfCall, type FillCall } from './transfer-call.js';
 import type { TransferPermit } from './volume-machine.js';
 
@@ -18,7 +18,7 @@ const permitWait_ms = 10_000;
 export interface IncomingOptions {
   identityOf: IdentityOf;
   /** Starts the copier that fills a copy, unless `signal` is aborted before its turn. */
-  startReceiver(permit: TransferPermit, signal: AbortSignal): Promise<RunningCopier>;
+  startReceiver(permit: TransferPermit, signal: AbortSignal): Promise<RunningProgram>;
   clock: Clock;
   log: Logger;
 }

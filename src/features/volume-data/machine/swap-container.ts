@@ -1,7 +1,7 @@
 import type { Clock } from '../../../model/async/clock.js';
 import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import type { CopierContainers, RunningCopier } from './copier-containers.js';
+import type { ProgramContainers, RunningProgram } from '../../../worker/helper-containers/program-containers.js';
 import type { SwapAnswer, SwapRequest } from './swap-folders.js';
 
 /** It flushes a few folders, perhaps on a disk that has much else to write. */
@@ -9,11 +9,11 @@ const swapTimeout_ms = 300_000;
 
 /** The container of swap-program.ts. It starts with the first need. */
 export class SwapContainer {
-  #running: Promise<RunningCopier> | undefined;
+  #running: Promise<RunningProgram> | undefined;
 
   /** `folder`: the engine's folder of volumes. */
   constructor(
-    private readonly containers: CopierContainers,
+    private readonly containers: ProgramContainers,
     private readonly clock: Clock,
     private readonly name: string,
     private readonly folder: string,
@@ -57,7 +57,7 @@ export class SwapContainer {
     );
   }
 
-  async #start(): Promise<RunningCopier> {
+  async #start(): Promise<RunningProgram> {
     const running = await this.containers.start({
       name: this.name,
       program: 'volume-swap',

@@ -9,7 +9,7 @@ import { ShoalError } from '../../../model/errors.js';
 import type { VolumeChunk, VolumeChunkInit } from '../../../model/types.js';
 import { errorFromGRPC } from '../../../security/grpc-calls.js';
 import type { Dialer } from '../../../security/identity.js';
-import { ByteChannel, batch_bytes_max } from './byte-channel.js';
+import { ByteChannel, batch_bytes_max } from '../../../worker/helper-containers/byte-channel.js';
 import type { TransferRequest } from './volume-machine.js';
 
 export type FillCall = grpc.ServerDuplexStream<VolumeChunk, VolumeChunkInit>;

@@ -3,7 +3,7 @@ import type { Clock } from '../../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
-import type { CopierContainers } from './copier-containers.js';
+import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import type { HostDirectory } from './copy-volumes.js';
 import { type CopyVolumes, copyVolumeNames, type EngineVolume, requirePlainVolume } from './copy-volumes.js';
 import type { HostDirectories } from './host-directories.js';
@@ -17,7 +17,7 @@ export class VolumeSwaps {
 
   constructor(
     private readonly volumes: CopyVolumes,
-    private readonly containers: CopierContainers,
+    private readonly containers: ProgramContainers,
     private readonly clock: Clock,
     private readonly directories: HostDirectories,
   ) {}

@@ -1,13 +1,14 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type Docker from 'dockerode';
-import { codeOf, ShoalError } from '../../../model/errors.js';
+import { ShoalError } from '../../../model/errors.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
-import { copierLabel, copierNamePrefix, protectionLabel } from '../../../model/volume/copies.js';
+import { protectionLabel } from '../../../model/volume/copies.js';
+import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import { confinement, HelperContainers } from '../../../worker/helper-containers/helper-containers.js';
 import { CopyVolumes, isCopier } from '../machine/copy-volumes.js';
-import type { EngineCalls } from '../machine/engine-calls.js';
 import type { ProtectionEngine } from './volume-protection.js';
 
 const image = 'shoal-volume-protection:1';
@@ -20,14 +21,16 @@ const mountedBy = ({ Mounts }: Docker.ContainerInfo) => (Mounts ?? []).flatMap((
 /** A prune spares only the volumes of running containers. So one container mounts them all and sleeps, and the engine restarts it after a reboot. */
 export class ProtectionContainer implements ProtectionEngine {
   readonly volumes: CopyVolumes;
+  readonly #helpers: HelperContainers;
   /** The container of a former node of this machine is replaced once. Later ones are those of daemons that share the engine. */
   #labelFilter = protectionLabel;
 
   constructor(
-    private readonly engine: EngineCalls,
+    private readonly engine: EngineAccess,
     private readonly nodeID: string,
     private readonly random: Random,
   ) {
+    this.#helpers = new HelperContainers(engine, nodeID);
     this.volumes = new CopyVolumes(engine);
   }
 
@@ -57,17 +60,15 @@ export class ProtectionContainer implements ProtectionEngine {
       kept = running.find((one) => mountedBy(one).every((name) => names.includes(name)));
       throw error;
     } finally {
-      for (const one of found) if (one !== kept) await this.#remove(`/containers/${one.Id}`);
+      for (const one of found) if (one !== kept) await this.#remove(one.Id);
       this.#labelFilter = `${protectionLabel}=${this.nodeID}`;
       // The image may be the cause, so the next attempt imports it again.
-      if (hasFailed && kept === undefined) await this.#remove(`/images/${image}`);
+      if (hasFailed && kept === undefined) await this.#removeImage();
     }
   }
 
   async #list(): Promise<Docker.ContainerInfo[]> {
-    const query = { all: true, filters: JSON.stringify({ label: [this.#labelFilter] }) };
-    const found = await this.engine.request<Docker.ContainerInfo[]>('a list', 'GET', '/containers/json', { query });
-    return found.filter(isCopier);
+    return (await this.#helpers.list({ label: [this.#labelFilter] })).filter(isCopier);
   }
 
   async #start(names: readonly string[]): Promise<void> {
@@ -76,34 +77,26 @@ export class ProtectionContainer implements ProtectionEngine {
       Image: image,
       Cmd: ['/sleep', String(longestSleep_s)],
       User: '65534:65534',
-      // As a copier it counts as no user of the volumes, and a node that is downgraded to 0.3.0 removes it.
-      Labels: { [protectionLabel]: this.nodeID, [copierLabel]: this.nodeID },
+      Labels: { [protectionLabel]: this.nodeID },
       StopSignal: 'SIGKILL', // as process 1 it ignores the others, which would delay a shutdown
       NetworkDisabled: true,
       HostConfig: {
         RestartPolicy: { Name: 'always' },
-        NetworkMode: 'none',
-        ReadonlyRootfs: true,
-        CapDrop: ['ALL'],
-        SecurityOpt: ['no-new-privileges'],
-        LogConfig: { Type: 'none' },
+        ...confinement,
         Mounts: names.map((Source) => ({ ...mount, Source, Target: `/volumes/${Source}` })),
       },
     };
-    const query = { name: `${copierNamePrefix}protection-${newID(this.random).slice(0, 8)}` };
-    const create = () => this.engine.request<{ Id: string }>('a create', 'POST', '/containers/create', { query, body });
-    const { Id } = await create().catch((error) =>
-      codeOf(error) === 'not-found' ? this.#importImage().then(create) : Promise.reject(error),
-    );
-    await this.engine.request('a start', 'POST', `/containers/${Id}/start`).catch(async (error) => {
-      await this.#remove(`/containers/${Id}`);
+    const name = `protection-${newID(this.random).slice(0, 8)}`;
+    const id = await this.#helpers.create(body, { name, provideImage: () => this.#importImage() });
+    await this.#helpers.start(id).catch(async (error) => {
+      await this.#remove(id);
       throw error;
     });
   }
 
   /** Of this machine's `sleep`, which needs a fiftieth of the disk space and memory of Node.js. */
   async #importImage(): Promise<void> {
-    const { importHostFiles, librariesOf } = await import('../machine/copier-image.js');
+    const { importHostFiles, librariesOf } = await import('../../../worker/helper-containers/program-image.js');
     const directories = ['/usr/bin', '/bin', ...(process.env.PATH ?? '').split(':')];
     const program = directories.map((directory) => `${directory}/sleep`).find((path) => existsSync(path));
     if (program === undefined) throw new ShoalError('not-found', "the program sleep is not in the daemon's PATH");
@@ -112,7 +105,13 @@ export class ProtectionContainer implements ProtectionEngine {
     await importHostFiles(this.engine, image, files, libraries);
   }
 
-  async #remove(path: string): Promise<void> {
-    await this.engine.request('a removal', 'DELETE', path, { query: { force: true } }).catch(ignoreStatuses(404, 409));
+  #remove(id: string): Promise<void> {
+    return this.#helpers.remove(id, { keepsVolumes: true });
+  }
+
+  async #removeImage(): Promise<void> {
+    await this.engine
+      .request('a removal', 'DELETE', `/images/${image}`, { query: { force: true } })
+      .catch(ignoreStatuses(404, 409));
   }
 }

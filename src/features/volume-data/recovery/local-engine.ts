@@ -6,14 +6,13 @@ import { repositoryOf } from '../../../model/service/image-name.js';
 import type { RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { type ImageContent, imageKey } from '../../../worker/engine/image-key.js';
-import { CopierContainers } from '../machine/copier-containers.js';
+import { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import { CopyVolumes } from '../machine/copy-volumes.js';
-import { EngineCalls } from '../machine/engine-calls.js';
 import { ResticMachine } from '../restic/restic-machine.js';
 
 export function localRestic({ backend, clock, log }: Api): ResticMachine {
-  const [engine, nodeID] = [new EngineCalls(backend.machine!.engine), 'recovery'];
-  const containers = new CopierContainers(engine, nodeID, log, backend.machine!.diskReserve);
+  const [engine, nodeID] = [backend.machine!.engine, 'recovery'];
+  const containers = new ProgramContainers(engine, nodeID, log, backend.machine!.diskReserve);
   return new ResticMachine({
     nodeID,
     engine,
@@ -27,7 +26,7 @@ export function localRestic({ backend, clock, log }: Api): ResticMachine {
 
 /** One warning for each service whose image neither this machine nor its registry has. */
 export async function findMissingImages(api: Api, view: View): Promise<string[]> {
-  const engine = new EngineCalls(api.backend.machine!.engine);
+  const engine = api.backend.machine!.engine;
   const warnings = [...view.list('Service')].map(async ({ Spec, RegistryAuth }) => {
     const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
     const name = ContainerSpec?.Image ?? '';
@@ -49,7 +48,7 @@ export async function findMissingImages(api: Api, view: View): Promise<string[]>
 export async function findExistingVolumes({ backend }: Api, { Data }: RecoveryInfo): Promise<string[]> {
   const { engine, hostname } = backend.machine!;
   const names = Data.flatMap(({ To, Volumes }) => (To === hostname ? Volumes : []));
-  const volumes = new CopyVolumes(new EngineCalls(engine));
+  const volumes = new CopyVolumes(engine);
   const warnings = names.map(async (name) => {
     if (!name.startsWith('/'))
       return (await volumes.find(name))

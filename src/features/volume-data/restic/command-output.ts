@@ -5,9 +5,9 @@ import { pause } from '../../../model/async/pause.js';
 import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
 import { ShoalError } from '../../../model/errors.js';
 import { labelNames } from '../../../worker/container/labels.js';
+import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { isRefusedAsPaused } from '../../../worker/engine/run-command.js';
 import { noShellText } from '../backups/shell-syntax.js';
-import type { EngineCalls } from '../machine/engine-calls.js';
 import { stopExec } from './stop-exec.js';
 
 const frame_bytes_max = 16 * 1024 * 1024;
@@ -35,7 +35,7 @@ export interface CommandRun {
 }
 
 /** Runs a command in a task's container. Resolves only if it has succeeded, and printed something, and all of that was written; with its error messages. */
-export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: CommandRun): Promise<string> {
+export async function readCommandOutput(engine: EngineAccess, clock: Clock, run: CommandRun): Promise<string> {
   const filters = JSON.stringify({ label: [`${labelNames.taskID}=${run.taskID}`] });
   const [container] = await engine.request<{ Id: string }[]>('a list', 'GET', '/containers/json', {
     query: { filters },
@@ -66,7 +66,7 @@ export async function readCommandOutput(engine: EngineCalls, clock: Clock, run: 
 }
 
 /** Waits while the container is paused, as it is for a moment in each round of a standby copy. */
-async function startCommand(engine: EngineCalls, clock: Clock, containerID: string, { command, signal }: CommandRun) {
+async function startCommand(engine: EngineAccess, clock: Clock, containerID: string, { command, signal }: CommandRun) {
   const body = { Cmd: command, AttachStdout: true, AttachStderr: true };
   for (;;) {
     signal.throwIfAborted();
@@ -74,7 +74,10 @@ async function startCommand(engine: EngineCalls, clock: Clock, containerID: stri
       const { Id } = await engine.request<{ Id: string }>('an exec', 'POST', `/containers/${containerID}/exec`, {
         body,
       });
-      return { Id, socket: await engine.startExec(Id) };
+      return {
+        Id,
+        socket: await engine.hijack('an exec', `/exec/${Id}/start`, { body: { Detach: false, Tty: false } }),
+      };
     } catch (error) {
       if (!isRefusedAsPaused((error as Error).cause ?? error)) throw error;
     }

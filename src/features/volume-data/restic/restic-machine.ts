@@ -4,13 +4,13 @@ import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { BackupSnapshot, RepositoryCheckOrder, VerifyCommand } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
+import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
+import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
+import { ToolImages } from '../../../worker/helper-containers/tool-images.js';
 import { runIsolated } from '../backups/verification/isolated-command.js';
 import { volumeDataLabels } from '../labels.js';
 import type { BackupMachine, RepositoryUse, SaveRequest, SnapshotRestore } from '../machine/backup-machine.js';
-import type { CopierContainers } from '../machine/copier-containers.js';
 import { type CopyVolumes, copyVolumeNames } from '../machine/copy-volumes.js';
-import type { EngineCalls } from '../machine/engine-calls.js';
-import { ToolImages } from '../machine/tool-images.js';
 import { readCommandOutput } from './command-output.js';
 import { kindOf, readCredentials } from './credentials.js';
 import { folderInSnapshot, type JobTask, places, usesPersistentCache } from './job.js';
@@ -19,9 +19,9 @@ import { repositoryProxy } from './repository-proxy.js';
 
 export interface ResticMachineParts extends Pick<Runtime, 'clock' | 'log'> {
   nodeID: string;
-  engine: EngineCalls;
+  engine: EngineAccess;
   volumes: CopyVolumes;
-  containers: CopierContainers;
+  containers: ProgramContainers;
   /** Runs `work` when nothing else works on the copy. */
   alone(copyID: string, work: () => Promise<void>): Promise<void>;
 }

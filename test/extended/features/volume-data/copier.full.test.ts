@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { reserveVariable } from '../../../../src/features/volume-data/copier/reserve-variable.js';
 import type { PassProgress } from '../../../../src/features/volume-data/machine/volume-machine.js';
 import { parseDiskReserve } from '../../../../src/model/node/disks.js';
+import { reserveVariable } from '../../../../src/worker/helper-containers/reserve-variable.js';
 import { assertSameTree, bashIn, nodeAnHourAhead, useCopierFolders } from '../../../helpers/copier-trees.js';
 
 const mebibyte = 1024 ** 2;

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { EngineCalls } from '../../../../src/features/volume-data/machine/engine-calls.js';
 import { ProtectionContainer } from '../../../../src/features/volume-data/protection/protection-container.js';
 import type { Host } from '../../../../src/lab/hosts/host.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
@@ -212,7 +211,7 @@ describe('the protection from docker system prune', function () {
 
   function containerOf(nodeID: string, seed = 1): ProtectionContainer {
     const { access } = new DockerEngine(worker().engineSocket, systemClock);
-    return new ProtectionContainer(new EngineCalls(access), nodeID, seededRandom(seed));
+    return new ProtectionContainer(access, nodeID, seededRandom(seed));
   }
 
   it('never creates a volume that has just been removed, and still protects the others', async () => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
-import type { EngineCalls } from '../../../../src/features/volume-data/machine/engine-calls.js';
 import { readCommandOutput } from '../../../../src/features/volume-data/restic/command-output.js';
 import { encodeLogFrame, stdoutStream } from '../../../../src/model/encoding/log-frames.js';
+import type { EngineAccess } from '../../../../src/worker/engine/engine-requests.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 /** A command prints so many megabytes. `stallAt`: the one whose writing takes 3 s. It waits 3 s before each if `isSlow`. */
@@ -11,8 +11,8 @@ async function read(megabytes: number, { stallAt = 0, isSlow = false, Running = 
   const engine = {
     request: async (_: string, __: string, path: string) =>
       path === '/containers/json' ? [{ Id: 'container' }] : { Id: 'exec', Running, ExitCode: 0 },
-    startExec: async () => socket,
-  } as unknown as EngineCalls;
+    hijack: async () => socket,
+  } as unknown as EngineAccess;
   let written = 0;
   const write = () => (++written === stallAt ? new Promise<void>((end) => clock.after(3_000, end)) : undefined);
   const { signal } = new AbortController();

@@ -2,9 +2,8 @@ import { randomBytes } from 'node:crypto';
 import type { Logger } from 'winston';
 import { defaultDiskReserve } from '../../../../model/node/disks.js';
 import type { EngineAccess } from '../../../../worker/engine/engine-requests.js';
-import { CopierContainers } from '../../../volume-data/machine/copier-containers.js';
-import { EngineCalls } from '../../../volume-data/machine/engine-calls.js';
-import { ToolImages } from '../../../volume-data/machine/tool-images.js';
+import { ProgramContainers } from '../../../../worker/helper-containers/program-containers.js';
+import { ToolImages } from '../../../../worker/helper-containers/tool-images.js';
 import { secretsDirectory } from '../dns-credentials.js';
 import type { StartLego } from './run-lego.js';
 
@@ -12,12 +11,11 @@ const owner = 'acme';
 const lego = { name: 'lego', program: 'acme-lego', otherImage: 'that has lego 4 with --acme-lego-image' } as const;
 
 /** Runs lego on this machine's engine, in a container for each order. All of its files are in memory. */
-export function legoContainers(access: EngineAccess, log: Logger): StartLego {
-  const engine = new EngineCalls(access);
+export function legoContainers(engine: EngineAccess, log: Logger): StartLego {
   const images = new ToolImages(lego, engine, owner, log);
-  let containers: CopierContainers | undefined;
+  let containers: ProgramContainers | undefined;
   return async (base) => {
-    containers ??= new CopierContainers(engine, owner, log, defaultDiskReserve);
+    containers ??= new ProgramContainers(engine, owner, log, defaultDiskReserve);
     await containers.removeLeftovers();
     const { name: Image, command: Entrypoint } = await images.provide(base);
     const { channel } = await containers.start({

@@ -21,14 +21,9 @@ export interface RegistryMachine {
 }
 
 /** Reaches registries as this machine's engine does, but not through its mirrors, which may be behind. */
-export function machineRegistryReach({ modem, requests }: EngineAccess): (registry: string) => Promise<RegistryWay> {
-  const askEngine = () =>
-    requests.run('info', info_ms_max, (abortSignal) => {
-      const request = { path: '/info', method: 'GET', statusCodes: { 200: true }, abortSignal };
-      return new Promise<EngineRegistrySettings>((resolve, reject) =>
-        modem.dial(request, (error, info) => (error ? reject(error) : resolve(info ?? {}))),
-      );
-    });
+export function machineRegistryReach(engine: EngineAccess): (registry: string) => Promise<RegistryWay> {
+  const askEngine = async () =>
+    (await engine.request<EngineRegistrySettings | null>('info', 'GET', '/info', { timeout_ms: info_ms_max })) ?? {};
   const certificateFolder = '/etc/docker/certs.d';
   return registryReachOn({ askEngine, certificateFolder, rootFiles: machineRootFiles, environment: process.env });
 }

@@ -2,8 +2,8 @@ import { waitAtMost } from '../../../../model/async/pause.js';
 import { SerialQueue } from '../../../../model/async/serial-queue.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { EventStream } from '../../../../worker/engine/engine.js';
+import type { EngineAccess, EngineEvent } from '../../../../worker/engine/engine-requests.js';
 import type { CopyVolumes } from '../copy-volumes.js';
-import type { EngineCalls, EngineEvent } from '../engine-calls.js';
 import type { Freeze } from '../volume-machine.js';
 import { ContainerPause } from './container-pause.js';
 import type { PauseSurroundings } from './pause-records.js';
@@ -32,7 +32,7 @@ export class Freezes {
 
   /** `inherited`: resolves once what an earlier daemon has left paused is resumed. */
   constructor(
-    private readonly engine: EngineCalls,
+    private readonly engine: EngineAccess,
     private readonly volumes: CopyVolumes,
     private readonly surroundings: PauseSurroundings,
     private readonly inherited: Promise<void>,

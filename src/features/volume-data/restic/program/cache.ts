@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { lstatSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskSpaceOf } from '../../../../model/node/disks.js';
-import { inheritedReserve } from '../../copier/reserve-variable.js';
+import { inheritedReserve } from '../../../../worker/helper-containers/reserve-variable.js';
 import { type Job, places, usesPersistentCache } from '../job.js';
 
 /** For all repositories of a node. */

@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { ShoalError } from '../../../../model/errors.js';
 import { spaceShortage } from '../../../../model/node/disks.js';
-import { inheritedReserve } from '../../copier/reserve-variable.js';
+import { inheritedReserve } from '../../../../worker/helper-containers/reserve-variable.js';
 
 /** Throws unless the disk of `folder` can take `needed_bytes` more, and keep the reserve that the node needs. */
 export function requireRoom(folder: string, what: string, needed_bytes = 0): void {

@@ -5,10 +5,10 @@ import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import tar from 'tar-stream';
-import { installedBuild } from '../../../model/build.js';
-import { messageOf, ShoalError } from '../../../model/errors.js';
-import { koffiModulePath, packageRoot } from '../../../model/package-root.js';
-import type { EngineCalls } from './engine-calls.js';
+import { installedBuild } from '../../model/build.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import { koffiModulePath, packageRoot } from '../../model/package-root.js';
+import type { EngineAccess } from '../engine/engine-requests.js';
 import { createHelperImage } from './helper-image.js';
 
 const repository = 'shoal-copier';
@@ -16,22 +16,22 @@ const home = '/shoal';
 const programs = ['volume-copier', 'volume-swap', 'volume-restic', 'acme-lego', 'port-relay'] as const;
 const importTimeout_ms = 300_000;
 
-export type CopierProgram = (typeof programs)[number];
+export type HelperProgram = (typeof programs)[number];
 
 /** Changes whenever the files of the image do. */
 export const runtimeTag = () => `${installedBuild().Build}-${process.versions.node}`;
 
 /** The command that starts a program in a container of the image. */
-export function copierCommand(program: CopierProgram): string[] {
+export function programCommand(program: HelperProgram): string[] {
   return [`${home}/node`, '--', `${home}/dist/bundle/${program}.cjs`];
 }
 
-/** An image of this daemon's own Node.js and the programs that work on volumes, so that no registry is needed. */
-export class CopierImage {
+/** An image of this daemon's own Node.js and its helper programs, so that no registry is needed. */
+export class ProgramImage {
   readonly name = `${repository}:${runtimeTag()}`;
   #providing: Promise<void> | undefined;
 
-  constructor(private readonly engine: EngineCalls) {}
+  constructor(private readonly engine: EngineAccess) {}
 
   /** Imports it unless the engine has it. Anybody may remove it while no container uses it. */
   provide(): Promise<void> {
@@ -51,7 +51,7 @@ export class CopierImage {
 
 /** `files`: those of this machine, by their paths in the image. */
 export function importHostFiles(
-  engine: EngineCalls,
+  engine: EngineAccess,
   name: string,
   files: ReadonlyMap<string, string>,
   libraries: readonly string[],

@@ -1,15 +1,14 @@
 import tar from 'tar-stream';
 import type { Logger } from 'winston';
-import { SerialQueue } from '../../../model/async/serial-queue.js';
-import { messageOf, ShoalError } from '../../../model/errors.js';
-import { repositoryOf } from '../../../model/service/image-name.js';
-import { copierLabel } from '../../../model/volume/copies.js';
-import { pullReference } from '../../../worker/engine/docker-engine.js';
-import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
-import { pullErrorIn } from '../../../worker/engine/json-lines.js';
-import { type CopierProgram, copierCommand, imageFiles, pack, runtimeLibraries, runtimeTag } from './copier-image.js';
-import type { EngineCalls } from './engine-calls.js';
+import { SerialQueue } from '../../model/async/serial-queue.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import { repositoryOf } from '../../model/service/image-name.js';
+import { pullReference } from '../engine/docker-engine.js';
+import type { EngineAccess } from '../engine/engine-requests.js';
+import { pullErrorIn } from '../engine/json-lines.js';
+import { HelperContainers } from './helper-containers.js';
 import { createHelperImage, removeOtherImages } from './helper-image.js';
+import { type HelperProgram, imageFiles, pack, programCommand, runtimeLibraries, runtimeTag } from './program-image.js';
 
 const home = '/shoal-runtime';
 const timeout_ms = 600_000;
@@ -18,7 +17,7 @@ const timeout_ms = 600_000;
 export interface ContainerTool {
   name: string;
   /** Shoal's program that runs it. */
-  program: CopierProgram;
+  program: HelperProgram;
   /** Completes "name another image …". */
   otherImage: string;
 }
@@ -33,8 +32,8 @@ export class ToolImages {
 
   constructor(
     private readonly tool: ContainerTool,
-    private readonly engine: EngineCalls,
-    private readonly nodeID: string,
+    private readonly engine: EngineAccess,
+    private readonly owner: string,
     private readonly log: Logger,
   ) {}
 
@@ -98,12 +97,8 @@ export class ToolImages {
   async #build(baseID: string, name: string, libraries: readonly string[]): Promise<void> {
     const { engine } = this;
     const files = await imageFiles(libraries, home);
-    const body = {
-      Image: baseID,
-      Entrypoint: commandWith(this.tool, libraries),
-      Labels: { [copierLabel]: this.nodeID },
-    };
-    const { Id } = await engine.request<{ Id: string }>('a create', 'POST', '/containers/create', { body });
+    const helpers = new HelperContainers(engine, this.owner);
+    const Id = await helpers.create({ Image: baseID, Entrypoint: commandWith(this.tool, libraries) });
     const upload = tar.pack();
     try {
       await Promise.all([
@@ -117,9 +112,7 @@ export class ToolImages {
       throw new ShoalError('unavailable', message, { cause });
     } finally {
       upload.destroy();
-      await engine
-        .request('a removal', 'DELETE', `/containers/${Id}`, { query: { v: true } })
-        .catch(ignoreStatuses(404));
+      await helpers.remove(Id);
     }
   }
 }
@@ -129,7 +122,7 @@ function commandWith({ program }: ContainerTool, libraries: readonly string[]): 
   const loader = libraries.find((path) => /\/ld[-.\d][^/]*$/.test(path));
   if (loader === undefined) throw new ShoalError('unavailable', 'cannot find the loader of Node.js');
   const folders = new Set(libraries.map((path) => home + path.slice(0, path.lastIndexOf('/'))));
-  const command = copierCommand(program).map((word) => (word.startsWith('/') ? home + word : word));
+  const command = programCommand(program).map((word) => (word.startsWith('/') ? home + word : word));
   return [home + loader, '--library-path', [...folders].join(':'), ...command];
 }
 

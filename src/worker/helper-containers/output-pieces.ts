@@ -1,4 +1,4 @@
-import { errorStream, type LogFrame } from '../../../model/encoding/log-frames.js';
+import { errorStream, type LogFrame } from '../../model/encoding/log-frames.js';
 
 const header_bytes = 8;
 

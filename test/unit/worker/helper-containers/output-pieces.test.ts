@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { OutputPieces } from '../../../../src/features/volume-data/machine/output-pieces.js';
 import { encodeLogFrame } from '../../../../src/model/encoding/log-frames.js';
+import { OutputPieces } from '../../../../src/worker/helper-containers/output-pieces.js';
 
 describe("the pieces of a container's output", () => {
   it('are the same bytes of each stream however they arrive', () => {

@@ -1,28 +1,24 @@
 import type { Socket } from 'node:net';
 import type { Logger } from 'winston';
-import { stdoutStream } from '../../../model/encoding/log-frames.js';
-import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
-import type { DiskReserve } from '../../../model/node/disks.js';
-import { copierLabel, copierNamePrefix, protectionLabel } from '../../../model/volume/copies.js';
-import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
-import { reserveVariable } from '../copier/reserve-variable.js';
+import { stdoutStream } from '../../model/encoding/log-frames.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import type { DiskReserve } from '../../model/node/disks.js';
+import { protectionLabel } from '../../model/volume/copies.js';
+import type { EngineAccess } from '../engine/engine-requests.js';
+import { ignoreStatuses, labelFilter } from '../engine/engine-requests.js';
 import { ByteChannel } from './byte-channel.js';
-import { CopierImage, type CopierProgram, copierCommand } from './copier-image.js';
-import { CopyVolumes } from './copy-volumes.js';
-import type { EngineCalls } from './engine-calls.js';
+import { confinement, HelperContainers } from './helper-containers.js';
 import { OutputPieces } from './output-pieces.js';
+import { type HelperProgram, ProgramImage, programCommand } from './program-image.js';
+import { reserveVariable } from './reserve-variable.js';
 
 const complaint_max = 1_000;
+const scratchRemoval_ms_max = 1_800_000;
 
-/** To read the files of all owners. Not DAC_READ_SEARCH, which opens files outside a container by their handles. */
-export const senderCapabilities = ['DAC_OVERRIDE', 'FOWNER'];
-/** To make files of all kinds, owners and modes, and to give programs their capabilities. */
-export const receiverCapabilities = [...senderCapabilities, 'CHOWN', 'FSETID', 'MKNOD', 'SETFCAP'];
-
-export interface CopierContainer {
-  /** What it does, and to which copy. One that has the same name is removed first, so two never do the same at once. */
+export interface ProgramContainer {
+  /** What it does, and to what. One that has the same name is removed first, so two never do the same at once. */
   name: string;
-  program: CopierProgram;
+  program: HelperProgram;
   args: readonly string[];
   capabilities: readonly string[];
   mounts: readonly object[];
@@ -34,7 +30,7 @@ export interface CopierContainer {
   overrides?: { config: object; hostConfig: object };
 }
 
-export interface RunningCopier {
+export interface RunningProgram {
   /** Its standard input and output. Destroying it removes the container. */
   channel: ByteChannel;
   /** Resolves once its program does not run any more. */
@@ -42,25 +38,27 @@ export interface RunningCopier {
 }
 
 /** Runs Shoal's programs in containers that have nothing but their mounts. Each ends with its standard input, and the engine removes it then. */
-export class CopierContainers {
-  readonly image: CopierImage;
+export class ProgramContainers {
+  readonly image: ProgramImage;
+  readonly #helpers: HelperContainers;
   #sweep: Promise<void> | undefined;
 
   constructor(
-    private readonly engine: EngineCalls,
-    private readonly nodeID: string,
+    private readonly engine: EngineAccess,
+    owner: string,
     private readonly log: Logger,
     private readonly diskReserve: DiskReserve,
   ) {
-    this.image = new CopierImage(engine);
+    this.#helpers = new HelperContainers(engine, owner);
+    this.image = new ProgramImage(engine);
   }
 
-  async start(container: CopierContainer): Promise<RunningCopier> {
+  async start(container: ProgramContainer): Promise<RunningProgram> {
     const id = await this.#create(container);
-    let running: RunningCopier | undefined;
+    let running: RunningProgram | undefined;
     try {
-      running = this.#follow(id, await this.engine.attach(id));
-      await this.engine.request('a start', 'POST', `/containers/${id}/start`);
+      running = this.#follow(id, await this.#helpers.attach(id));
+      await this.#helpers.start(id);
       return running;
     } catch (error) {
       running?.channel.destroy();
@@ -70,9 +68,9 @@ export class CopierContainers {
   }
 
   /** Resolves with its id, for another to attach to. Its program must end by itself if nobody does. */
-  async startDetached(container: CopierContainer): Promise<string> {
+  async startDetached(container: ProgramContainer): Promise<string> {
     const id = await this.#create(container);
-    await this.engine.request('a start', 'POST', `/containers/${id}/start`).catch(async (error) => {
+    await this.#helpers.start(id).catch(async (error) => {
       await this.#discard(id);
       throw error;
     });
@@ -90,34 +88,31 @@ export class CopierContainers {
     return this.#sweep;
   }
 
-  /** Removes this node's containers, or those of them that mount one of `volumes`; never the protection container. */
+  /** Removes the owner's helpers, or those of them that mount one of `volumes`; never the protection container. */
   async removeAll(volumes?: readonly string[]): Promise<void> {
-    const filters = JSON.stringify({ label: [`${copierLabel}=${this.nodeID}`], volume: volumes });
-    const query = { all: true, filters };
-    type Listed = { Id: string; Labels: Record<string, string> };
-    const found = await this.engine.request<Listed[]>('a list', 'GET', '/containers/json', { query });
-    await Promise.all(found.filter(({ Labels }) => !Labels[protectionLabel]).map(({ Id }) => this.#remove(Id)));
+    const found = await this.#helpers.list({ volume: volumes });
+    await Promise.all(found.filter(({ Labels }) => !Labels[protectionLabel]).map(({ Id }) => this.#helpers.remove(Id)));
   }
 
   /** An engine that starts after a crash removes the containers, but not their volumes without a name. */
   async #removeScratch(): Promise<void> {
-    const filters = JSON.stringify({ label: [`${copierLabel}=${this.nodeID}`], dangling: ['true'] });
+    const filters = JSON.stringify({ label: labelFilter(this.#helpers.labels), dangling: ['true'] });
     type List = { Volumes: { Name: string }[] | null };
     const { Volumes } = await this.engine.request<List>('a list of volumes', 'GET', '/volumes', { query: { filters } });
-    await new CopyVolumes(this.engine).removeUnused((Volumes ?? []).map(({ Name }) => Name));
+    const remove = (name: string) =>
+      this.engine.request('a removal of a volume', 'DELETE', `/volumes/${name}`, { timeout_ms: scratchRemoval_ms_max });
+    await Promise.all((Volumes ?? []).map(({ Name }) => remove(Name).catch(ignoreStatuses(404, 409))));
   }
 
-  async #create(container: CopierContainer): Promise<string> {
+  async #create(container: ProgramContainer): Promise<string> {
     await this.removeLeftovers();
-    const { name: suffix, program, args, capabilities, mounts, actsAsHost, overrides } = container;
-    const name = `${copierNamePrefix}${suffix}`;
-    const Labels = { [copierLabel]: this.nodeID };
+    const { name, program, args, capabilities, mounts, actsAsHost, overrides } = container;
+    const Labels = this.#helpers.labels;
     const isScratch = (mount: object) => 'Type' in mount && mount.Type === 'volume' && !('Source' in mount);
     const body = {
       Image: this.image.name,
-      Cmd: [...copierCommand(program), ...args],
+      Cmd: [...programCommand(program), ...args],
       Env: [reserveVariable(this.diskReserve)],
-      Labels,
       AttachStdin: true,
       AttachStdout: true,
       AttachStderr: true,
@@ -127,29 +122,21 @@ export class CopierContainers {
       ...overrides?.config,
       HostConfig: {
         AutoRemove: true,
-        NetworkMode: 'none',
-        ReadonlyRootfs: true,
-        CapDrop: ['ALL'],
+        ...confinement,
         CapAdd: capabilities,
-        SecurityOpt: ['no-new-privileges', ...(actsAsHost || container.mountsHostPaths ? ['label=disable'] : [])],
+        SecurityOpt: [
+          ...confinement.SecurityOpt,
+          ...(actsAsHost || container.mountsHostPaths ? ['label=disable'] : []),
+        ],
         UsernsMode: actsAsHost ? 'host' : '',
-        LogConfig: { Type: 'none' },
         Mounts: mounts.map((mount) => (isScratch(mount) ? { ...mount, VolumeOptions: { Labels } } : mount)),
         ...overrides?.hostConfig,
       },
     };
-    const create = () =>
-      this.engine.request<{ Id: string }>('a create', 'POST', '/containers/create', { query: { name }, body });
-    const { Id } = await create().catch(async (error) => {
-      if (codeOf(error) === 'not-found') await this.image.provide();
-      else if (codeOf(error) !== 'name-conflict') throw error;
-      await this.#remove(name);
-      return create();
-    });
-    return Id;
+    return this.#helpers.create(body, { name, provideImage: () => this.image.provide() });
   }
 
-  #follow(id: string, socket: Socket): RunningCopier {
+  #follow(id: string, socket: Socket): RunningProgram {
     let hasExited = false;
     let complaint = '';
     const channel = new ByteChannel({
@@ -190,26 +177,13 @@ export class CopierContainers {
     });
     const stop = async () => {
       channel.destroy();
-      // Not its removal, which takes longer. 409: it does not run.
-      await this.engine.request('a kill', 'POST', `/containers/${id}/kill`).catch(ignoreStatuses(404, 409));
+      await this.#helpers.kill(id); // its removal takes longer
     };
     return { channel, stop };
   }
 
-  /** Resolves once it is gone, also if the engine was removing it already. */
-  async #remove(id: string): Promise<void> {
-    const path = `/containers/${id}`;
-    await this.engine
-      .request('a removal', 'DELETE', path, { query: { force: true, v: true } })
-      .catch((error) => {
-        if (codeOf(error) !== 'name-conflict') throw error;
-        return this.engine.request('a removal', 'POST', `${path}/wait`, { query: { condition: 'removed' } });
-      })
-      .catch(ignoreStatuses(404));
-  }
-
   #discard(id: string): Promise<void> {
-    return this.#remove(id).catch((error) => {
+    return this.#helpers.remove(id).catch((error) => {
       this.log.warn('could not remove a container of the copier', { container: id, reason: messageOf(error) });
     });
   }

@@ -1,4 +1,4 @@
-import { type DiskReserve, defaultDiskReserve } from '../../../model/node/disks.js';
+import { type DiskReserve, defaultDiskReserve } from '../../model/node/disks.js';
 
 /** Passes the daemon's reserve to a program in a container, as an entry of its environment. */
 export const reserveVariable = ({ bytes, share }: DiskReserve): string => `DISK_RESERVE=${bytes},${share}`;

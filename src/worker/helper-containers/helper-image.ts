@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { repositoryOf } from '../../../model/service/image-name.js';
-import type { ImageStore } from '../../../worker/images/image-store.js';
+import { repositoryOf } from '../../model/service/image-name.js';
+import type { ImageStore } from '../images/image-store.js';
 
 /**
  * Makes one of Shoal's own images. `build` makes it under a draft name, and it gets `name` only once it is on disk: a power cut leaves it whole, or
