@@ -19,6 +19,7 @@ export const errorCodes = {
   'failed-precondition': 400, // so Docker answers swarmkit's FailedPrecondition
   'too-many-requests': 429,
   'not-supported': 501,
+  'unknown-method': 503, // another node lacks an RPC method: its version is too old, or its daemon is still starting
   unavailable: 503,
   internal: 500,
 } as const;

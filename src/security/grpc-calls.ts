@@ -30,7 +30,18 @@ const codesByStatus: ReadonlyMap<grpc.status, ErrorCode> = new Map([
   [grpc.status.CANCELLED, 'unavailable'],
   [grpc.status.UNAUTHENTICATED, 'unauthorized'],
   [grpc.status.PERMISSION_DENIED, 'forbidden'],
-  [grpc.status.UNIMPLEMENTED, 'not-a-manager'], // only managers provide the services that other nodes call
+  [grpc.status.UNIMPLEMENTED, 'unknown-method'],
+]);
+
+/** Workers of all releases respond to these as to any service that they do not know. */
+const managerServices: ReadonlySet<ServiceName> = new Set([
+  'CertificateAuthority',
+  'Dispatcher',
+  'ImageDirectory',
+  'ManagerPeers',
+  'Membership',
+  'Raft',
+  'StateCopy',
 ]);
 
 /** OpenSSL's errors about validity periods do not say whose clock or certificate is the cause. */
@@ -41,12 +52,13 @@ function clockAdvice(details: string): string {
 }
 
 /** Converts a failed call to a ShoalError. */
-export function errorFromGRPC(failure: Partial<grpc.ServiceError>, address: string): ShoalError {
+export function errorFromGRPC(failure: Partial<grpc.ServiceError>, address: string, service: ServiceName): ShoalError {
   const [sent] = failure.metadata?.get(codeKey) ?? [];
   if (typeof sent === 'string' && Object.hasOwn(errorCodes, sent)) {
     return new ShoalError(sent as ErrorCode, failure.details ?? '', { cause: failure });
   }
-  const code = codesByStatus.get(failure.code ?? grpc.status.UNKNOWN) ?? 'internal';
+  const byStatus = codesByStatus.get(failure.code ?? grpc.status.UNKNOWN) ?? 'internal';
+  const code = byStatus === 'unknown-method' && managerServices.has(service) ? 'not-a-manager' : byStatus;
   const details = failure.details || failure.message || 'the call failed';
   return new ShoalError(code, `${address}: ${details}${clockAdvice(details)}`, { cause: failure });
 }
@@ -108,7 +120,7 @@ export function callThrough<N extends ServiceName, M extends Method<N>>(
       reject(new ShoalError('unavailable', `${address}: no connection within ${connect_ms_max / 1000} s`));
     }, connect_ms_max);
     client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, options, (failure, response) => {
-      if (failure) reject(errorFromGRPC(failure, address));
+      if (failure) reject(errorFromGRPC(failure, address, service));
       else resolve(response as ResponseOf<Definition<N>[M]>);
     });
   }).finally(() => clearTimeout(connecting));

@@ -1,5 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { withTimeLimit } from '../../model/async/time-limit.js';
+import { isOneOf } from '../../model/collections.js';
 import { codeOf, messageOf } from '../../model/errors.js';
 import type { Diagnosis } from '../../model/types.js';
 import { addFirewallRules } from './diagnose-cluster.js';
@@ -56,7 +57,7 @@ export async function diagnoseWorker({ self, clock, managers, probe, ask }: Diag
 
 function explainFailure(error: unknown): string {
   if (error instanceof AggregateError) return 'no manager is reachable';
-  // That is also how an unknown RPC service fails.
-  if (codeOf(error) === 'not-a-manager') return 'the manager is starting, was demoted, or runs Shoal 0.3.0 or older';
+  if (isOneOf(codeOf(error), ['not-a-manager', 'unknown-method']))
+    return 'the manager is starting, was demoted, or runs Shoal 0.3.0 or older';
   return `the request to a manager failed: ${messageOf(error)}`;
 }

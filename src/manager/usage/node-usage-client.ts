@@ -5,7 +5,7 @@ import { errorFromGRPC } from '../../security/grpc-calls.js';
 
 /** Reads again and again how busy a node is, over one connection. */
 export interface NodeUsageSource {
-  /** Throws `unavailable` when the node cannot be reached, `not-a-manager` when its version does not report usage. */
+  /** Throws `unavailable` when the node cannot be reached, `unknown-method` when its version does not report usage. */
   read(request: NodeUsageRequestInit): Promise<NodeUsageReport>;
   close(): void;
 }
@@ -23,7 +23,7 @@ export function openNodeUsage({ address, credentials }: NodeEndpoint): NodeUsage
   const call = <Report>(start: (options: CallOptions, done: requestCallback<Report>) => void) =>
     new Promise<Report>((resolve, reject) => {
       start({ deadline: Date.now() + timeout_ms }, (failure, report) => {
-        if (failure || report === undefined) reject(errorFromGRPC(failure ?? {}, address));
+        if (failure || report === undefined) reject(errorFromGRPC(failure ?? {}, address, 'NodeUsage'));
         else resolve(report);
       });
     });

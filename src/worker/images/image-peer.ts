@@ -39,7 +39,8 @@ export class ImagePeer {
       const call = this.client.Describe({ ImageID }, (failure, description) => {
         cancelDeadline();
         signal.removeEventListener('abort', cancel);
-        if (failure || description === undefined) reject(errorFromGRPC(failure ?? {}, this.location.Addr));
+        if (failure || description === undefined)
+          reject(errorFromGRPC(failure ?? {}, this.location.Addr, 'ImageSource'));
         else resolve(description);
       });
       const cancel = () => call.cancel();
@@ -74,7 +75,9 @@ export class ImagePeer {
     } catch (error) {
       if (isSilent)
         throw new ShoalError('unavailable', `${this.hostname} sent nothing for ${silenceTimeout_ms / 1000} s`);
-      throw error instanceof ShoalError ? error : errorFromGRPC(error as grpc.ServiceError, this.location.Addr);
+      throw error instanceof ShoalError
+        ? error
+        : errorFromGRPC(error as grpc.ServiceError, this.location.Addr, 'ImageSource');
     } finally {
       cancelDeadline();
       signal.removeEventListener('abort', cancel);

@@ -58,7 +58,9 @@ export class ConnectionAttempt {
     this.stream = this.client.Session();
     this.stream.on('metadata', () => this.onResponse());
     this.stream.on('data', (message: ToNode) => this.onMessage(message));
-    this.stream.on('error', (error: grpc.ServiceError) => this.end(errorFromGRPC(error, options.address)));
+    this.stream.on('error', (error: grpc.ServiceError) =>
+      this.end(errorFromGRPC(error, options.address, 'Dispatcher')),
+    );
     this.stream.on('end', () => this.end(unavailable('the manager ended the session')));
     options.hello().then(
       (Hello) => {
@@ -88,7 +90,7 @@ export class ConnectionAttempt {
       if (!this.isRegistered || this.isClosed) return reject(unavailable('this node has no session with a manager'));
       const deadline = new Date(clock.now() + attachTimeout_ms);
       this.client.AttachNetwork(request, { deadline }, (failure, response) => {
-        if (failure || response === undefined) reject(errorFromGRPC(failure ?? {}, address));
+        if (failure || response === undefined) reject(errorFromGRPC(failure ?? {}, address, 'Dispatcher'));
         else resolve(response);
       });
     });

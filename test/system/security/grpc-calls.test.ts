@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createSecureContext } from 'node:tls';
+import { promisify } from 'node:util';
+import * as grpc from '@grpc/grpc-js';
 import { ReloadingCredentials } from '../../../src/security/credential-reload.js';
 import { callOnce } from '../../../src/security/grpc-calls.js';
 
@@ -20,6 +22,19 @@ describe('a call to another node', () => {
     } finally {
       for (const socket of sockets) socket.destroy();
       silent.close();
+    }
+  });
+
+  it('tells a node that lacks a method from one that is not a manager', async () => {
+    const server = new grpc.Server();
+    const port = await promisify(server.bindAsync).call(server, '127.0.0.1:0', grpc.ServerCredentials.createInsecure());
+    const address = `127.0.0.1:${port}`;
+    const options = { credentials: grpc.credentials.createInsecure(), timeout_ms: 60_000, connect_ms_max: 60_000 };
+    try {
+      await assert.rejects(callOnce('NodeDisk', 'Measure', address, {}, options), { code: 'unknown-method' });
+      await assert.rejects(callOnce('Membership', 'Drain', address, {}, options), { code: 'not-a-manager' });
+    } finally {
+      server.forceShutdown();
     }
   });
 });

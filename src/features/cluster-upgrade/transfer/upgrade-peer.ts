@@ -40,7 +40,7 @@ export class UpgradePeer {
       const forward = (Data: Buffer) => call.write({ Data }) || data.pause();
       const call = client.Receive((failure, node) => {
         data.off('data', forward).pause();
-        if (failure) reject(errorFromGRPC(failure, address));
+        if (failure) reject(errorFromGRPC(failure, address, 'UpgradeTransfer'));
         else resolve(node!);
       });
       call.write({ Package });
@@ -52,9 +52,9 @@ export class UpgradePeer {
       .finally(() => client.close());
   }
 
-  /** gRPC's answer to an unknown service arrives as `not-a-manager`. A daemon that starts gives it too: it listens before it has all services. */
+  /** A daemon that is starting lacks the method too: it listens before it has all services. */
   private readonly explain = (error: unknown): never => {
-    if (codeOf(error) !== 'not-a-manager') throw error;
+    if (codeOf(error) !== 'unknown-method') throw error;
     if (this.hasReceiver) throw new ShoalError('unavailable', 'its daemon is starting');
     throw new ShoalError('not-supported', 'its version is too old to receive a package: install the new one there');
   };

@@ -63,7 +63,7 @@ async function openRelay(api: Api, { caller }: RequestContext, target: TaskTarge
     TaskName: `${name} on ${nodeName}`,
     Ports,
   }).catch((cause) => {
-    const lacksMethod = codeOf(cause) === 'not-a-manager';
+    const lacksMethod = codeOf(cause) === 'unknown-method';
     const reason = lacksMethod ? 'it needs Shoal 0.4.0 or newer' : messageOf(cause);
     const message = `node ${nodeName} cannot forward ports to ${name}: ${reason}`;
     throw new ShoalError(lacksMethod ? 'not-supported' : 'unavailable', message, { cause });

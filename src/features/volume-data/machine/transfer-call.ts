@@ -47,7 +47,7 @@ export function callReceiver(
   });
   let failure: ShoalError | undefined;
   call.on('error', (error: grpc.ServiceError) => {
-    const { code, message } = errorFromGRPC(error, peer.address);
+    const { code, message } = errorFromGRPC(error, peer.address, 'VolumeTransfer');
     failure = new ShoalError(code, `${peer.name}: ${message}`, { cause: error });
   });
   call.on('data', ({ Data }: VolumeChunk) => channel.deliver(Data));
