@@ -8,13 +8,9 @@ import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isFinal, isLaterState, stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskState, TaskStatus } from '../../model/types.js';
-import { localAddressOf } from '../container/ports.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
-import { HttpCheck } from '../readiness/http-check.js';
-import type { ProbedContainer } from '../readiness/port-probe.js';
-import { PortWatch } from '../readiness/port-watch.js';
+import { TaskReadiness } from '../readiness/task-readiness.js';
 import { isConsistentWith, matchesSummary } from './container-agreement.js';
-import { EarlyHealthCheck } from './early-health-check.js';
 import { OutsideChanges } from './outside-changes.js';
 import { asReported } from './restart-status.js';
 import { StatusReporter } from './status-reporter.js';
@@ -46,9 +42,7 @@ export class TaskController {
   private readonly taskContainer: TaskContainer;
   private readonly evidence: TaskEvidence;
   private readonly outside: OutsideChanges;
-  private readonly portWatch: PortWatch;
-  private readonly httpCheck: HttpCheck;
-  private readonly earlyHealth: EarlyHealthCheck | undefined;
+  private readonly readiness: TaskReadiness;
   /** As the managers sent it last. */
   private assigned: Task;
   private goal: TaskGoal;
@@ -78,15 +72,17 @@ export class TaskController {
     this.assigned = task;
     this.evidence = new TaskEvidence(task, context, this.taskContainer);
     this.outside = new OutsideChanges(task, context);
-    this.portWatch = new PortWatch(task, context, () => this.reporter.reportListening(this.portWatch.listening));
-    this.httpCheck = new HttpCheck(task, context, () => this.followHttpCheck());
+    this.readiness = new TaskReadiness(task, context, {
+      onListening: (listening) => this.reporter.reportListening(listening),
+      onProgress: (why) => this.reportProgress(why ?? explained('')),
+      onPassed: () => this.startLoop(),
+      onFailed: (why) => this.interrupt(why),
+    });
     this.reporter = new StatusReporter(task.ID, task.Status ?? initialStatus, context);
     this.goal = goalOf(task);
     if (!shouldRun(this.goal)) this.beginToEnd();
     this.known = start.known;
     this.paused = start.paused;
-    if (task.ChecksHealthEarly)
-      this.earlyHealth = new EarlyHealthCheck(context, this.startAborted.signal, () => this.startLoop());
     this.backoff = new Backoff(retryFirst_ms, retry_ms_max, context.random);
     if (!isFinal(this.status.State)) context.ports.add(task);
     this.startLoop();
@@ -186,7 +182,7 @@ export class TaskController {
   async stop(): Promise<void> {
     this.ended = true;
     this.startAborted.abort();
-    this.endChecks();
+    this.readiness.end();
     this.cancelRetry?.();
     await this.loop;
   }
@@ -201,17 +197,11 @@ export class TaskController {
 
   private updateChecks(): void {
     const task = this.taskContainer.imagePorts.addTo(this.assigned);
-    if (this.portWatch.update(task)) this.mustReviewPorts = true;
-    this.httpCheck.update(task);
-  }
-
-  private endChecks(): void {
-    this.portWatch.end();
-    this.httpCheck.end();
+    if (this.readiness.update(task)) this.mustReviewPorts = true;
   }
 
   private beginToEnd(): void {
-    this.endChecks();
+    this.readiness.end();
     this.startAborted.abort();
     for (const feature of this.context.features) feature.recordEnding?.(this.task.ID);
   }
@@ -263,12 +253,8 @@ export class TaskController {
       this.known = 'unknown';
     }
     if (this.awaitsPostStartHooks()) return 'post-start';
-    const known = this.earlyHealth?.revise(this.known, this.status.State) ?? this.known;
-    const step = this.outside.revise(
-      nextTaskStep(this.status.State, this.goal, known, this.failure?.text ?? ''),
-      this.known,
-    );
-    return step === 'report-running' && this.httpCheck.health === 'starting' ? 'wait' : step;
+    const known = this.readiness.revise(this.known, this.status.State);
+    return this.outside.revise(nextTaskStep(this.status.State, this.goal, known, this.failure?.text ?? ''), this.known);
   }
 
   /** After a restart of the agent they run again, as nobody knows whether they had ended. */
@@ -418,13 +404,11 @@ export class TaskController {
     if (this.known === 'unknown' || this.known?.phase !== 'running' || this.failure || isListedOnly) return;
     const { State: state } = this.status;
     this.updateChecks();
-    this.httpCheck.begin(this.probed(this.known));
+    this.readiness.begin(this.known);
     if (this.known.health === 'starting') void this.evidence.watchHealth(this.reporter, this.startAborted.signal);
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
-      state === 'running'
-        ? await this.forwardPorts()
-        : state === 'starting' && [this.known.health, this.httpCheck.health].includes('starting');
+      state === 'running' ? await this.forwardPorts() : state === 'starting' && this.readiness.isAwaited(this.known);
     const { lasting } = this.stepFailures;
     if (mayHaveNews && hasNewInformation(this.statusAt(state, lasting), this.status)) this.reportState(state, lasting);
   }
@@ -435,7 +419,7 @@ export class TaskController {
     try {
       const container = this.existingContainer();
       await this.taskContainer.forwardPorts(container);
-      await this.portWatch.observe(this.probed(container), this.status.State === 'running');
+      await this.readiness.observePorts(container, this.status.State === 'running');
     } catch (error) {
       if (shouldRun(this.goal)) this.failure = explainError(error, reason('ports-unavailable', {}));
       return false;
@@ -445,17 +429,6 @@ export class TaskController {
     // The engine may have restarted meanwhile, and lost the container without an event.
     if (!this.eventsDuringInspect.every((agree) => agree(known))) this.known = 'unknown';
     return this.known === known && known?.phase === 'running' && !this.ended && !isFinal(this.status.State);
-  }
-
-  private probed(container: Container): ProbedContainer {
-    return { id: container.id, pid: container.pid, address: localAddressOf(this.task, container, this.context.node) };
-  }
-
-  private followHttpCheck(): void {
-    const { health, failure } = this.httpCheck;
-    if (health === 'unhealthy') this.failure ??= failure;
-    else this.reportProgress(failure ?? explained(''));
-    this.startLoop();
   }
 
   /** From this report on, other nodes send clients to the task. */
@@ -471,7 +444,7 @@ export class TaskController {
   private report(status: TaskStatus): void {
     const { State: state } = status;
     if (isFinal(state)) {
-      this.endChecks();
+      this.readiness.end();
       this.context.files.removeFiles(this.task.ID);
       this.context.ports.release(this.task.ID);
     }
@@ -486,7 +459,7 @@ export class TaskController {
   }
 
   private async reportContainerEnd(container: Container | undefined): Promise<void> {
-    this.endChecks();
+    this.readiness.end();
     const plain = this.outside.plainEnd(container);
     if (plain !== undefined) return this.reportEnd(plain);
     this.reporter.clearAddresses(); // the engine may take its time
@@ -510,7 +483,7 @@ export class TaskController {
     return buildTaskStatus(
       task,
       this.status,
-      { ...now, toleratedFailure, listening: this.portWatch.listening },
+      { ...now, toleratedFailure, listening: this.readiness.listening },
       this.context.node,
     );
   }

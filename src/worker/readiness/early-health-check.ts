@@ -2,8 +2,8 @@ import { pause } from '../../model/async/pause.js';
 import { messageOf } from '../../model/errors.js';
 import type { TaskState } from '../../model/types.js';
 import type { HealthCheck } from '../engine/container.js';
-import type { TaskContext } from './task-context.js';
-import type { KnownContainer } from './task-step.js';
+import type { TaskContext } from '../tasks/task-context.js';
+import type { KnownContainer } from '../tasks/task-step.js';
 
 const pause_ms_min = 1000;
 /** Pauses grow with the time since the start, so that a slow starter gets few checks. */
