@@ -32,9 +32,6 @@ function failuresOf(
     failures.find(({ filter }) => !filter.passes(candidate, running))?.nodes.push(candidate.node);
   }
   const found = failures.filter(({ nodes }) => nodes.length > 0).sort((a, b) => b.nodes.length - a.nodes.length);
-  if (found.length === 0) return undefined;
-  return {
-    text: found.map(({ filter, nodes }) => filter.text(nodes.length)).join('; '),
-    reasons: found.flatMap(({ filter, nodes }) => filter.reasons(nodes)).slice(0, reasons_max),
-  };
+  const [main, ...others] = found.flatMap(({ filter, nodes }) => filter.reasons(nodes)).slice(0, reasons_max);
+  return main && explained(found.map(({ filter, nodes }) => filter.text(nodes.length)).join('; '), main, ...others);
 }

@@ -171,8 +171,14 @@ export function explainRestriction(
   const [first] = candidates;
   if (first === undefined) {
     const places = volumes.map((volume) => `${volume} is on ${namesOf(byVolume.get(volume)!)}`);
-    const reasons = volumes.map((volume) => reason('volumes-apart', { volume }, nodesOf(byVolume.get(volume)!)));
-    return explained(`waits, because no node has all of its volumes: ${places.join(', ')}; ${remedy}`, ...reasons);
+    const [main, ...others] = volumes.map((volume) =>
+      reason('volumes-apart', { volume }, nodesOf(byVolume.get(volume)!)),
+    );
+    return explained(
+      `waits, because no node has all of its volumes: ${places.join(', ')}; ${remedy}`,
+      main!,
+      ...others,
+    );
   }
   const isOne = candidates.length === 1;
   const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes, 'and')}`;

@@ -1,6 +1,7 @@
 import { serviceRules } from '../../features/service-writes.js';
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
 import { explainFailure } from '../../manager/status/task-failures.js';
+import { withHolds } from '../../manager/status/unstored-reasons.js';
 import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
@@ -62,7 +63,8 @@ async function list(api: Api, context: RequestContext): Promise<void> {
         : withLocalRestartsShown(task),
     ); // the filter of Docker's progress display
   }
-  await sendJSONList(context, found, (task) => taskToJSON(view, task));
+  const shown = upToDate ? found : withHolds(view, found, api.clock.now()); // progress displays poll too often to plan for each request
+  await sendJSONList(context, shown, (task) => taskToJSON(view, task));
 }
 
 /** Docker's progress display shows only a slot's present task, and would say nothing of a crash loop. */
@@ -100,7 +102,8 @@ function withGenericResources(shown: Record<string, unknown>): Record<string, un
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
-  sendJSON(context, 200, taskToJSON(view, resolveReference(view, 'Task', context.params.id!)));
+  const [task] = withHolds(view, [resolveReference(view, 'Task', context.params.id!)], api.clock.now());
+  sendJSON(context, 200, taskToJSON(view, task!));
 }
 
 /** What a filter by service or node names, as ids; one that there is not is an error, as in Docker. */

@@ -58,7 +58,7 @@ export class LeaseKeeper implements NodeFeature {
     return this.#leases.get(task.ID)?.review(container);
   }
 
-  async admits(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean> {
+  async admits(task: Task, signal: AbortSignal, onWait: (why: Explanation | undefined) => void): Promise<boolean> {
     const lease = this.#leases.get(task.ID);
     if (lease === undefined) return task.Spec?.LeaseMilliseconds === undefined;
     if (lease.phase === 'idle') {
@@ -71,7 +71,7 @@ export class LeaseKeeper implements NodeFeature {
       if (why !== undefined) onWait(why);
       await pause(this.node.clock, round_ms, lease.untilVerdict());
     }
-    if (lease.hindrance !== undefined) onWait({ text: '', reasons: [] });
+    if (lease.hindrance !== undefined) onWait(undefined);
     return !signal.aborted && (await lease.prepare()) && lease.admitsStart();
   }
 

@@ -9,7 +9,7 @@ import { parseTime } from '../../manager/reconcile/time.js';
 import { isSuccessor } from '../../manager/reconcile/updates/rolling-update.js';
 import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../manager/volumes/task-volumes.js';
 import { isOneOf } from '../../model/collections.js';
-import { explained } from '../../model/reasons/reasons.js';
+import { explained, reason } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../model/service/placement-labels.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -192,7 +192,8 @@ class ServiceMoves {
     this.#running.set(task.NodeID, others);
     const request = { id: task.ID, slot: task.Slot, ...(this.#hasSpread && { preferredNodeID: task.NodeID }) };
     const exclusions = this.volumes.exclusionsOf(this.reconciler, this.#group.spec, task.Slot);
-    if (this.onProbation.size > 0) exclusions.push({ nodeIDs: this.onProbation, why: explained('on probation') });
+    if (this.onProbation.size > 0)
+      exclusions.push({ nodeIDs: this.onProbation, why: explained('on probation', reason('node-unavailable', {})) });
     const { placed } = computePlacement(this.nodePool, [
       { ...this.#group, running: this.#running, requests: [request], exclusions },
     ]);

@@ -1,3 +1,4 @@
+import { reason } from '../../model/reasons/reasons.js';
 import { totalCompletions } from '../../model/service/service-mode.js';
 import type { Service } from '../../model/types.js';
 import { markOrphaned } from './cleanup/orphaned-tasks.js';
@@ -78,6 +79,7 @@ function reconcileTasks(reconciler: ServiceReconciler): ServiceReconciler | unde
   for (const slot of reconciler.slots.values()) {
     if (!context.plan.hasRoom()) return reconciler;
     if (!slot.awaitsAdoption && !held.has(slot)) releaseReadyTasks(reconciler, slot);
+    else context.plan.holdTasks(slot.live, reason(held.has(slot) ? 'volume-change-awaited' : 'adoption-awaited', {}));
     reconciler.updateHttpPorts(slot);
     reconciler.expectedPorts.followLabels(slot);
     markOrphaned(reconciler, slot);

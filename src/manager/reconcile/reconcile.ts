@@ -95,6 +95,7 @@ export function reconcile(
     wakeAt: earliestOf(plan.wakeTimes.values()),
     wakeTimes: plan.wakeTimes,
     unplaced: plan.unplaced,
+    holds: plan.holds,
     unstoredReasons: plan.unstoredReasons,
     awaitingProgress: plan.awaitingProgress,
     awaitedServices: plan.awaitedServices,

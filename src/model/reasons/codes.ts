@@ -82,6 +82,27 @@ export interface ReasonFacts {
   /** The network has no free IP addresses. */
   'addresses-exhausted': 'network';
 
+  // Tasks that may not start yet (desired state `ready`)
+
+  /** The restart delay lasts until this time. */
+  'restart-delay': 'until';
+  /** The task takes over the resources of tasks with a lower priority, which have not stopped yet. */
+  'preemption-awaited': never;
+  /** The previous task keeps running until this one has a node, its image and its container. */
+  'preparation-awaited': never;
+  /** The previous task is the last one that a proxy would find. It keeps running until another replica runs. */
+  'replica-awaited': never;
+  /** The previous task has only just started, and serves the clients that were held for it until this time. */
+  'held-clients': 'until';
+  /** This earlier task of the same replica has not stopped yet. */
+  'stop-awaited': 'task';
+  /** The node of an earlier task is back, and that task is kept if it is still running. */
+  'adoption-awaited': never;
+  /** The task's volumes are being moved, promoted or restored. */
+  'volume-change-awaited': never;
+  /** The one-off task starts when its client has attached. */
+  'client-awaited': never;
+
   // Tasks on a node
 
   /** The node is waiting for the image. */
@@ -128,6 +149,8 @@ export interface ReasonFacts {
   'bind-source-missing': never;
   /** Secondary reason: the engine could not mount a volume, file or directory. */
   'mount-failed': never;
+  /** The task is starting until all of these have passed: `post-start` (its hooks), `health` (its health check). */
+  'checks-awaited': 'checks';
   /** A post-start hook has failed. */
   'hook-failed': never;
   /** The task's health check has failed. */

@@ -26,10 +26,10 @@ function reasonsOf(status: HasReasons): readonly ReasonInit[] {
   return status?.Reasons?.length ? status.Reasons : (reasonsAtLevel3.get(status?.Message) ?? []);
 }
 
-/** A sentence for users, and the same as data. */
+/** A sentence for users, and the same as data: at least one reason. */
 export interface Explanation {
   readonly text: string;
-  readonly reasons: Reason[];
+  readonly reasons: [Reason, ...Reason[]];
 }
 
 /** `nodes`: all that it is true of, in any order. */
@@ -42,7 +42,7 @@ export function reason<Code extends ReasonCode>(
   return { Code, Facts, NodeIDs: NodeIDs.slice(0, nodeIDs_max), NodeCount: nodes.length };
 }
 
-export function explained(text: string, ...reasons: Reason[]): Explanation {
+export function explained(text: string, ...reasons: Explanation['reasons']): Explanation {
   return { text, reasons };
 }
 

@@ -42,8 +42,8 @@ export interface NodeFeature {
   remove?(taskID: string): void;
   /** The task's container was inspected: lists of the engine show from now on whether it has started. */
   recordInspected?(taskID: string): void;
-  /** Whether the task's container may start now. If not, `onWait` is told why, and it resolves once it is worth asking again. */
-  admits?(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean>;
+  /** Whether the task's container may start now. If not, `onWait` is told why (undefined: no longer), and it resolves once it is worth asking again. */
+  admits?(task: Task, signal: AbortSignal, onWait: (why: Explanation | undefined) => void): Promise<boolean>;
   /** The same for the creation of the container. */
   admitsCreation?: NodeFeature['admits'];
   /** Further mounts of the container that is about to be created. Throws to reject the task. */

@@ -24,9 +24,11 @@ export class StatusReporter {
     if (reported === null || hasNewInformation(this.status, reported)) this.report(this.status);
   }
 
-  reportError({ text, reasons }: Explanation): void {
-    if (isFinal(this.status.State) || this.status.Err === text) return;
-    this.report({ ...this.status, Err: text, Reasons: text === '' ? [] : reasons }); // with the time at which the state began
+  /** Undefined: the task waits for nothing. */
+  reportWait(why: Explanation | undefined): void {
+    const [Err, Reasons] = [why?.text ?? '', why?.reasons ?? []];
+    if (isFinal(this.status.State) || this.status.Err === Err) return;
+    this.report({ ...this.status, Err, Reasons }); // with the time at which the state began
   }
 
   reportListening(Listening: TaskListening | undefined): void {

@@ -24,11 +24,10 @@ export class StepFailures {
   record(step: TaskStep, error: unknown, duration_ms: number): void {
     this.count += duration_ms >= slowAttempt_ms ? shownFailures_min : 1;
     if (this.count < shownFailures_min) return;
-    this.lasting = explained(
-      `cannot ${actions[step] ?? 'inspect its container'}: ${messageOf(error)}`,
-      ...(error instanceof ShoalError ? error.reasons : []),
-      reason('step-retried', { step: step in actions ? step : 'inspect' }),
-    );
+    const text = `cannot ${actions[step] ?? 'inspect its container'}: ${messageOf(error)}`;
+    const retried = reason('step-retried', { step: step in actions ? step : 'inspect' });
+    const [cause] = error instanceof ShoalError ? error.reasons : [];
+    this.lasting = cause ? explained(text, cause, retried) : explained(text, retried);
   }
 
   reset(): void {

@@ -74,7 +74,7 @@ export class TaskController {
     this.outside = new OutsideChanges(task, context);
     this.readiness = new TaskReadiness(task, context, {
       onListening: (listening) => this.reporter.reportListening(listening),
-      onProgress: (why) => this.reportProgress(why ?? explained('')),
+      onProgress: (why) => this.reportProgress(why),
       onPassed: () => this.startLoop(),
       onFailed: (why) => this.interrupt(why),
     });
@@ -363,7 +363,7 @@ export class TaskController {
   private showStepFailures(): void {
     const { lasting } = this.stepFailures;
     if (lasting === undefined) return;
-    this.reporter.reportError(lasting);
+    this.reporter.reportWait(lasting);
     if (isFinal(this.status.State) || this.goal === 'removed' || this.goal === 'unassigned')
       this.context.cleanupFailures.set(containerName(this.task), lasting.text);
   }
@@ -372,7 +372,7 @@ export class TaskController {
     this.backoff.reset();
     if (this.stepFailures.lasting) this.context.cleanupFailures.set(containerName(this.task), undefined);
     this.stepFailures.reset();
-    if (hasReason(this.status, 'step-retried')) this.reporter.reportError(explained(''));
+    if (hasReason(this.status, 'step-retried')) this.reporter.reportWait(this.routineWait(this.status.State));
   }
 
   /** The engine refuses to inspect a container whose files are damaged, but lists it. That is enough to end the task, unless it still serves. */
@@ -452,10 +452,20 @@ export class TaskController {
   }
 
   /** What a task that is being prepared or started waits for: shown where its error would be. */
-  private reportProgress(why: Explanation): void {
+  private reportProgress(why: Explanation | undefined): void {
     const { lasting } = this.stepFailures;
     if (isOneOf(this.status.State, ['preparing', 'starting']))
-      this.reporter.reportError(lasting?.text.endsWith(why.text) ? lasting : why);
+      this.reporter.reportWait(
+        lasting?.text.endsWith(why?.text ?? '') ? lasting : (why ?? this.routineWait(this.status.State)),
+      );
+  }
+
+  /** What the task waits for in a normal start. It has no text, which clients would show as an error. */
+  private routineWait(state: TaskState): Explanation | undefined {
+    if (state !== 'starting' || this.status.LocalRestarts) return undefined; // a restart has its own reason
+    const checks = this.taskContainer.hasPostStartHooks ? ['post-start'] : [];
+    if (typeof this.known === 'object' && this.readiness.isAwaited(this.known)) checks.push('health');
+    return checks.length > 0 ? explained('', reason('checks-awaited', { checks: checks.join() })) : undefined;
   }
 
   private async reportContainerEnd(container: Container | undefined): Promise<void> {
@@ -475,7 +485,7 @@ export class TaskController {
     if (!this.ended && !isFinal(this.status.State)) this.report(status);
   }
 
-  private statusAt(state: TaskState, why?: Explanation): TaskStatus {
+  private statusAt(state: TaskState, why = this.routineWait(state)): TaskStatus {
     const container = this.known === 'unknown' ? undefined : this.known;
     const { warnings, toleratedFailure, forwarded } = this.taskContainer;
     const { task, lacking } = this.taskContainer.portsAt(container);

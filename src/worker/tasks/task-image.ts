@@ -1,6 +1,6 @@
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { isPlatform } from '../../model/node/platforms.js';
-import { explained, reason } from '../../model/reasons/reasons.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { copyName, isMovableName } from '../../model/service/image-name.js';
 import { digestReference, keyReference, pullPolicyOf } from '../../model/service/image-pin.js';
 import type { PinnedImage, Task } from '../../model/types.js';
@@ -8,6 +8,7 @@ import { foundImageLabel } from '../container/labels.js';
 import type { Container } from '../engine/container.js';
 import { imageUnavailable, type OnImageWait } from './image-pulls.js';
 import type { TaskContext } from './task-context.js';
+import { explainError } from './task-end.js';
 
 export interface ContainerCalls {
   /** Creates the task's container from the image, with these further labels. Undefined if the task is no longer to run. */
@@ -111,7 +112,9 @@ export class TaskImage {
     try {
       return await obtained;
     } catch (error) {
-      if (isUnavailable(error) && !this.signal.aborted) this.onProgress(explained(error.message, ...error.reasons)); // the task tries again, maybe for long
+      if (!isUnavailable(error) || this.signal.aborted) throw error;
+      const awaited = reason('image-awaited', { image: this.task.Spec?.ContainerSpec?.Image ?? '' });
+      this.onProgress(explainError(error, awaited)); // the task tries again, maybe for long
       throw error;
     }
   }

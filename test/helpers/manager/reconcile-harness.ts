@@ -23,6 +23,7 @@ import type {
 } from '../../../src/model/types.js';
 import { LocalProposer } from '../local-proposer.js';
 import { newClusterFields } from '../new-cluster.js';
+import { assertWaitsHaveReasons } from './wait-reasons.js';
 
 const start_ms = Date.parse('2030-01-01T00:00:00Z');
 
@@ -186,8 +187,12 @@ export class ReconcileHarness {
 
   /** Plans and commits once. Whether there was anything to do. */
   plan(): boolean {
-    const { transactions } = this.reconcile();
-    if (transactions.length === 0) return false;
+    const plan = this.reconcile();
+    const { transactions } = plan;
+    if (transactions.length === 0) {
+      assertWaitsHaveReasons(this.store, plan);
+      return false;
+    }
     this.plans++;
     for (const transaction of transactions) this.apply(transaction);
     return true;

@@ -39,6 +39,7 @@ export class PlanBuilder {
   readonly #newTasks = new Map<string, NewTask>();
   readonly wakeTimes = new Map<string, number>();
   readonly unplaced = new Set<string>();
+  readonly holds = new Map<string, Reason>();
   readonly unstoredReasons = new Map<string, Reason[]>();
   readonly awaitingProgress = new Set<string>();
   readonly awaitedServices = new Map<string, ReadonlySet<string>>();
@@ -78,6 +79,11 @@ export class PlanBuilder {
   changeTask(task: Task, fields: Partial<Task>): void {
     const change = this.#changeOf(task);
     change.fields = { ...change.fields, ...fields };
+  }
+
+  /** Records why those of the tasks whose desired state is `ready` may not start yet. */
+  holdTasks(tasks: readonly Task[], why: Reason): void {
+    for (const task of tasks) if (task.DesiredState === 'ready') this.holds.set(task.ID, why);
   }
 
   /** Sets the status of a task that no worker reports on. */

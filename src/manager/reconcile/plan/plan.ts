@@ -12,6 +12,8 @@ export interface Plan {
   unplaced: ReadonlySet<string>;
   /** Why stored tasks stay pending, by their ids, where the feature level has no place for that. */
   unstoredReasons: ReadonlyMap<string, Reason[]>;
+  /** Why tasks keep the desired state `ready`, by their ids. Not stored: that would add Raft entries to every replacement. */
+  holds: ReadonlyMap<string, Reason>;
   /** Services whose next step depends on a successor starting to run: in a rolling update, or to stop the task before it. */
   awaitingProgress: ReadonlySet<string>;
   /** What services with pending tasks wait for, by id: the names of the services they depend on. They are reconciled when one of those changes. */

@@ -1,7 +1,7 @@
-import { factsOf } from '../../../model/reasons/reasons.js';
+import { factsOf, reason } from '../../../model/reasons/reasons.js';
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Task } from '../../../model/types.js';
+import type { Reason, Task } from '../../../model/types.js';
 import { overlapReason, reportedOverlapReason } from '../../volumes/overlap.js';
 import { discoveryTime_ms } from '../networking/discovering-proxies.js';
 import { awaitsDisplacedTasks } from '../placement/priorities.js';
@@ -30,47 +30,53 @@ const stopTimeout_ms = 60_000;
  *  - where the task before it must leave its node, and is the last one that a proxy would find: until another slot has one again.
  */
 export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): void {
-  const { view } = reconciler.context;
   stopAwaitedTask(reconciler, slot);
   for (const task of [...slot.live]) {
     if (task.DesiredState !== 'ready' || reconciler.isNew(task) || isTaskEnded(task)) continue;
-    const startAfter = restartDelayedUntil(reconciler, task);
-    if (startAfter !== undefined) {
-      reconciler.wakeAt(startAfter);
-      continue;
-    }
-    if (awaitsDisplacedTasks(reconciler, task)) continue;
-    // A successor with an outdated spec does not displace what runs: the rolling update will get to the slot.
-    if (!reconciler.specMatch.isUpToDate(task) && slot.live.some((other) => other !== task && isTaskRunning(other))) {
-      reconciler.stopTask(slot, task);
-      continue;
-    }
-    const overlaps = (other: Task | undefined) => overlapReason(view, task, other) !== '';
-    if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '' || overlaps(slot.runningTask)) {
-      if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) continue;
-      if (staysForProxies(reconciler, slot)) continue;
-      const clientsDueBy = slot.runningTask && heldClientsDueBy(reconciler, slot.runningTask);
-      if (clientsDueBy !== undefined) {
-        reconciler.wakeAt(clientsDueBy);
-        continue;
-      }
-      // Tasks that this plan creates are not to be stopped by it.
-      for (const other of slot.live.filter((one) => one !== task && !reconciler.isNew(one))) {
-        reconciler.stopTask(slot, other);
-      }
-    } else if (task.NodeID === '' && slot.runningTask !== undefined) continue;
-    if (slot.stopping.some(overlaps)) continue;
-    const stopping = slot.stopping.filter((one) => !(isBeingMoved(one) && reconciler.startsFirst(one))); // those may keep their connections for an hour
-    if (stopping.length > 0) {
-      const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + stopGracePeriod_ms(one.Spec));
-      const latest = Math.max(...stopBy) + discoveryTime_ms(view, reconciler.service) + stopTimeout_ms;
-      if (latest > reconciler.now) {
-        reconciler.wakeAt(latest);
-        continue;
-      }
-    }
-    reconciler.plan.changeTask(task, { DesiredState: reconciler.targetState });
+    const verdict = makeWayFor(reconciler, slot, task);
+    if (verdict === 'start') reconciler.plan.changeTask(task, { DesiredState: reconciler.targetState });
+    else if (verdict === 'stop') reconciler.stopTask(slot, task);
+    else reconciler.plan.holdTasks([task], verdict);
   }
+}
+
+/** Stops the tasks that must end before this one starts. Returns what becomes of the task, or why it waits. */
+function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'start' | 'stop' | Reason {
+  const { view } = reconciler.context;
+  const startAfter = restartDelayedUntil(reconciler, task);
+  if (startAfter !== undefined) return waitUntil(reconciler, 'restart-delay', startAfter);
+  if (awaitsDisplacedTasks(reconciler, task)) return reason('preemption-awaited', {});
+  // A successor with an outdated spec does not displace what runs: the rolling update will get to the slot.
+  if (!reconciler.specMatch.isUpToDate(task) && slot.live.some((other) => other !== task && isTaskRunning(other)))
+    return 'stop';
+  const overlaps = (other: Task | undefined) => overlapReason(view, task, other) !== '';
+  if (!reconciler.startsFirst(slot.runningTask) || task.StopFirstReason !== '' || overlaps(slot.runningTask)) {
+    if (slot.runningTask !== undefined && !isReadyToTakeOver(task)) return reason('preparation-awaited', {});
+    if (staysForProxies(reconciler, slot)) return reason('replica-awaited', {});
+    const clientsDueBy = slot.runningTask && heldClientsDueBy(reconciler, slot.runningTask);
+    if (clientsDueBy !== undefined) return waitUntil(reconciler, 'held-clients', clientsDueBy);
+    // Tasks that this plan creates are not to be stopped by it.
+    for (const other of slot.live.filter((one) => one !== task && !reconciler.isNew(one))) {
+      reconciler.stopTask(slot, other);
+    }
+  } else if (task.NodeID === '' && slot.runningTask !== undefined) return reason('preparation-awaited', {});
+  const onVolume = slot.stopping.find(overlaps);
+  if (onVolume !== undefined) return reason('stop-awaited', { task: onVolume.ID });
+  const stopping = slot.stopping.filter((one) => !(isBeingMoved(one) && reconciler.startsFirst(one))); // those may keep their connections for an hour
+  if (stopping.length > 0) {
+    const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + stopGracePeriod_ms(one.Spec));
+    const latest = Math.max(...stopBy) + discoveryTime_ms(view, reconciler.service) + stopTimeout_ms;
+    if (latest > reconciler.now) {
+      reconciler.wakeAt(latest);
+      return reason('stop-awaited', { task: stopping[0]!.ID });
+    }
+  }
+  return 'start';
+}
+
+function waitUntil(reconciler: ServiceReconciler, code: 'restart-delay' | 'held-clients', time: number): Reason {
+  reconciler.wakeAt(time);
+  return reason(code, { until: new Date(time).toISOString() });
 }
 
 /** A successor that was to start first is held back by its node, for the running task: each would wait for the other. */

@@ -23,6 +23,7 @@ export function reconcileOneOffTasks(context: ReconcileContext, tasks: readonly 
   );
   const live = tasks.filter(isDesiredUp);
   for (const task of live) if (context.supersededTaskIDs.has(task.ID)) context.plan.stopTask(task, 'shutdown');
+  context.plan.holdTasks(live, reason('client-awaited', {}));
   return live.filter(({ NodeID }) => NodeID === '').map((task) => reconcilerOf(context, task));
 }
 

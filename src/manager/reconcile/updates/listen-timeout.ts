@@ -1,4 +1,4 @@
-import { type Explanation, explained } from '../../../model/reasons/reasons.js';
+import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { containerPortOf, httpTargetsOf } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import {
@@ -55,6 +55,7 @@ function isRoutedToClosedPort({ service, httpPorts, context }: ServiceReconciler
 }
 
 export function explainListenTimeout(task: Task): Explanation {
-  const { text = 'does not listen', reasons = [] } = explainNotListening(task) ?? {};
+  const { text, reasons } =
+    explainNotListening(task) ?? explained('does not listen', reason('not-listening', { ports: '', sockets: '' }));
   return explained(`${awaitsPorts(task) ? 'a timeout' : 'a closed port'} of task ${task.ID}: it ${text}`, ...reasons);
 }

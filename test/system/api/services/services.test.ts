@@ -185,6 +185,22 @@ describe('the services endpoint', () => {
     }
   });
 
+  it('shows why a prepared task may not start yet, without an error', async () => {
+    const ServiceID = await create(smallSpec('web'));
+    const { Spec, SpecVersion } = api.backend.view.get('Service', ServiceID)!;
+    const NodeID = 'local0000000000000000node';
+    const slot = { ServiceID, SpecVersion, Spec: Spec!.TaskTemplate, Slot: 1, NodeID };
+    const old = { ...slot, ID: 'old', DesiredState: 'shutdown', Status: { State: 'running' } } as const;
+    api.backend.commit({ Operations: [{ Action: 'create', Task: old }], Time: '2100-01-01T00:00:00.000Z' }); // so that its stop is never overdue
+    api.backend.addTask({ ...slot, ID: 'new', DesiredState: 'ready', Status: { State: 'ready' } });
+    const expected = { State: 'ready', Reasons: [{ Code: 'stop-awaited', Facts: { task: 'old' } }] };
+    const listed = (await api.call('GET', '/tasks')).body.find(({ ID }: { ID: string }) => ID === 'new');
+    for (const { Status } of [listed, (await api.call('GET', '/tasks/new')).body]) {
+      assert.deepEqual({ State: Status.State, Reasons: Status.Reasons }, expected);
+      assert.equal(Status.Err, undefined);
+    }
+  });
+
   it('counts what runs, when asked for the status', async () => {
     const id = await create(smallSpec('web', { Mode: { Replicated: { Replicas: 3 } } }));
     api.backend.addNode({ ID: 'gone', Status: { State: 'down' } }, 'node2');

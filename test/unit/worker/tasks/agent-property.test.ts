@@ -87,6 +87,7 @@ class World {
       if (task.DesiredState === 'running') {
         const waits = container?.health === 'starting';
         assert.deepEqual([state, container?.phase], [waits ? 'starting' : 'running', 'running'], what);
+        assert.equal(this.node.status(id).Reasons.length > 0, waits, `${what}: only a wait has a reason`);
         assert.equal(task.Status?.ContainerStatus?.ContainerID ?? container?.id, container?.id, what);
       }
     }

@@ -110,10 +110,12 @@ describe('the reasons that a node reports', () => {
     );
   });
 
-  it('are none while a task starts, but the output of its failed check is there until it is healthy', async () => {
+  it('name the health check while a task starts, and the output of its failed check is there until it is healthy', async () => {
     const failedCheck = { exitCode: 7, output: '' };
     assert.deepEqual(await run({ Healthcheck }, () => Object.assign(engine.running()[0]!.evidence, { failedCheck })), [
       'starting',
+      'checks-awaited',
+      { checks: 'health' },
     ]);
     assert.deepEqual(lastStatus().Output?.HealthCheck, ['(no output, exit code 7)']);
     engine.setHealth(engine.running()[0]!.id, 'healthy');

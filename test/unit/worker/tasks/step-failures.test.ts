@@ -69,6 +69,20 @@ describe('a step of a task that keeps failing', () => {
       assert.deepEqual(shown(id), ['running', '']);
     });
 
+  it('is told from a slow post-start hook, which has a reason but no error', async () => {
+    let finish = () => {};
+    engine.run = () =>
+      new Promise((resolve) => {
+        finish = () => resolve({ exitCode: 0, output: '' });
+      });
+    const id = await run({ OptionLabels });
+    const waiting = [...shown(id), factsOf(node.status(id), 'checks-awaited')];
+    finish();
+    assert.deepEqual(waiting, ['starting', '', { checks: 'post-start' }]);
+    await clock.advance(10_000);
+    assert.deepEqual([node.state(id), node.status(id).Reasons], ['running', []]);
+  });
+
   it('shows a network that does not arrive', async () => {
     const id = await run({}, { NetworksAttachments: [{ Network: { ID: 'net' } }] });
     assert.match(node.status(id).Err, /^cannot create its container: network net has not been announced/);
