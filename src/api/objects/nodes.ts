@@ -51,21 +51,23 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     if (!filters.matches('membership', 'accepted')) continue; // a node has its certificate or is not in the store
     found.push(node);
   }
-  await sendJSONList(context, found, (node) => nodeToJSON(manager, node, api.clock.now()));
+  const managers = manager.managers();
+  await sendJSONList(context, found, (node) => nodeToJSON(managers, node, api.clock.now()));
 }
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
-  sendJSON(
-    context,
-    200,
-    nodeToJSON(manager, resolveReference(await manager.read(), 'Node', context.params.id!), api.clock.now()),
-  );
+  const node = resolveReference(await manager.read(), 'Node', context.params.id!);
+  sendJSON(context, 200, nodeToJSON(manager.managers(), node, api.clock.now()));
 }
 
 /** A node with its place among the managers, which is Raft's to know. */
-function nodeToJSON(manager: ManagerBackend, node: Node, now_ms: number): Record<string, unknown> {
-  const status = manager.managers().get(node.ID);
+function nodeToJSON(
+  managers: ReturnType<ManagerBackend['managers']>,
+  node: Node,
+  now_ms: number,
+): Record<string, unknown> {
+  const status = managers.get(node.ID);
   const ManagerStatus =
     status === undefined
       ? null

@@ -2,8 +2,7 @@ import { rateWindow_ms, type ServiceLoad } from '../../manager/usage/service-loa
 import type { Task } from '../../model/types.js';
 import type { ScaleMetric } from './labels.js';
 import { scaleUpFactor } from './resource-targets.js';
-import type { ScalePolicy } from './scale-policy.js';
-import { usesTraffic } from './scale-policy.js';
+import { hasResourceTarget, type ScalePolicy, usesTraffic } from './scale-policy.js';
 
 /** What the load of one moment says. */
 export interface Assessment {
@@ -36,12 +35,11 @@ const amounts: Readonly<Record<ScaleMetric, (value: number) => string>> = {
  */
 export function assessLoad({ policy, replicas, running, load }: ObservedService, now: number): Assessment {
   const { targets } = policy;
-  const usesResources = targets.has('cpu') || targets.has('memory');
   // A rate that includes any of the warm-up does not count.
   const warm = running.filter(
     ({ Status }) => now - Date.parse(Status?.RunningAt ?? '') >= policy.warmup_ms + rateWindow_ms,
   );
-  const unread = usesResources ? warm.filter(({ ID }) => !load.usage.has(ID)) : [];
+  const unread = hasResourceTarget(policy) ? warm.filter(({ ID }) => !load.usage.has(ID)) : [];
   const silentNodes = [
     ...new Set([...(usesTraffic(policy) ? load.silentNodes : []), ...unread.map(({ NodeID }) => NodeID)]),
   ];
@@ -59,7 +57,7 @@ export function assessLoad({ policy, replicas, running, load }: ObservedService,
   const hasClients = load.requestsPerSecond > 0 || load.openConnections !== 0 || warm.length === 0;
   if (policy.min === 0 && !hasClients && needed <= 1) return { replicas: 0, reason: 'no clients', silentNodes };
   // Each task that is warming up may be fully used.
-  const atMost = needed + (usesResources ? running.length - warm.length : 0);
+  const atMost = needed + (hasResourceTarget(policy) ? running.length - warm.length : 0);
   return { replicas: Math.min(replicas, Math.max(1, Math.ceil(atMost))), reason, silentNodes };
 }
 

@@ -6,7 +6,7 @@ import { isAutoscaled } from '../../model/service/autoscaling.js';
 import type { Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { ScaleHistory } from './scale-history.js';
-import { replicasOf, scalePolicyOf, usesTraffic } from './scale-policy.js';
+import { hasResourceTarget, replicasOf, scalePolicyOf, usesTraffic } from './scale-policy.js';
 import { type AutoscaledService, scaleService } from './scale-service.js';
 
 /** How often a service is looked at; more often without replicas, as clients then wait for the decision. */
@@ -77,7 +77,7 @@ function measure(source: LoadSource, { service, policy }: AutoscaledService): Se
   const { min, targets } = policy;
   const extras: LoadExtra[] = usesTraffic(policy) ? ['traffic'] : [];
   if (replicasOf(service.Spec) === 0) extras.push('waiting');
-  if (targets.has('cpu') || targets.has('memory')) extras.push('usage');
+  if (hasResourceTarget(policy)) extras.push('usage');
   // Listing connections is expensive on a busy node, and requests show as well that a service is in use.
   if (targets.has('connections') || (min === 0 && source.of(service.ID, extras).requestsPerSecond === 0))
     extras.push('connections');

@@ -48,3 +48,5 @@ export function scaledTo(spec: ServiceSpec, replicas: number): ServiceSpec {
 
 export const usesTraffic = ({ min, targets }: ScalePolicy): boolean =>
   min === 0 || targets.has('requests') || targets.has('connections');
+
+export const hasResourceTarget = ({ targets }: ScalePolicy): boolean => targets.has('cpu') || targets.has('memory');

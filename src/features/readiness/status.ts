@@ -1,6 +1,7 @@
 import { mustListen } from '../../manager/reconcile/updates/expected-ports.js';
 import { type FeatureStatus, type JudgedService, serviceProblem } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
+import { httpPortsOfTask } from '../../model/service/http-backends.js';
 import { listenLabels } from '../../model/service/listen-labels.js';
 import type { Problem } from '../../model/status/report.js';
 import {
@@ -87,10 +88,9 @@ function notListeningProblem(of: JudgedService, affected: Task[], running: numbe
     !service.UpdateStatus.Restart &&
     service.PreviousSpec &&
     awaitsPorts(task);
-  const [label] =
-    [...declaredPorts(task)].find(
-      ([by, port]) => by in (service.Spec?.Labels ?? {}) && task.Status?.Listening?.Closed[0] === port,
-    ) ?? [];
+  const label = httpPortsOfTask(task).find(
+    ({ Label, Port }) => Label in (service.Spec?.Labels ?? {}) && task.Status?.Listening?.Closed[0] === Port,
+  )?.Label;
   const setting = label ? `the label ${label}` : "the service's port";
   const advice = listensOnlyElsewhere(task)
     ? 'Make the program listen on 0.0.0.0: at its current address, clients outside its container cannot reach it.'

@@ -1,4 +1,5 @@
 import type { Task } from '../types.js';
+import type { LimitationCode } from './limitations.js';
 import type { NodeLimitations } from './node-limitations.js';
 
 /** A limitation that the node reports for as long as it affects any task. */
@@ -6,7 +7,7 @@ export class TaskLimitation {
   readonly #byTaskID = new Map<string, { serviceID: string; cause: string }>();
 
   constructor(
-    private readonly code: Parameters<NodeLimitations['set']>[0],
+    private readonly code: LimitationCode,
     private readonly limitations?: Pick<NodeLimitations, 'set'>,
   ) {}
 

@@ -1,5 +1,6 @@
+import { joinHostPort } from '../../../model/network/host-port.js';
 import type { HttpBackend } from '../../../model/types.js';
-import { authorityOf, backendsOf, externalServerID } from '../upstreams/url-backend.js';
+import { backendsOf, externalServerID } from '../upstreams/url-backend.js';
 import type { ProxyBackend, ProxyConfiguration } from './configuration.js';
 import type { TaskEndpoint } from './tasks/task-endpoint.js';
 
@@ -25,7 +26,7 @@ export function proxyBackendOf(backend: HttpBackend, ofServices: Backends): Prox
 export function hostHeaderOf({ Upstream, Protocol }: HttpBackend, endpoint: TaskEndpoint): string {
   if (!Upstream) return endpoint.authority;
   const { Host, Port } = Upstream.Servers[0]!;
-  const authority = Upstream.URLs.length === 1 ? authorityOf(Host, Port) : endpoint.authority;
+  const authority = Upstream.URLs.length === 1 ? joinHostPort({ host: Host, port: Port }) : endpoint.authority;
   const isSecure = Protocol === 'https' || /^https/i.test(Upstream.URLs[0]!);
   return authority.replace(isSecure ? /:443$/ : /:80$/, '');
 }

@@ -1,8 +1,9 @@
 import { isTaskWanted, runsOnLiveNode } from '../../../manager/status/service-slots.js';
+import { joinHostPort } from '../../../model/network/host-port.js';
 import { containerPortOf, parseBackendID } from '../../../model/service/http-backends.js';
 import type { HttpBackend, HttpRoute, Task } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { authorityOf, backendsOf, externalServerID } from '../upstreams/url-backend.js';
+import { backendsOf, externalServerID } from '../upstreams/url-backend.js';
 
 export type ServicePort = NonNullable<ReturnType<typeof parseBackendID>>;
 
@@ -24,7 +25,8 @@ export function targetsOf(view: View, route: HttpRoute, backend: HttpBackend | n
   return Servers.map(({ RouteID, Host, Port, Address }, index) => {
     const tasks = parseBackendID(RouteID);
     const service = tasks && view.get('Service', tasks.serviceID)?.Spec?.Name;
-    const ofURL = seesURL && Host ? authorityOf(Address || Host, Port) : 'a server outside of the stack';
+    const ofURL =
+      seesURL && Host ? joinHostPort({ host: Address || Host, port: Port }) : 'a server outside of the stack';
     const name = service ? `${service}:${currentPortOf(view, tasks) ?? '(its exposed port)'}` : ofURL;
     return { name, tasks, serverID: externalServerID(backend, index) };
   });

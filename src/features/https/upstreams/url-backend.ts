@@ -1,4 +1,3 @@
-import { joinHostPort } from '../../../model/network/host-port.js';
 import type { HttpBackend, HttpRoute, HttpStep, HttpUpstream } from '../../../model/types.js';
 import { canonicalHost, isWildcard } from '../routes/host-names.js';
 
@@ -51,8 +50,6 @@ const backendOfStep = (step: HttpStep) => (step.ForwardAuth ?? step.ErrorPages)?
 /** The route's own backend, and those of its steps. */
 export const backendsOf = ({ Backend, Steps }: HttpRoute): HttpBackend[] =>
   [Backend, ...Steps.map(backendOfStep)].filter((backend) => !!backend);
-
-export const authorityOf = (host: string, port: number) => joinHostPort({ host, port });
 
 /** Stands for an external server where tasks have their id. Nodes report it, so it does not reveal the address. */
 export const externalServerID = ({ RouteID }: HttpBackend, index: number) => `${RouteID}/${index}`;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { authorityOf, parseUpstreamURL } from '../../../../src/features/https/upstreams/url-backend.js';
+import { parseUpstreamURL } from '../../../../src/features/https/upstreams/url-backend.js';
+import { joinHostPort } from '../../../../src/model/network/host-port.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { firstSeed, scaled } from '../../../helpers/seeds.js';
 
@@ -36,7 +37,7 @@ describe('the URL of an upstream', () => {
       const url = parseUpstreamURL(text);
       if (url === undefined) continue;
       accepted += 1;
-      const authority = authorityOf(url.host, url.port);
+      const authority = joinHostPort({ host: url.host, port: url.port });
       assert.match(authority, /^(?:[a-z\d_.-]+|\[[\da-f:.]+\]):[1-9]\d*$/, text);
       assert.deepEqual(parseUpstreamURL(`${url.protocol}://${authority}${url.path}`), url, text);
     }

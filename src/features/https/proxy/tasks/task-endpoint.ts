@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Clock } from '../../../../model/async/clock.js';
-import { authorityOf } from '../../upstreams/url-backend.js';
+import { joinHostPort } from '../../../../model/network/host-port.js';
 import type { ExternalServer } from '../configuration.js';
 import { headerIn } from '../header-lists.js';
 import type { ProxyLimits } from '../limits.js';
@@ -61,7 +61,7 @@ export class TaskEndpoint implements Http1Pool {
   }
 
   get authority(): string {
-    return authorityOf(this.server?.Host ?? this.host, this.port);
+    return joinHostPort({ host: this.server?.Host ?? this.host, port: this.port });
   }
 
   connect(tlsName?: string, more = {}): Socket {
