@@ -3768,7 +3768,7 @@ components:
     Error:
       description: "An error. Status by code: `invalid-argument` 400, `unauthorized` 401, `forbidden` 403, `node-removed` 403, `not-found` 404, `not-a-manager` 503,
         `locked` 503, `no-leader` 503, `overloaded` 503, `already-in-swarm` 503, `out-of-sequence` 500, `name-conflict` 409, `conflict` 409, `in-use` 400,
-        `failed-precondition` 400, `too-many-requests` 429, `not-supported` 501, `unavailable` 503, `internal` 500"
+        `failed-precondition` 400, `too-many-requests` 429, `not-supported` 501, `unknown-method` 503, `unavailable` 503, `internal` 500"
       content:
         application/json:
           schema:
@@ -4833,6 +4833,7 @@ components:
             - failed-precondition
             - too-many-requests
             - not-supported
+            - unknown-method
             - unavailable
             - internal
         Reasons:
