@@ -4,6 +4,7 @@ import { judgeMachine } from '../../../../src/features/doctor/judge-machine.js';
 import { DoctorResults } from '../../../../src/features/doctor/results.js';
 import { complete, messageType } from '../../../../src/model/encoding/codec.js';
 import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
+import { valuesOf } from '../../../../src/model/generated/unions.js';
 import { sha256Hex } from '../../../../src/model/sha256.js';
 import { unaryHandler } from '../../../../src/security/grpc-calls.js';
 import { localStatus } from '../../../../src/worker/local-status.js';
@@ -112,8 +113,11 @@ export const nodeScenarios: Scenarios = {
 
 /** A message in which every nested message is present, and every list of messages has an item. */
 function filled(name: string): object {
-  const nested = messageType(name).fieldsArray.filter(({ resolvedType, map }) => resolvedType && !map);
-  return Object.fromEntries(
-    nested.map((field) => [field.name, field.repeated ? [filled(field.type)] : filled(field.type)]),
-  );
+  const { fieldsArray } = messageType(name);
+  const nested = fieldsArray.filter(({ resolvedType, map }) => resolvedType && !map);
+  const states = fieldsArray.filter(({ options }) => options?.['(values)']);
+  return Object.fromEntries([
+    ...nested.map((field) => [field.name, field.repeated ? [filled(field.type)] : filled(field.type)]),
+    ...states.map((field) => [field.name, valuesOf[field.options!['(values)'] as keyof typeof valuesOf][0]]),
+  ]);
 }
