@@ -53,10 +53,6 @@ describe('test harnesses', () => {
   it('choose older defaults by version, never by the stored fields', () => {
     const setsField = (text: string) => /[{,]\s+(InitialFeatureLevel|RebalancesByDefault)\b/.test(text);
     const found = sourcesWith(setsField, 'bench', 'test/helpers', 'test/system', 'test/unit');
-    // That file tests how the fields are read.
-    assert.deepEqual(
-      found.filter((path) => path !== 'test/unit/model/defaults.test.ts'),
-      [],
-    );
+    assert.deepEqual(found, []);
   });
 });
