@@ -113,6 +113,18 @@ describe('backup runs', () => {
     assert.equal(api.lead()! - api.now, 23 * hour_ms);
   });
 
+  for (const [defaults, isRetried] of [
+    ['0.4', false],
+    ['0.5', true],
+  ] as const) {
+    it(`with a timeout of 0s are ${isRetried ? '' : 'not '}retried with the defaults of ${defaults}`, async () => {
+      api.backend.useDefaults(defaults);
+      await begin({ timeout: '0s' });
+      api.reportBackup({ State: 'failed' });
+      assert.equal(api.lead()! - api.now < hour_ms, isRetried);
+    });
+  }
+
   it('are not advised for data whose node is down', async () => {
     await begin();
     api.reportBackup(empty);
