@@ -17,7 +17,7 @@ const followUp_ms = 3_000;
 const stall_ms = 10 * 60_000;
 
 /** The IDs of the services with tasks that only a new container brings in line with the cluster's settings. */
-function outdatedServices(view: View, cluster: Cluster): Set<string> {
+export function outdatedServices(view: View, cluster: Cluster): Set<string> {
   if (clusterSetting(taskPortsLabel, cluster) === 'open') return new Set();
   const limitations = [...view.list('Node')].flatMap(unacceptedLimitations);
   return new Set(limitations.flatMap(({ Code, Subjects }) => (Code === 'task-ports-exposed' ? Subjects : [])));

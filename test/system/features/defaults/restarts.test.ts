@@ -145,6 +145,16 @@ describe('adopting the newest defaults in a cluster with open task ports', () =>
     });
   }
 
+  it('has status name the cause of a skipped restart, until the advised constraint has let it happen', async () => {
+    await createTwo('--mount type=bind,source=/srv/data,target=/data');
+    await cluster.adopt();
+    const { out } = await cluster.shoal('status');
+    await cluster.run(`service update -d --constraint-add ${/node\.id==\w+/.exec(out)} a`);
+    await cluster.follow(out, 'swarm update');
+    assert.deepEqual(exposed(), []);
+    assert.doesNotMatch(await cluster.run('status'), /not restarted/);
+  });
+
   it('checks each service again when its turn comes', async () => {
     await createTwo();
     const onOutput = (text: string) => void (text === 'Swarm updated.\n' && cluster.addAnonymousVolume('b'));
