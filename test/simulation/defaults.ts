@@ -1,8 +1,8 @@
 import { rebalancingLabels } from '../../src/features/rebalancing/labels.js';
 import { defaultOf } from '../../src/model/defaults/table.js';
-import { type DefaultsVersion, defaultsVersions, newestDefaults } from '../../src/model/defaults/versions.js';
+import { type DefaultsVersion, defaultsVersions, isAtLeast, newestDefaults, parseDefaultsVersion } from '../../src/model/defaults/versions.js';
 import { messageOf } from '../../src/model/errors.js';
-import { newestLevel, versionOfLevel } from '../../src/model/feature-level.js';
+import { versionOfLevel } from '../../src/model/feature-level.js';
 import { rowsOn } from '../../src/model/labels/label-table.js';
 import { seededRandom } from '../../src/model/random.js';
 import { splitKeyValues } from '../../src/model/shell-words.js';
@@ -50,11 +50,10 @@ export function withSettings(defaults: Defaults, settings: Labels): Defaults {
 
 /** A cluster that an earlier release creates has no defaults version and no label that is newer than that release. */
 export function limitToLevel(defaults: Defaults, level: number): Defaults {
-  if (level === newestLevel) return defaults;
-  const isKnown = (version: string) => version.localeCompare(versionOfLevel(level), 'en', { numeric: true }) <= 0;
+  const newest = parseDefaultsVersion(versionOfLevel(level));
   const labels = Object.entries(defaults.labels).filter(([name]) => (rowNamed(name)!.level ?? 0) <= level);
   return {
-    version: isKnown(defaults.version) ? defaults.version : defaultsVersions.filter(isKnown).at(-1)!,
+    version: isAtLeast(newest, defaults.version) ? defaults.version : newest,
     labels: Object.fromEntries(labels),
   };
 }
@@ -65,9 +64,7 @@ export const formatDefaults = ({ version, labels }: Defaults): string =>
 
 export function parseDefaults(text: string): Defaults {
   const [first, ...overrides] = splitKeyValues(text);
-  const version = defaultsVersions.find((one) => one === first?.field);
-  if (version === undefined)
-    throw new Error(`"${text}" does not begin with a defaults version: ${defaultsVersions.join(', ')}`);
+  const version = parseDefaultsVersion(first?.field ?? '');
   const labels: Record<string, string> = {};
   for (const { key, value, field } of overrides) {
     const row = rowNamed(key);

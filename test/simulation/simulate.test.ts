@@ -55,7 +55,7 @@ describe('npm run simulate', () => {
     ['raft owner', /no scenario "raft owner"/],
     ['--seeds 0', /at least 1/],
     ['--seed 1.5', /whole number/],
-    ['--defaults 0.0', /defaults version: 0.1, /],
+    ['--defaults 0.0', /unknown defaults version/],
     ['--defaults 0.4,shoal.unknown=on', /expected a cluster label/],
     ['--defaults 0.4,shoal.rebalance=maybe', /shoal.rebalance: .*maybe/],
   ] as const)
