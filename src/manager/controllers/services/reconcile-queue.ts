@@ -213,7 +213,9 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))
     return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
-  return awaitingProgress && is === awaited && was !== awaited && (after.ReplacesTaskID !== '' || after.IsTrial);
+  // An update also waits for a task that replaces none, such as an added replica, if that must listen.
+  const holdsUpdate = after.ReplacesTaskID !== '' || after.IsTrial || after.Readiness?.IsRequired === true;
+  return awaitingProgress && is === awaited && was !== awaited && holdsUpdate;
 }
 
 /** What decides whether others wait for the service's volumes, and whether they may displace its tasks. */

@@ -14,5 +14,7 @@ describe('services with random combinations of all features', function () {
 
   it("keep the guide's promises with a seed that once failed", () => simulateEach('features', [555000004], '0.1'));
 
+  it('complete the update of a global service during which a node joins', () => simulateEach('features', [2], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

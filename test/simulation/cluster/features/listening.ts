@@ -7,7 +7,7 @@ import type { SimulatedServer } from '../hosts/port-probe.js';
 import { type GuidePromise, isServing } from './promises/promise.js';
 import { failureActionOf, imageOf, qualityOf, stateOf, versionOf } from './versions.js';
 
-/** The mix has the defaults of an upgraded cluster, in which no update fails by this timeout. */
+/** With older defaults, an update fails by this timeout only if its service asks for that. */
 export const listenSettings = { 'shoal.listen': 'required', 'shoal.listen.timeout': '12s' };
 
 /** Versions take 0, 1 or 2 s to listen, by their number. A deaf one listens on loopback only. */

@@ -372,3 +372,13 @@ story('with an HTTP check is replaced after three failures in a row, not after t
   }
   assert.match(await owner.update('--label-add shoal.health-http=http://other/up', 1), /expected a path/);
 });
+
+story('completes an update whose added replica starts last, and listens at once', async (owner) => {
+  await owner.create();
+  const { engine } = owner.hosts.find((host) => host.engine.running().length === 0)!;
+  const usual = engine.latency_ms;
+  engine.latency_ms = (call) => (call === 'start' ? 20_000 : usual(call));
+  await owner.update('-d --env-add NEW=1 --replicas 2 --update-parallelism 2');
+  await owner.wait(90);
+  assert.deepEqual([owner.service.UpdateStatus?.State, owner.endpoints.length], ['completed', 2]);
+});
