@@ -1,6 +1,12 @@
 import { rebalancingLabels } from '../../src/features/rebalancing/labels.js';
 import { defaultOf } from '../../src/model/defaults/table.js';
-import { type DefaultsVersion, defaultsVersions, isAtLeast, newestDefaults, parseDefaultsVersion } from '../../src/model/defaults/versions.js';
+import {
+  type DefaultsVersion,
+  defaultsVersions,
+  isAtLeast,
+  newestDefaults,
+  parseDefaultsVersion,
+} from '../../src/model/defaults/versions.js';
 import { messageOf } from '../../src/model/errors.js';
 import { versionOfLevel } from '../../src/model/feature-level.js';
 import { rowsOn } from '../../src/model/labels/label-table.js';
@@ -26,16 +32,18 @@ function labelDefaultsOf(version: DefaultsVersion): Labels {
 
 const rowNamed = (name: string) => rowsOn('cluster').find((row) => row.name === name);
 
-/** Of eight seeds, six have the newest defaults, one has an older version, and one mixes two versions. */
+/** Of eight seeds, six have the newest defaults, one has an older version, and one overrides half the settings of any version. */
 export function defaultsOfSeed(seed: number): Defaults {
   const random = seededRandom(-seed); // not the scenario's source, whose numbers must not depend on this choice
-  const pick = (versions: readonly DefaultsVersion[]) => versions[random.below(versions.length)]!;
+  const pick = <T>(choices: readonly T[]) => choices[random.below(choices.length)]!;
   if (random.below(4) !== 1) return newClusterDefaults; // 1 leaves the first five seeds, which `npm test` runs, with the newest
   if (random.below(2) === 0) return { version: pick(defaultsVersions.slice(0, -1)), labels: {} };
   const version = pick(defaultsVersions);
-  const other = version === newestDefaults ? defaultsVersions[0] : newestDefaults;
-  const overrides = Object.entries(labelDefaultsOf(other)).filter(() => random.below(2) === 0);
-  return withSettings({ version, labels: {} }, Object.fromEntries(overrides));
+  const all = defaultsVersions.map(labelDefaultsOf);
+  const overrides = Object.entries(labelDefaultsOf(version))
+    .filter(() => random.below(2) === 0)
+    .map(([name, usual]) => [name, pick(all.map((one) => one[name]).filter((value) => value !== usual)) ?? usual]);
+  return { version, labels: Object.fromEntries(overrides) };
 }
 
 /** The value that a cluster label has, or defaults to. */

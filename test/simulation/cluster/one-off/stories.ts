@@ -214,7 +214,7 @@ story(
     await user.wait(10);
     assert.match(await limitations(), /may grow without limit.*device or resource busy/s);
     engine.defaultLogConfig = defaultLogConfig;
-    await user.shoal(argumentsIn(await user.shoal('status', 1), 'service update --force').join(' '));
+    await user.shoal(argumentsIn(await user.shoal('status', 1), 'service restart').join(' '));
     await user.wait(10);
     assert.doesNotMatch(await limitations(), /may grow without limit/);
     assert.equal(user.replicas('web')[0]!.container.config.HostConfig.LogConfig?.Config['max-size'], '10m');
