@@ -65,7 +65,7 @@ Managers cannot see what depends on the following settings. \`--defaults\` leave
 Only \`task-ports\` needs a restart, and only of tasks whose ports are open. \`log-rotation\` reaches a service with its next update.
 
 The leader restarts one service at a time, by that service's update settings, and continues if you interrupt the command. A restart keeps the image and the rollback
-target. As in any update, established connections are drained, and files outside of volumes are lost. If a restart fails, or makes no progress for ten minutes, no further service is restarted, and the
+target. As in any update, established connections are drained, and files outside of volumes are lost. If a restart fails, or makes no progress for ten minutes beyond the service's own timeouts, no further service is restarted, and the
 command exits with 1.
 
 A service is named and left running if it, or a service that would restart with it:

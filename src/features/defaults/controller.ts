@@ -10,7 +10,8 @@ const poll_ms = 500;
 /** Replaces the tasks that a change of the defaults has listed, one service at a time. It stops at the first failure, whose cause may hit the others too. */
 const controller: Controller = {
   name: 'defaults',
-  concerns: ({ kind }) => kind === 'Cluster',
+  concerns: ({ kind }, view) =>
+    kind === 'Cluster' || (kind === 'Service' && Boolean(view.cluster()?.Restarts?.Services.some(isUnfinished))),
   plan(view, now) {
     const cluster = view.cluster();
     const all = cluster?.Restarts?.Services ?? [];

@@ -1,12 +1,11 @@
 import { isPaused, isUpdating, updatePolicyOf } from '../../manager/reconcile/policy.js';
 import { forceUpdateOf, withRestart } from '../../manager/reconcile/updates/own-changes.js';
-import { unacceptedLimitations } from '../../manager/status/limited-nodes.js';
 import { complete } from '../../model/encoding/codec.js';
-import { clusterSetting } from '../../model/labels/cluster-setting.js';
-import { taskPortsLabel } from '../../model/network/task-ports-label.js';
+import { listenLabels } from '../../model/service/listen-labels.js';
 import { compareCodeUnits } from '../../model/text.js';
 import type { Cluster, DefaultsRestart, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { outdatedServices } from './outdated-services.js';
 import { isFullyUp, restartedWith, restartObstacle, runningTasksOf } from './restart-obstacles.js';
 
 /** Time for the new settings to take effect, such as for anonymous volumes to be recorded. */
@@ -15,13 +14,6 @@ const obstacleWait_ms = 60_000;
 const followUp_ms = 3_000;
 /** As long as a deployment waits for progress. */
 const stall_ms = 10 * 60_000;
-
-/** The IDs of the services with tasks that only a new container brings in line with the cluster's settings. */
-export function outdatedServices(view: View, cluster: Cluster): Set<string> {
-  if (clusterSetting(taskPortsLabel, cluster) === 'open') return new Set();
-  const limitations = [...view.list('Node')].flatMap(unacceptedLimitations);
-  return new Set(limitations.flatMap(({ Code, Subjects }) => (Code === 'task-ports-exposed' ? Subjects : [])));
-}
 
 /** `cluster` has the new settings. A restart that is under way stays first. */
 export function planRestarts(view: View, cluster: Cluster, now_ms: number): DefaultsRestart[] {
@@ -71,8 +63,8 @@ function outcomeOf(
   const fail = (Message: string): RestartStep => ({ fields: { State: 'failed', Message } });
   if (forceUpdateOf(service) < ForceUpdate) return fail('it was rolled back');
   const all = [service, ...OtherIDs.flatMap((id) => view.get('Service', id) ?? [])];
-  const paused = all.find(({ UpdateStatus }) => isPaused(UpdateStatus));
-  if (paused) return fail(`${paused.Spec!.Name}: ${paused.UpdateStatus!.Message}`);
+  const failed = all.find(({ UpdateStatus }) => isPaused(UpdateStatus) || UpdateStatus?.State === 'rollback_started');
+  if (failed) return fail(`${failed.Spec!.Name}: ${failed.UpdateStatus!.Message}`);
   const awaited = all.find((one) => isUpdating(one.UpdateStatus) || !isFullyUp(view, one, now_ms));
   const hasJustEnded = ({ UpdateStatus }: Service) =>
     now_ms - Date.parse(UpdateStatus?.CompletedAt ?? '') < followUp_ms;
@@ -86,13 +78,16 @@ function outcomeOf(
 /** Each task that an update gets running is progress. After the update, a new task is another crash. */
 function deadlineOf(view: View, service: Service): number {
   const { delay_ms, monitor_ms } = updatePolicyOf(service);
+  const container = service.Spec!.TaskTemplate?.ContainerSpec;
+  const grace_ms = ((container?.StopGracePeriod ?? 0) + (container?.Healthcheck?.StartPeriod ?? 0)) / 1e6;
+  const allowed_ms = delay_ms + monitor_ms + grace_ms + listenLabels.timeout.read(service.Spec!.Labels);
   const { StartedAt = '', CompletedAt = '' } = service.UpdateStatus ?? {};
   const tasks = isUpdating(service.UpdateStatus) ? runningTasksOf(view, service) : [];
   const times = [
     view.cluster()!.Restarts!.ChangedAt,
     StartedAt,
     CompletedAt,
-    ...tasks.map(({ Status }) => Status!.RunningAt),
+    ...tasks.map(({ Status }) => Status!.ReadyAt ?? Status!.RunningAt),
   ];
-  return times.reduce((latest, time) => Math.max(latest, Date.parse(time) || 0), 0) + delay_ms + monitor_ms + stall_ms;
+  return times.reduce((latest, time) => Math.max(latest, Date.parse(time) || 0), 0) + allowed_ms + stall_ms;
 }

@@ -3,7 +3,7 @@ import { hasOldDefault } from '../../model/defaults/settings.js';
 import { settingNames } from '../../model/defaults/table.js';
 import { adoptCommand, defaultsVersionOf, newestDefaults } from '../../model/defaults/versions.js';
 import { managersBelow, newestLevel } from '../../model/feature-level.js';
-import { outdatedServices } from './restarts.js';
+import { outdatedServices } from './outdated-services.js';
 
 export const defaultsStatus: FeatureStatus = {
   notices(view) {

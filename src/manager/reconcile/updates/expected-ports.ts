@@ -126,7 +126,8 @@ function hasSettings({ Readiness }: Task, { IsOff, TimeoutMilliseconds }: Settin
 
 /** Whether a closed port can fail the service's updates. */
 export const mustListen = ({ Spec }: Service, cluster: Cluster | undefined): boolean =>
-  listenLabels.mode.read(Spec?.Labels) === 'required' || clusterSetting(listenLabels.onTimeout, cluster) === 'fail';
+  listenLabels.mode.read(Spec?.Labels) === 'required' ||
+  clusterSetting(listenLabels.onTimeout, cluster, Spec?.Name) === 'fail';
 
 /** A broken release passes on what was expected of it, but not what it listens on instead. Undefined: unknown. */
 function knownPorts(service: Service, task: Task): readonly number[] | undefined {

@@ -64,18 +64,22 @@ describe('adopting the newest defaults in a cluster with open task ports', () =>
     });
   }
 
-  it('stops if a service that restarts with another one fails', async () => {
-    await createTwo();
-    await cluster.run('service create -d --name follower --depends-on a:started:restart local:1');
-    cluster.isBroken = (image) => image.startsWith('local');
-    assert.match((await cluster.adopt()).err, /restart of a has failed: follower: update paused/);
-    assert.deepEqual(exposed(), ['b']);
-  });
+  for (const action of ['pause', 'rollback']) {
+    it(`stops if a service that restarts with another one fails with the failure action ${action}`, async () => {
+      await createTwo();
+      await cluster.run(
+        `service create -d --name follower --depends-on a:started:restart --update-failure-action ${action} local:1`,
+      );
+      cluster.isBroken = (image) => image.startsWith('local');
+      assert.match((await cluster.adopt()).err, /restart of a has failed: follower: update (paused|rolled back)/);
+      assert.deepEqual(exposed(), ['b']);
+    });
+  }
 
   it('gives up a restart whose new task never arrives', async () => {
     await createTwo();
     const onSleep = () => {
-      cluster.clock.skip(11 * 60_000);
+      cluster.clock.skip(16 * 60_000);
       cluster.pass(0.1);
     };
     assert.match((await cluster.adopt('', { onSleep })).err, /not all new tasks of a have come up/);
@@ -88,6 +92,9 @@ describe('adopting the newest defaults in a cluster with open task ports', () =>
     cluster.report({ State: 'running', Listening: { Ports: [80] } });
     assert.match((await cluster.adopt()).out, /longer than its --connection-hold.*stays "continue" for a\./s);
     assert.deepEqual(exposed(), ['a']);
+    await cluster.change('service update -d --env-add A=1 a', 3);
+    const { ExpectedPorts, IsRequired } = [...cluster.store.list('Task')].at(-1)!.Readiness!;
+    assert.deepEqual([ExpectedPorts, IsRequired], [[80], false]);
   });
 
   it('keeps the anonymous volume of a service with copies before it replaces the task', async () => {
