@@ -1,7 +1,7 @@
 import { serviceRules } from '../../features/service-writes.js';
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
 import { explainFailure } from '../../manager/status/task-failures.js';
-import { withHolds } from '../../manager/status/unstored-reasons.js';
+import { unstoredWaits } from '../../manager/status/unstored-reasons.js';
 import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
@@ -14,7 +14,7 @@ import { sourceServiceID } from '../../model/task/one-off.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
 import { stateOrder, taskStates } from '../../model/task/task-states.js';
-import type { Task, TaskSpec } from '../../model/types.js';
+import type { Reason, Task, TaskSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { type Filters, parseFilters } from '../http/filters.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
@@ -63,8 +63,8 @@ async function list(api: Api, context: RequestContext): Promise<void> {
         : withLocalRestartsShown(task),
     ); // the filter of Docker's progress display
   }
-  const shown = upToDate ? found : withHolds(view, found, api.clock.now()); // progress displays poll too often to plan for each request
-  await sendJSONList(context, shown, (task) => taskToJSON(view, task));
+  const waits = unstoredWaits(view, upToDate ? [] : found, api.clock.now()); // progress displays poll too often to plan for each request
+  await sendJSONList(context, found, (task) => taskToJSON(view, task, waits.get(task.ID)));
 }
 
 /** Docker's progress display shows only a slot's present task, and would say nothing of a crash loop. */
@@ -79,9 +79,10 @@ function withCauseOfRestart(view: View, task: Task): Task {
 const specToJSON = memoized((spec: TaskSpec) => toJSON('TaskSpec', spec));
 
 /** A task of a global service that waits for room shows the node it is for, as in Docker. */
-function taskToJSON(view: View, stored: Task): Record<string, unknown> {
+function taskToJSON(view: View, stored: Task, wait: Reason | undefined): Record<string, unknown> {
   const given = serviceRules.reduce((last, rules) => rules.shownTask?.(last, view) ?? last, stored);
   const task = { ...given, ServiceID: sourceServiceID(given), NodeID: nodeOf(given), Status: statusOf(given) };
+  if (wait && task.Status) task.Status = { ...task.Status, Reasons: [...task.Status.Reasons, wait] };
   if (task.Spec === null) return withGenericResources(toJSON('Task', task));
   return withGenericResources({ ...toJSON('Task', { ...task, Spec: null }), Spec: specToJSON(task.Spec) });
 }
@@ -102,8 +103,8 @@ function withGenericResources(shown: Record<string, unknown>): Record<string, un
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
-  const [task] = withHolds(view, [resolveReference(view, 'Task', context.params.id!)], api.clock.now());
-  sendJSON(context, 200, taskToJSON(view, task!));
+  const task = resolveReference(view, 'Task', context.params.id!);
+  sendJSON(context, 200, taskToJSON(view, task, unstoredWaits(view, [task], api.clock.now()).get(task.ID)));
 }
 
 /** What a filter by service or node names, as ids; one that there is not is an error, as in Docker. */

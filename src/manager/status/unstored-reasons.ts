@@ -1,10 +1,13 @@
 import { isEnabled } from '../../model/feature-level.js';
 import { seededRandom } from '../../model/random.js';
-import type { Task, TaskStatus } from '../../model/types.js';
+import { reason } from '../../model/reasons/reasons.js';
+import { isSpared } from '../../model/task/spared-tasks.js';
+import { stateOrder } from '../../model/task/task-states.js';
+import type { Reason, Task, TaskStatus } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import type { Plan } from '../reconcile/plan/plan.js';
 import { reconcile } from '../reconcile/reconcile.js';
-import { isTaskEnded } from '../reconcile/slots/task-state.js';
+import { isTaskEnded, isTaskRunning } from '../reconcile/slots/task-state.js';
 
 // A cluster may stay below the feature level that stores reasons, and its leader may know none. A plan follows from the state alone, so any manager
 // can find those of pending tasks: it plans their services, and commits nothing.
@@ -42,17 +45,27 @@ function findReasons(view: View, now_ms: number): Finding {
   return { index: view.index, at_ms: now_ms, statuses, reasons: plan.unstoredReasons };
 }
 
-/** The tasks, with the reason added to those that the leader does not let start yet. No feature level stores it. */
-export function withHolds(view: View, tasks: readonly Task[], now_ms: number): readonly Task[] {
-  const held = new Set(
-    tasks.filter((task) => task.DesiredState === 'ready' && task.NodeID !== '' && !isTaskEnded(task)),
-  );
-  if (held.size === 0) return tasks;
-  const { holds } = planServicesOf(wholeView(view), [...held], now_ms);
-  return tasks.map((task) => {
-    const why = held.has(task) && holds.get(task.ID);
-    return why && task.Status ? { ...task, Status: { ...task.Status, Reasons: [...task.Status.Reasons, why] } } : task;
-  });
+const knownHolds = new WeakMap<Task, { at_ms: number; why: Reason | undefined }>();
+
+/** By task ID: why the leader does not let a task start yet, or why one that is to stop still runs. No feature level stores these. */
+export function unstoredWaits(
+  view: View,
+  tasks: readonly Task[],
+  now_ms: number,
+): ReadonlyMap<string, Reason | undefined> {
+  const held = tasks.filter((task) => task.DesiredState === 'ready' && task.NodeID !== '' && !isTaskEnded(task));
+  const stale = held.filter((task) => Math.abs(now_ms - (knownHolds.get(task)?.at_ms ?? Infinity)) >= finding_ms);
+  if (stale.length > 0) {
+    const { holds } = planServicesOf(wholeView(view), stale, now_ms);
+    for (const task of stale) knownHolds.set(task, { at_ms: now_ms, why: holds.get(task.ID) });
+  }
+  const waits = new Map(held.map((task) => [task.ID, knownHolds.get(task)!.why]));
+  for (const task of tasks) {
+    if (!isTaskRunning(task) || stateOrder(task.DesiredState) < stateOrder('shutdown')) continue;
+    if (view.get('Node', task.NodeID)?.Status?.State === 'ready' && !isSpared(task))
+      waits.set(task.ID, reason('task-stopping', {}));
+  }
+  return waits;
 }
 
 function planServicesOf(view: View, tasks: readonly Task[], now_ms: number): Plan {

@@ -151,6 +151,8 @@ export interface ReasonFacts {
   'mount-failed': never;
   /** The task is starting until all of these have passed: `post-start` (its hooks), `health` (its health check). */
   'checks-awaited': 'checks';
+  /** The task is to stop. Its connections are being drained, or its container has not exited yet. */
+  'task-stopping': never;
   /** A post-start hook has failed. */
   'hook-failed': never;
   /** The task's health check has failed. */

@@ -185,7 +185,7 @@ describe('the services endpoint', () => {
     }
   });
 
-  it('shows why a prepared task may not start yet, without an error', async () => {
+  it('shows why a prepared task may not start yet, and why the old one still runs, without an error', async () => {
     const ServiceID = await create(smallSpec('web'));
     const { Spec, SpecVersion } = api.backend.view.get('Service', ServiceID)!;
     const NodeID = 'local0000000000000000node';
@@ -199,6 +199,7 @@ describe('the services endpoint', () => {
       assert.deepEqual({ State: Status.State, Reasons: Status.Reasons }, expected);
       assert.equal(Status.Err, undefined);
     }
+    assert.equal((await api.call('GET', '/tasks/old')).body.Status.Reasons[0].Code, 'task-stopping');
   });
 
   it('counts what runs, when asked for the status', async () => {
