@@ -4,6 +4,7 @@ import { settingNames } from '../../model/defaults/table.js';
 import { adoptCommand, defaultsVersionOf, newestDefaults } from '../../model/defaults/versions.js';
 import { managersBelow, newestLevel } from '../../model/feature-level.js';
 import { outdatedServices } from './outdated-services.js';
+import type {} from './problem-codes.js';
 
 export const defaultsStatus: FeatureStatus = {
   notices(view) {
