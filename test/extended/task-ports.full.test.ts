@@ -138,7 +138,7 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
       /->80\/tcp/,
       'ports stay open until the owner closes them',
     );
-    await statusShows(/anyone can reach.*shoal swarm update --task-ports closed/);
+    await statusShows(/anyone can reach.*shoal swarm update --defaults latest/);
     await shoalOutput(host(0), 'swarm', 'update', '--task-ports', 'closed');
     await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--subnet=172.30.0.0/24', 'blue');
     await create('new', 8081, '--network=blue');
@@ -186,6 +186,7 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
 
   it('are reported as open for tasks of 0.3.0, until the suggested command has replaced them', async () => {
     await statusShows(/anyone can reach/);
+    for (const name of ['old', 'new']) await shoalOutput(host(0), 'service', 'update', '--update-parallelism=1', name); // UDP is not held
     const command = /anyone can reach.*?shoal (swarm update --defaults latest)/.exec(await statusText())![1]!;
     assert.doesNotMatch(await shoalOutput(host(0), ...command.split(' '), '--yes'), /Not restarted/);
     await statusShows(/anyone can reach/, false);
