@@ -166,13 +166,17 @@ story('gets no requests of an HTTP route', async (user) => {
   assert.deepEqual([taskOf(user.replicas('web')[0]!.container), run.id].map(isRouted), [true, false]);
 });
 
-story('runs with --volumes none although a directory of its service was emptied', async (user) => {
-  await user.create('db', `${directory} --volume-directories /srv/app ${standby}`);
-  const node = user.replicas('db')[0]!.host.nodeID;
-  await user.wait(60);
-  assert.match(await user.refusal('db'), /no data in \/srv\/app/);
-  await user.start('db', { volumes: 'none', node });
-});
+story(
+  'runs with --volumes none although a directory of its service was emptied',
+  async (user) => {
+    await user.create('db', `${directory} --volume-directories /srv/app ${standby}`);
+    const node = user.replicas('db')[0]!.host.nodeID;
+    await user.wait(60);
+    assert.match(await user.refusal('db'), /no data in \/srv\/app/);
+    await user.start('db', { volumes: 'none', node });
+  },
+  { 'shoal.volume.on-loss': 'wait' },
+);
 
 story('does not block the automatic failover of its lost node', async (user) => {
   await user.create('db', `${volume} ${onWorker} ${standby} --volume-failover auto --volume-max-loss 1h`);

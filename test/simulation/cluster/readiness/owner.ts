@@ -53,6 +53,7 @@ export class Owner extends ScriptedScenario {
       'shoal.listen.on-timeout': 'fail',
       'shoal.lb.default-hold': '2m',
       'shoal.local-restarts': 'on',
+      'shoal.rollback.target': 'working',
     });
   }
 
