@@ -39,8 +39,9 @@ export class MutantRunner {
 
   /** Returns what fails with the mutant and passes without it. Throws if nothing does, or if the program crashes or hangs. */
   async find(mutant: HuntedMutant): Promise<Failure> {
-    const { scenario, seeds, seed = 1, unitTest } = mutant;
-    const order = new Set([seed, ...Array.from({ length: seeds }, (_, at) => at + 1)]);
+    const { scenario, seeds, seed = 1, defaults, unitTest } = mutant;
+    const first = defaults === undefined ? `${seed}` : `${seed} --defaults ${defaults}`;
+    const order = new Set([first, ...Array.from({ length: seeds }, (_, at) => `${at + 1}`)]);
     const failure = await this.withMutant(mutant, () =>
       unitTest === undefined ? this.runSeeds(scenario, [...order]) : this.runUnitTest(unitTest),
     );
@@ -65,9 +66,9 @@ export class MutantRunner {
     }
   }
 
-  private async runSeeds(scenario: string, seeds: readonly number[]): Promise<Failure | undefined> {
-    const printed = await this.runNode(['dist/test/mutants/first-failure.js', scenario, ...seeds.map(String)]);
-    const failed: { seed: number; message: string } | null = JSON.parse(printed);
+  private async runSeeds(scenario: string, seeds: readonly string[]): Promise<Failure | undefined> {
+    const printed = await this.runNode(['dist/test/mutants/first-failure.js', scenario, ...seeds]);
+    const failed: { seed: string; message: string } | null = JSON.parse(printed);
     if (failed === null) return undefined;
     const { seed, message } = failed;
     return { by: `${scenario} --seed ${seed}`, message, repeat: () => this.runSeeds(scenario, [seed]) };
