@@ -24,6 +24,7 @@ export const servicesMutants: readonly Mutant[] = [
   {
     name: 'a stop of the engine that counts as the end of its tasks',
     seed: 3,
+    defaults: '0.1',
     file: 'worker/tasks/task-end.js',
     find: "if (cause === 'engine')",
     replace: 'if (false)',
@@ -249,6 +250,7 @@ export const upgradesMutants: readonly Mutant[] = [
   },
   {
     name: 'records that older managers do not keep',
+    seed: 4,
     file: 'store/networks.js',
     find: "!isEnabled('allocation-records', cluster)",
     replace: 'false',

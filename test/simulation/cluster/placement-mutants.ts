@@ -43,6 +43,7 @@ export const placementMutants: readonly Mutant[] = [
   },
   {
     name: 'tasks displaced on a node that the constraints exclude',
+    seed: 5,
     file: 'scheduler/group-placement.js',
     find: 'only ?? this.#nodeClass.candidates',
     replace: 'only ?? this.#nodePool.candidates',

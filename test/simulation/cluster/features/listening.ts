@@ -55,6 +55,7 @@ export const listeningMutants: Mutant[] = [
   {
     name: 'an update that does not wait for its tasks to listen',
     seed: 4,
+    defaults: '0.1',
     file: 'manager/reconcile/updates/rolling-update.js',
     find: '!isTaskReady(attempt)',
     replace: "attempt.Status?.State !== 'running'",

@@ -19,6 +19,7 @@ export const ownerMutants: readonly Mutant[] = [
   },
   {
     name: 'a much smaller backup that counts as good',
+    seed: 18,
     file: fileOf('backups/suspect-snapshots'),
     find: 'bytes < before_bytes / 2',
     replace: 'false',
@@ -31,13 +32,14 @@ export const ownerMutants: readonly Mutant[] = [
   },
   {
     name: 'restored managers that ignore generations',
-    seed: 13,
+    seed: 8,
     file: 'manager/volumes/follow-generations.js',
     find: 'adoptions.length > 0',
     replace: 'false',
   },
   {
     name: 'a task that starts empty although it has a backup',
+    seed: 4,
     file: 'manager/volumes/lost-data.js',
     find: "=== 'wait'",
     replace: "=== 'never'",

@@ -66,7 +66,7 @@ export const backupMutants: readonly Mutant[] = [
   },
   {
     name: 'a restore in place that is given up with its node',
-    seed: 23,
+    seed: 11,
     file: fileOf('changes/replace-data'),
     find: "change.Phase === 'installing'",
     replace: "change.Phase === 'installing' && !change.IsCancelled && isUp(to)",

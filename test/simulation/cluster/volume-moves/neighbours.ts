@@ -146,6 +146,13 @@ class NeighboursScenario extends MovingScenario {
     }
     const clock = processClock(world, 1, () => true);
     await this.complete(removeNode(cluster.leader!.manager!, clock, worker.nodeID, true));
+    if (isDataLost && isDone && cluster.setting('shoal.volume.on-loss') === 'wait') {
+      // The move has left a copy on its source, so the owner has to choose.
+      await this.pass(25_000);
+      const waits = [...this.view.tasksOfService(this.stored('last').ID)].map(({ Status }) => Status?.Err);
+      assert.match(waits.join(), /shoal volume promote/, `after ${this.story} no task waits for the copy`);
+      await this.request('last', {}, '&startEmpty=1');
+    }
     await this.settle();
   }
 

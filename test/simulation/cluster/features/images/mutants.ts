@@ -3,6 +3,7 @@ import type { Mutant } from '../../../mutants.js';
 export const imageMutants: Mutant[] = [
   {
     name: 'an image that is tried again after its rollback',
+    seed: 7,
     file: 'features/image-updates/verdict.js',
     find: 'rollbackOf(one) === undefined',
     replace: 'true',
