@@ -17,6 +17,9 @@ describe('a simulated cluster', function () {
 
   it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
+  it('may scale down just after a rise of the load that no node has reported yet', () =>
+    simulateEach('autoscaling', [10]));
+
   // Fixed seeds: any bound on a rate is exceeded by chance with some.
   it('seldom notices a lost node late after it was idle', async () => {
     const sums = await simulateEach('idle', seedRange(1, 20));

@@ -7,6 +7,7 @@ export const servicesMutants: readonly Mutant[] = [
     file: 'manager/reconcile/placement/dependencies.js',
     find: 'if (missing === undefined)',
     replace: 'if (true)',
+    seed: 30,
   },
   {
     name: 'a service that goes on waiting for what it depends on',
@@ -200,6 +201,7 @@ export const servicesMutants: readonly Mutant[] = [
     file: 'scheduler/volume-locations.js',
     find: 'if (others.length > 0 && !isApart)',
     replace: 'if (false)',
+    seed: 14,
   },
   {
     name: 'data that is forgotten with the last task that used it',

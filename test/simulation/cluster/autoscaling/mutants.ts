@@ -72,7 +72,7 @@ export const autoscalingMutants: readonly Mutant[] = [
   {
     name: 'polling that never ends',
     file: 'manager/usage/load-monitor.js',
-    find: 'now_ms - askedAt_ms > interest_ms.service',
-    replace: 'false',
+    find: 'this.forgetUnwanted(clock.monotonic());',
+    replace: '',
   },
 ];

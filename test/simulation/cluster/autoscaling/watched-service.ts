@@ -75,10 +75,13 @@ export class WatchedService {
     return Math.min(this.max, Math.max(this.min, Math.ceil(level), Math.sign(this.idleConnections)));
   }
 
-  private highestLevel(within_ms: number): number {
-    return Math.max(
-      ...this.levels.filter(({ until_ms }) => this.world.now_ms - until_ms < within_ms).map(({ level }) => level),
+  /** `age_ms`: leaves out a level that has begun more recently. */
+  private highestLevel(within_ms: number, age_ms = 0): number {
+    const { now_ms } = this.world;
+    const counted = this.levels.filter(
+      ({ until_ms }, at) => now_ms - until_ms < within_ms && now_ms - (this.levels[at - 1]?.until_ms ?? 0) >= age_ms,
     );
+    return Math.max(0, ...counted.map(({ level }) => level));
   }
 
   /** The service was written. */
@@ -96,7 +99,7 @@ export class WatchedService {
       must(from === 0 || level > from, 'for a swing around its target');
     } else {
       must(
-        to >= this.replicasFor(this.highestLevel(downDelay_ms - 2_000) * 0.9),
+        to >= this.replicasFor(this.highestLevel(downDelay_ms - 2_000, measured_ms) * 0.9),
         'fewer than it needed within the delay',
       );
       must(to === 0 || to >= from / 2, 'by more than half');

@@ -57,7 +57,7 @@ export const neighbourMutants: readonly Mutant[] = [
   },
   {
     name: 'a sidecar that stays away from a drained node',
-    seed: 24,
+    seed: 22,
     file: 'manager/reconcile/placement/shared-namespaces.js',
     find: 'mayUseItsNode(reconciler.context, task)',
     replace: "reconciler.nodes.condition(task.NodeID) === 'usable'",

@@ -52,7 +52,7 @@ export const notificationMutants: Mutant[] = [
   },
   {
     name: 'a message that takes the place of one that is pending',
-    seed: 7,
+    seed: 13,
     file: 'features/notifications/delivery/courier.js',
     find: ' || delivery.Pending)',
     replace: ')',
