@@ -213,7 +213,12 @@ describe('shoal doctor on three hosts, the third behind NAT', function () {
   it('names a full disk', async () => {
     const { stateDirectory: path } = layoutOf(worker);
     cleanups.push(() => eventually(async () => (await shoal(manager, 'doctor')).code === 0, 'it has room', 60_000));
-    await breakHost(worker, `mount -t tmpfs -o size=1m full ${path} && fallocate -l 1M ${path}/file`, `umount ${path}`);
+    const full = `${path}-full`; // filled first, because the daemon may write at any moment
+    await breakHost(
+      worker,
+      `mkdir ${full} && mount -t tmpfs -o size=1m full ${full} && fallocate -l 1M ${full}/file && mount --bind ${full} ${path} && umount ${full}`,
+      `umount ${path}`,
+    );
     assert.match((await runCommands(await expectFindings(manager, 'disk-low node2')))[0]!, /100%/);
   });
 
