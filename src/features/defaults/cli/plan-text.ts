@@ -11,6 +11,8 @@ const names_max = 10;
 export const titledList = (title: string, lines: readonly string[]): string =>
   lines.length === 0 ? '' : `\n${title}\n${lines.map((line) => `  ${oneLine(line)}\n`).join('')}`;
 
+const emptyFlag = (name: string) => `--${name} ""`;
+
 const describeChange = ({ Name, Before, After, Effect, Services }: SettingChange) => [
   `${Name}: ${Before} -> ${After}${Services.length > 0 ? `  (${abbreviatedList(Services, names_max)})` : ''}`,
   ...(Effect ? [`    ${Effect}.`] : []),
@@ -31,7 +33,7 @@ export function settingsPlanText(plan: SettingsPlan, version: string): string {
     titledList(
       'Set by a flag, and left as they are:',
       Overridden.filter(({ Name, Flag }) => Name === Flag && !Changes.some((change) => change.Name === Name)).map(
-        ({ Name, Value }) => `${Name} is "${Value}". To use the default: shoal swarm update --${Name} ""`,
+        ({ Name, Value }) => `${Name} is "${Value}". To use the default: shoal swarm update ${emptyFlag(Name)}`,
       ),
     ),
     titledList('Kept, because something depends on them:', describeKept(Kept.filter((one) => !isUnconfirmed(one)))),
