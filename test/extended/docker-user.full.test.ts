@@ -117,7 +117,7 @@ describe('rules in DOCKER-USER under Shoal', function () {
   });
 
   it('match the task’s port with the setting of older clusters, and status names a rule that is bypassed', async () => {
-    await must('swarm update --firewall-match task-port');
+    await must('swarm update --firewall-match task-port --confirm firewall-match');
     await setRules(['-I -p tcp --dport 81 -j DROP', `-I -s ${office} -j RETURN`]);
     await clientsGet('++++ --++');
     await setRules(['-I -p tcp --dport 8081 -j DROP']);

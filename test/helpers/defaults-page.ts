@@ -50,7 +50,7 @@ If a service depends on the present value of a setting, it keeps that value when
 The exception belongs to the service's name. It ends when \`--defaults\` finds that its cause is gone, or with \`shoal swarm update --confirm SETTING\`.
 While a manager is older than 0.5.0, a change that needs an exception is refused.
 
-Managers cannot see what depends on the following settings. \`--defaults\` leaves them out until you name them with \`--confirm\`. Their own flags apply them with a warning.
+Managers cannot see what depends on the following settings. \`--defaults\` leaves them out until you name them with \`--confirm\`. Their own flags need it too; with defaults before 0.5, they only warn.
 
 | Setting | Left out if the cluster has | Check first |
 |---|---|---|

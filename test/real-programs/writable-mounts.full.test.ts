@@ -191,7 +191,7 @@ describe('anonymous volumes and host directories, with real engines and restic',
   });
 
   it('with the setting "discard", only the first task after a move gets the anonymous volume', async () => {
-    await run('swarm update --volume-anonymous discard');
+    await run('swarm update --volume-anonymous discard --confirm volume-anonymous');
     await createOnNode2('old', '--mount source=old-data,target=/db tables:1');
     await listed(/old.1.anon/);
     for (const [from, to] of [

@@ -18,7 +18,7 @@ export function versionedSettingsEffects(
   const cluster = view.cluster();
   if (cluster === undefined) return { changes: [], warnings: [] };
   const request = readSettingsRequest(view, Labels, body);
-  const { To, Changes, Kept, Restarts, Warnings } = planSettings(view, request, api.clock.now());
+  const { To, Changes, Kept, Restarts, Unconfirmed, Warnings } = planSettings(view, request, api.clock.now());
   const known = cluster.Defaults?.Kept ?? [];
   const added = Kept.filter((one) => !known.some((other) => isDeepStrictEqual(one, other)));
   if (added[0])
@@ -32,9 +32,10 @@ export function versionedSettingsEffects(
     ...(request.version && { Restarts: { Services: Restarts, ChangedAt: timestamp(api.clock) } }),
   };
   const unlabelled = Changes.filter(({ Name }) => request.version || request.confirmed.some((one) => one === Name));
+  const advice = Unconfirmed.map((name) => `To change ${name}: shoal swarm update --confirm ${name}`);
   return {
     changes: unlabelled.map(({ Name, Before, After }) => ({ Field: Name, Before, After })),
-    warnings: request.version ? [] : [...Warnings, ...describeKept(added)], // with a version, the plan has them
+    warnings: request.version ? [] : [...Warnings, ...describeKept(added), ...advice], // with a version, the plan has them
     write: { fields },
   };
 }

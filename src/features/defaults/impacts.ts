@@ -56,6 +56,8 @@ const hasBackups: Concern = ({ view }, { Spec }) =>
 const mounts = (view: View, service: Service, kind: string) =>
   runningTasksOf(view, service).some((task) => writableMountsOf(view, task).some((mount) => mount.kind === kind));
 const hasVolumes: Concern = ({ view }, service) => mounts(view, service, 'named');
+const withKeptVolumes = (view: View) =>
+  new Set([...view.list('VolumeLocation')].flatMap(({ IsKept, ServiceName }) => (IsKept ? ServiceName : [])));
 const backupsOf = (view: View, name: string) =>
   [...view.list('VolumeBackup')].filter(({ ServiceName }) => ServiceName === name);
 
@@ -68,9 +70,13 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'volume-prune-protection': { concerns: hasVolumes },
   'volume-anonymous': {
     concerns: ({ view }, service) => hasBackupsOrCopies(view, service) && mounts(view, service, 'anonymous'),
+    preparation({ view }, value) {
+      const removed = [...withKeptVolumes(view)].filter((name) => !view.byName('Service', name));
+      if (value !== 'discard' || removed.length === 0) return undefined;
+      return `Deploy the removed services ${abbreviatedList(removed)} first, or they will lose the data in their anonymous volumes.`;
+    },
     dependency: ({ view }, value, { Spec }) =>
-      value === 'discard' &&
-      [...view.list('VolumeLocation')].some((one) => one.IsKept && one.ServiceName === Spec!.Name)
+      value === 'discard' && withKeptVolumes(view).has(Spec!.Name)
         ? 'Its next task would lose the data in its anonymous volumes.'
         : undefined,
   },

@@ -1,8 +1,9 @@
-import { overrideOf, settingText } from '../../model/defaults/settings.js';
+import { overrideOf, settingOf, settingText } from '../../model/defaults/settings.js';
 import { defaultOf, type SettingName, settingNames, settingTable } from '../../model/defaults/table.js';
 import { type DefaultsVersion, defaultsVersionOf } from '../../model/defaults/versions.js';
 import { ShoalError } from '../../model/errors.js';
 import type { LabelMap } from '../../model/labels/label-row.js';
+import { subjects_max } from '../../model/node/node-limitations.js';
 import type { Cluster, DefaultsRestart } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { describeSetting } from './describe-settings.js';
@@ -50,6 +51,10 @@ export function planSettings(view: View, request: SettingsRequest, now_ms: numbe
   for (const name of settingNames) planSetting(plan, context, request, name);
   if (request.version)
     plan.Restarts = planRestarts(view, { ...wanted, Defaults: { Version: To, Kept: plan.Kept } }, now_ms);
+  if (plan.Restarts.length >= subjects_max)
+    plan.Warnings.push(
+      `Each node names at most ${subjects_max} services to restart. Repeat this command for any others.`,
+    );
   return plan;
 }
 
@@ -66,7 +71,15 @@ function planSetting(plan: SettingsPlan, context: ImpactContext, request: Settin
   if (conflict && (isByFlag || isConfirmed))
     throw new ShoalError('invalid-argument', `${Name} was not changed: ${conflict}`);
   const Reason = conflict ?? (isConfirmed ? undefined : impact?.preparation?.(context, wanted));
-  if (Reason && !isByFlag) {
+  // With a version, the owner sees the plan first. An override may be missing only because a client sends no labels.
+  const needsConfirmation = !isByFlag || (!request.version && settingOf('unprepared-settings', cluster) === 'refuse');
+  if (Reason && needsConfirmation) {
+    if (overrideOf(Name, request.labels) !== undefined) {
+      throw new ShoalError(
+        'failed-precondition',
+        `${Name} was not changed. ${Reason} Then run: shoal swarm update --${Name} ${wanted} --confirm ${Name}`,
+      );
+    }
     plan.Kept.push({ Name, Value, Service: '', Reason }, ...kept.filter(({ Service }) => Service !== ''));
     if (!conflict) plan.Unconfirmed.push(Name);
     return;

@@ -185,6 +185,12 @@ const rows = {
     label: 'shoal.image-lookup',
   },
 
+  // Cluster settings
+  'unprepared-settings': {
+    values: { '0.1': 'warn', '0.5': 'refuse' },
+    effect: 'A flag of "shoal swarm update" that needs preparation takes effect only together with --confirm',
+  },
+
   // Notifications
   'notification-logs': {
     values: { '0.1': 'off', '0.4': 'on' },

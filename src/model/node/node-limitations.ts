@@ -9,7 +9,7 @@ const lastingFailure_ms = 15_000;
 /** Each report is a Raft entry, and a reason may differ with every attempt. */
 const reportInterval_ms = 2_000;
 const reasonLength_max = 1_000;
-const subjects_max = 100;
+export const subjects_max = 100;
 
 /** What this node cannot do at present, and why. */
 export class NodeLimitations {

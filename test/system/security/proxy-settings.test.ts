@@ -69,9 +69,9 @@ describe('the proxy for an outbound request', () => {
       const ofBackup = () =>
         repositoryProxy(Location, accessTo(view(), complete('BackupRepository', { Location }))!, variables);
       const ofDaemon = () => daemonProxyFor(new URL('https://x.test'), view(), variables);
-      await shoal('swarm update --outbound-proxy off');
+      await shoal('swarm update --outbound-proxy off --confirm outbound-proxy');
       assert.deepEqual([ofBackup(), ofDaemon()], [undefined, undefined]);
-      await shoal('swarm update --outbound-proxy environment');
+      await shoal('swarm update --outbound-proxy environment --confirm outbound-proxy');
       const advice = 'swarm update --volume-backup-network host';
       assert.throws(ofBackup, new RegExp(`"shoal ${advice}"`));
       await shoal(advice);

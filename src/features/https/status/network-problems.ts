@@ -27,7 +27,7 @@ function subnetProblem(view: View): Problem[] {
       Message: `The HTTP proxy's subnet ${subnet} is ${collision}`,
       Details: 'Requests may fail or come from another address, and clients in that subnet can pose as the proxy.',
       Remedy: 'Change the subnet, also in the applications that trust it:',
-      Command: `shoal swarm update --http-proxy-subnet ${free ?? 'off'}`,
+      Command: `shoal swarm update --http-proxy-subnet ${free ?? 'off'} --confirm http-proxy-subnet`,
     }),
   ];
 }

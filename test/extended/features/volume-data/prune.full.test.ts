@@ -195,7 +195,7 @@ describe('the protection from docker system prune', function () {
   });
 
   it('leaves the volumes of tasks alone with shoal.volume.on-loss=start-empty', async () => {
-    await run('swarm update --volume-on-loss=start-empty');
+    await run('swarm update --volume-on-loss=start-empty --confirm volume-on-loss');
     await eventually(
       async () => (await protectionOn(worker(), '--filter=volume=data')).length === 0,
       'data is released',

@@ -16,5 +16,7 @@ describe('services with random combinations of all features', function () {
 
   it('complete the update of a global service during which a node joins', () => simulateEach('features', [2], '0.5'));
 
+  it('cancel a start-first move when the drain ends first', () => simulateEach('features', [231765754], '0.1'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

@@ -84,8 +84,33 @@ describe('the settings of a cluster of 0.3', () => {
 
   it('that need preparation are changed by their own flag, with a warning', async () => {
     await cluster.create('web', site);
-    await cluster.adopt();
     assert.match(await cluster.run('swarm update --firewall-match published-port'), /DOCKER-USER/);
+    assert.equal((await cluster.settings())['firewall-match']!.Value, 'published-port');
+  });
+
+  it('that need preparation stay when a client erases their override, under the newest defaults', async () => {
+    await cluster.adopt('--firewall-match task-port');
+    await cluster.create('web', site);
+    const said = await cluster.follow('shoal swarm update --firewall-match ""');
+    assert.deepEqual(await outdated(), ['firewall-match']);
+    await cluster.follow(said.err, 'swarm update --confirm');
+    assert.deepEqual(await outdated(), []);
+  });
+
+  it('keep the anonymous volume of a removed service', async () => {
+    await cluster.adopt();
+    await cluster.create('db', '--volume-copies 1 --mount source=files,target=/files');
+    cluster.addAnonymousVolume('db');
+    await cluster.run('service rm db');
+    assert.match((await cluster.shoal('swarm update --volume-anonymous discard')).err, /was not changed.*services db/);
+  });
+
+  it('that need preparation refuse their own flag until it is confirmed, under the newest defaults', async () => {
+    await cluster.create('web', site);
+    await cluster.adopt();
+    const { err } = await cluster.shoal('swarm update --firewall-match published-port');
+    assert.match(err, /was not changed.*DOCKER-USER/);
+    await cluster.follow(err);
     await cluster.follow('shoal swarm update --firewall-match ""');
     assert.deepEqual(await outdated(), ['http-proxy-subnet']);
   });

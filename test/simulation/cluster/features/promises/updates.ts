@@ -95,8 +95,13 @@ export const updatePromises: readonly GuidePromise[] = [
       const hasSuccessor = tasks.some(
         ({ ReplacesTaskID, CreatedIndex }) => ReplacesTaskID === task.ID && CreatedIndex < view.index,
       );
+      // Its move is cancelled, as when a drain ends: the task that it was to replace serves on.
+      const isUnneeded = tasks.some(
+        (one) => one.ID === task.ReplacesTaskID && isServing(one) && one.SpecVersion === task.SpecVersion,
+      );
       const isPresent = task.SpecVersion === service.SpecVersion && !before.Status?.Lacking;
-      return isPresent && !mustLeave && !isDisplaced && !isSurplus && !hasSuccessor && `${task.Name} is stopped`;
+      const mayStop = mustLeave || isDisplaced || isSurplus || hasSuccessor || isUnneeded;
+      return isPresent && !mayStop && `${task.Name} is stopped`;
     },
   },
   {
