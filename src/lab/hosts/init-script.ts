@@ -5,6 +5,7 @@ import { engineFolder } from '../engines/install.js';
 import { engineRelease } from '../engines/releases.js';
 import type { HostLayout } from '../layout.js';
 import type { HostOptions } from './host.js';
+import { privateDirectoriesScript } from './private-directories.js';
 
 /** The command line of a host's engine: a version or folder, or the machine's own. */
 export function engineCommand(host: HostLayout, options: HostOptions, engine: string | undefined): string[] {
@@ -120,6 +121,7 @@ printf 'nameserver ${host.lab.gatewayAddress}\\n' > ${d}/resolv.conf
 mount --bind ${d}/resolv.conf /etc/resolv.conf
 mount -t tmpfs -o mode=755 tmpfs /run
 mkdir -p /run/netns /run/lock
+${privateDirectoriesScript(host, [engineFolder(engine), options.installation])}
 mount --make-rshared /
 hostname ${host.name}
 ${options.legacyFirewall === true ? `${legacyToolsScript(host)}\niptables-legacy -P FORWARD DROP` : 'iptables -P FORWARD DROP'}

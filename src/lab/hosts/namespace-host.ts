@@ -16,6 +16,7 @@ import type { Host } from './host.js';
 import { HostDisk } from './host-disk.js';
 import { cgroupCleanScript, engineCommand, initScript, thawScript } from './init-script.js';
 import { keeperScript, usesKeeper } from './keeper-script.js';
+import { machinePathOnHost } from './private-directories.js';
 
 const boot_ms_max = 60_000; // several engines may start at once on few CPUs
 const end_ms_max = 30_000;
@@ -253,7 +254,7 @@ export class NamespaceHost extends BaseHost implements Host {
     if (this.installation === undefined) return;
     const { installationPath } = this.layout;
     mkdirSync(installationPath, { recursive: true });
-    const [from, path] = [this.installation, installationPath].map(quoteShellWord);
+    const [from, path] = [machinePathOnHost(this.installation), installationPath].map(quoteShellWord);
     // Private: / is shared, and would propagate the next mount to below this one.
     const mount = `mount -o bind,ro ${from} ${path} && mount --make-private ${path}`;
     await this.runInHost(['sh', '-c', `if mountpoint -q ${path}; then umount -l ${path}; fi; ${mount}`]);
