@@ -1,6 +1,7 @@
 // What features do on each node: a `StartNodeFeature` each.
 
 export { startDiskService } from './disk-usage/node.js';
+export { startPathReporter } from './host-paths/node.js';
 export { startLeaseKeeper } from './leases/node.js';
 export { startOverlapGuard } from './overlap-guard/node.js';
 export { startPortRelays } from './task-access/port-forward/node.js';

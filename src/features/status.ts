@@ -4,6 +4,7 @@ export { canariesStatus } from './canaries/status.js';
 export { clusterUpgradeStatus } from './cluster-upgrade/status.js';
 export { defaultsStatus } from './defaults/status.js';
 export { diskStatus } from './disk-usage/status.js';
+export { hostPathsStatus } from './host-paths/status.js';
 export { httpsStatus } from './https/status.js';
 export { imageFallbackStatus } from './image-updates/lookups/status.js';
 export { imageUpdatesStatus } from './image-updates/status.js';

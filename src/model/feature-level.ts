@@ -99,6 +99,8 @@ const features = {
   'http-proxy-options': 5,
   /** The store has the cluster's defaults version, and the progress of a change to it. */
   'defaults-versions': 6,
+  /** Nodes report what they have at the sources of bind mounts. */
+  'host-paths': 6,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -11,6 +11,9 @@ export interface VolumeRequirements {
   volumes: readonly string[];
   /** Whether a new replica goes where the volumes of the others are. */
   sharesVolumes: boolean;
+  /** Whether that service's volume of this name is other data, such as the same host path on a node that constraints have given it. */
+  isKeptApart?(volume: string, serviceName: string): boolean;
+  displayName?(volume: string): string;
   /** Ids of the nodes that have a volume which the replica would get, whoever wrote to it. */
   nodesWithCopy?(volume: string, slot: number): readonly string[];
   /** How the replica could go on if that node has lost the volume, or is lost itself. */
@@ -53,6 +56,7 @@ export interface VolumeRestriction {
   isInUse: boolean;
   /** See VolumeRequirements. */
   wayOut(nodeID: string): string | undefined;
+  displayName(volume: string): string;
 }
 
 /** Where the data of local volumes lies. A node that has left the cluster took its data with it, unless it is a `removedNode`. */
@@ -75,7 +79,7 @@ export class VolumeLocations {
 
   /** The nodes that have the volumes of the replica; undefined if it may start with new ones on any node. */
   restrictionOf(requirements: VolumeRequirements, slot: number, nodePool: NodePool): VolumeRestriction | undefined {
-    const { serviceName, volumes, sharesVolumes } = requirements;
+    const { serviceName, volumes, displayName = String } = requirements;
     const byVolume = new Map<string, readonly Candidate[]>();
     const homeOf = (volume: string) => this.#homeOf({ serviceName, slot }, volume, nodePool);
     const hasHome = volumes.some(homeOf); // then a volume that is added is created there, whatever lies unused elsewhere
@@ -85,7 +89,7 @@ export class VolumeLocations {
       const ownNode = homeOf(volume);
       if (ownNode !== undefined) nodes.add(ownNode);
       else {
-        for (const copy of this.#otherCopies(volume, serviceName, sharesVolumes, nodePool)) {
+        for (const copy of this.#otherCopies(volume, requirements, nodePool)) {
           nodes.add(nodeOf(copy, nodePool)!);
           isInUse ||= copy.data?.isInUse ?? true;
         }
@@ -99,20 +103,21 @@ export class VolumeLocations {
     const candidates = first.filter((candidate) => rest.every((nodes) => nodes.includes(candidate)));
     const wayOut = (nodeID: string) =>
       volumes.flatMap((volume) => requirements.wayOut?.(volume, slot, nodeID) ?? [])[0];
-    return { candidates, byVolume, serviceName, isInUse, wayOut };
+    return { candidates, byVolume, serviceName, isInUse, wayOut, displayName };
   }
 
   /**
    * What a replica without data uses: the volume of other services, unless other replicas have copies apart from those; or else, if it shares, of the
    * other replicas.
    */
-  #otherCopies(volume: string, serviceName: string, sharesVolumes: boolean, nodePool: NodePool): VolumeCopy[] {
+  #otherCopies(volume: string, requirements: VolumeRequirements, nodePool: NodePool): VolumeCopy[] {
+    const { serviceName, sharesVolumes, isKeptApart } = requirements;
     const others: VolumeCopy[] = [];
     const siblings: VolumeCopy[] = [];
     const isTemplate = volume.includes('{{'); // which names another volume in each service
     const services = this.#copies.get(volume);
     for (const [name, copies] of services ?? []) {
-      if (name === serviceName || isTemplate) continue;
+      if (name === serviceName || isTemplate || isKeptApart?.(volume, name)) continue;
       for (const copy of copies.values()) if (nodeOf(copy, nodePool) !== undefined) others.push(copy);
     }
     if (others.length === 0 && !sharesVolumes) return [];
@@ -162,7 +167,7 @@ export function explainRestriction(
   restriction: VolumeRestriction,
   explain: (candidate: Candidate) => Explanation,
 ): Explanation {
-  const { candidates, byVolume, serviceName, isInUse } = restriction;
+  const { candidates, byVolume, serviceName, isInUse, displayName } = restriction;
   const namesOf = (nodes: readonly Candidate[]) =>
     joinedNames(nodes.map(({ node }) => nodeDisplayName(node)).sort(), 'or');
   const volumes = [...byVolume.keys()];
@@ -170,7 +175,7 @@ export function explainRestriction(
   const remedy = `to start with an empty volume elsewhere: shoal service update ${flag} ${serviceName}`;
   const [first] = candidates;
   if (first === undefined) {
-    const places = volumes.map((volume) => `${volume} is on ${namesOf(byVolume.get(volume)!)}`);
+    const places = volumes.map((volume) => `${displayName(volume)} is on ${namesOf(byVolume.get(volume)!)}`);
     const [main, ...others] = volumes.map((volume) =>
       reason('volumes-apart', { volume }, nodesOf(byVolume.get(volume)!)),
     );
@@ -181,7 +186,7 @@ export function explainRestriction(
     );
   }
   const isOne = candidates.length === 1;
-  const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes, 'and')}`;
+  const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes.map(displayName), 'and')}`;
   const why = isOne ? (unavailability(first.node) ?? explain(first)) : undefined;
   const wayOut = isOne ? restriction.wayOut(first.node.ID) : undefined;
   return explained(

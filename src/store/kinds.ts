@@ -79,6 +79,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   ImageCheck: { word: 'image check', onlyByAdmins: 'seen' },
   Recovery: { word: 'recovery', onlyByAdmins: 'seen' },
   ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
+  NodePaths: { word: 'report of host paths', onlyByAdmins: 'seen' },
 };
 
 export const objectKinds = Object.keys(kinds) as readonly ObjectKind[];

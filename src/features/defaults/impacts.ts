@@ -1,5 +1,6 @@
 import { tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
 import { isTaskWanted } from '../../manager/status/service-slots.js';
+import { dataDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { groupBy } from '../../model/collections.js';
 import type { SettingName } from '../../model/defaults/table.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
@@ -66,6 +67,7 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'connection-hold': { concerns: isPublished },
   'on-listen-timeout': { dependency: slowStart },
   'canary-traffic': { concerns: (_, { Spec }) => canaryPolicyOf(Spec) !== undefined },
+  'bind-mount-placement': { concerns: ({ view }, { Spec }) => dataDirectoriesOf(view, Spec!).length > 0 },
   'volume-on-loss': { concerns: hasVolumes, preparation: waitingForData },
   'volume-prune-protection': { concerns: hasVolumes },
   'volume-anonymous': {

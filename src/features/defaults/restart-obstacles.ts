@@ -3,6 +3,7 @@ import { isTaskRunning } from '../../manager/reconcile/slots/task-state.js';
 import { judgeService } from '../../manager/status/judge-service.js';
 import { tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { volumeLocationID } from '../../manager/volumes/replica-data.js';
+import { settingOf } from '../../model/defaults/settings.js';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { isSchedulable } from '../../model/node/availability.js';
@@ -18,7 +19,7 @@ import { isIngressPort } from '../../model/service/published-ports.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import type { Cluster, Service, Task } from '../../model/types.js';
 import { anonymousVolumeName, slotTemplate } from '../../model/volume/aliases.js';
-import { hostPathOf, isSystemPath, managedDirectoriesOf } from '../../model/volume/directories.js';
+import { hostPathOf, isSystemPath, labelledDirectoriesOf } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
 import { timeToListen_ms } from '../readiness/status.js';
 import { volumeDataLabels } from '../volume-data/labels.js';
@@ -105,15 +106,16 @@ const lostVolume: Check = ({ view, cluster, isPreview }, service, tasks) => {
   return undefined;
 };
 
-const otherFiles: Check = ({ view }, service, tasks) => {
+const otherFiles: Check = ({ view, cluster }, service, tasks) => {
   const { Mode, Labels, TaskTemplate } = service.Spec!;
   const constraints = parseConstraints(TaskTemplate?.Placement?.Constraints ?? []);
   if (isGlobal(Mode) || [...view.list('Node')].filter((node) => satisfies(node, constraints)).length <= 1)
     return undefined;
   const paths = (TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap((mount) => hostPathOf(mount) ?? []);
   const volumes = tracksData(service) ? [] : tasks.flatMap((task) => writableMountsOf(view, task));
+  const isPinned = tracksData(service) && settingOf('bind-mount-placement', cluster, service.Spec!.Name) === 'pinned';
   const loose =
-    paths.find((path) => !isSystemPath(path) && !managedDirectoriesOf(Labels).includes(path)) ??
+    paths.find((path) => !isPinned && !isSystemPath(path) && !labelledDirectoriesOf(Labels).includes(path)) ??
     volumes.find(({ kind }) => kind === 'named')?.source;
   const [nodeID, other] = new Set(tasks.map(({ NodeID }) => NodeID));
   const remedy =

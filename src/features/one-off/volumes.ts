@@ -1,3 +1,4 @@
+import { hostDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, implicitMounts, tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { volumeLocationID } from '../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../manager/volumes/task-volumes.js';
@@ -9,7 +10,7 @@ import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import { joinedNames } from '../../model/text.js';
 import type { Mount, Service, Task } from '../../model/types.js';
 import { directoryVolumeName } from '../../model/volume/aliases.js';
-import { cleanPath, isPathWithin, isSystemPath, managedDirectoriesOf } from '../../model/volume/directories.js';
+import { cleanPath, isPathWithin, isSystemPath } from '../../model/volume/directories.js';
 import { requestedStorageOf } from '../../model/volume/storage.js';
 import { type View, wholeView } from '../../store/view.js';
 import { type WritableMount, writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
@@ -85,7 +86,7 @@ function existingMount(mount: Mount, isWritable: boolean): Mount {
 }
 
 function chooseNode(view: View, service: Service, replica: Task, givenNodeID: string, data: readonly Mount[]): string {
-  const { Name, Labels, TaskTemplate } = service.Spec!;
+  const { Name, TaskTemplate } = service.Spec!;
   const local = data.filter((mount) => mount.Type === 'bind' || requestedStorageOf(mount) !== 'shared');
   if (local.length === 0) return givenNodeID;
   if (givenNodeID && replica.NodeID && givenNodeID !== replica.NodeID) {
@@ -96,7 +97,10 @@ function chooseNode(view: View, service: Service, replica: Task, givenNodeID: st
   if (known !== '') return known;
   const isLocated = (source: string) =>
     view.get('VolumeLocation', volumeLocationID(source, { serviceName: Name, slot: replica.Slot }))?.NodeID;
-  const sources = [...local.map(({ Source }) => Source), ...managedDirectoriesOf(Labels).map(directoryVolumeName)];
+  const sources = [
+    ...local.map(({ Source }) => Source),
+    ...hostDirectoriesOf(view, service.Spec).map(({ path }) => directoryVolumeName(path)),
+  ];
   const isTracked = (mount: Mount) =>
     tracksData(service) &&
     (sources.some(isLocated) || (mount.Type === 'volume' && requestedStorageOf(mount) === 'local'));

@@ -3,7 +3,7 @@ import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
 import { localVolumesOf } from '../../model/service/local-volumes.js';
 import type { Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
-import { managedDirectoriesOf, volumeDirectoriesLabel } from '../../model/volume/directories.js';
+import { labelledDirectoriesOf, volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
 import { backupLabels, manual } from './backups/labels.js';
 import { backupLabelsOf } from './backups/settings.js';
@@ -54,7 +54,7 @@ function endedProtection(view: View, before: Service, after: Service): string[] 
 }
 
 function dataOf(view: View, { Spec }: Service): string[] {
-  const directories = managedDirectoriesOf(Spec?.Labels).map((path) => `${path} (label ${volumeDirectoriesLabel})`);
+  const directories = labelledDirectoriesOf(Spec?.Labels).map((path) => `${path} (label ${volumeDirectoriesLabel})`);
   const anonymous = [...view.list('VolumeLocation')]
     .flatMap(({ Volume, ServiceName }) => (ServiceName === Spec?.Name && parseAnonymousName(Volume)?.target) || [])
     .filter((target) => !hasOtherMountAt(Spec?.TaskTemplate, target))

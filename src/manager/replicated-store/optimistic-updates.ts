@@ -7,6 +7,7 @@ import type {
   HttpKeysInit,
   NetworkInit,
   NodeInit,
+  NodePathsInit,
   OperationInit,
   ReceiverInit,
   RecoveryInit,
@@ -27,6 +28,7 @@ interface Updatable {
   HttpCertificate: HttpCertificateInit;
   HttpKeys: HttpKeysInit;
   Node: NodeInit;
+  NodePaths: NodePathsInit;
   Network: NetworkInit;
   Receiver: ReceiverInit;
   Recovery: RecoveryInit;

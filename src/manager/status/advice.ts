@@ -36,6 +36,8 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'volume-missing': "The node's engine no longer has the volume. Check that its disk is mounted.",
   'volume-empty': "Check that the disk that holds the volume's data is mounted.",
   'volume-unconfirmed': 'Start the nodes that may have newer data. The task then uses the newest data.',
+  'host-path-missing':
+    'Make a node that has the path available, or put the path on another node; Shoal finds it by itself. If an empty directory will do, list the path in the label shoal.volume.unpinned.',
   'volume-external': volumeAdvice,
   'volume-unshared': volumeAdvice,
   'volume-different': volumeAdvice,
@@ -73,7 +75,14 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
 /** The code of the reason that says most. */
 export function causeOf(status: HasReasons): ReasonCode | undefined {
   // The node with its data may be fine, and its volume not.
-  const causes = ['volume-unconfirmed', 'volume-missing', 'no-space', 'disk-space', 'out-of-memory'] as const;
+  const causes = [
+    'volume-unconfirmed',
+    'volume-missing',
+    'host-path-missing',
+    'no-space',
+    'disk-space',
+    'out-of-memory',
+  ] as const;
   const isGeneral = hasReason(status, 'exited', 'create-failed', 'start-failed');
   return (
     causes.find((one) => hasReason(status, one)) ??

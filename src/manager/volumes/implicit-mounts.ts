@@ -12,10 +12,11 @@ import {
   parseAnonymousName,
   slotTemplate,
 } from '../../model/volume/aliases.js';
-import { cleanPath, managedDirectoriesOf } from '../../model/volume/directories.js';
+import { cleanPath } from '../../model/volume/directories.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { isUnderWay } from './changes.js';
+import { hostDirectoriesOf } from './host-directories.js';
 
 export const supportsAliases = (node: Node | undefined): boolean =>
   node !== undefined && supportedLevelOf(node) >= levelOf('volume-recovery');
@@ -33,7 +34,7 @@ export function hasOtherMountAt(spec: TaskSpec | null | undefined, target: strin
 }
 
 /**
- * By service name: volumes that decide where its tasks run, although its spec has no such names. These are its managed directories, without a `Target`,
+ * By service name: volumes that decide where its tasks run, although its spec has no such names. These are its host directories, without a `Target`,
  * and the anonymous volumes that are kept from one task to the next.
  */
 export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]> {
@@ -51,7 +52,7 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
       add(serviceName, anonymousVolumeName(serviceName, slotTemplate, target), target);
   };
   for (const { Spec } of view.list('Service'))
-    for (const path of managedDirectoriesOf(Spec?.Labels)) add(Spec!.Name, directoryVolumeName(path));
+    for (const { path } of hostDirectoriesOf(view, Spec)) add(Spec!.Name, directoryVolumeName(path));
   const located = new Set<Volume | undefined>();
   for (const { Volume: source, Slot, NodeID, IsKept } of view.list('VolumeLocation')) {
     const volume = view.volumeOn(NodeID, source.replace(slotTemplate, String(Slot)));

@@ -53,6 +53,10 @@ const rows = {
   },
 
   // Volumes
+  'bind-mount-placement': {
+    values: { '0.1': 'any-node', '0.5': 'pinned' },
+    effect: 'A task runs only on a node that has the files and data of its bind mounts',
+  },
   'volume-on-loss': {
     values: { '0.1': 'start-empty', '0.4': 'wait' },
     effect: 'Tasks wait for lost data that a copy, a backup or another node may have, instead of starting empty',

@@ -22,7 +22,9 @@ import { discoveryLabel } from '../service/proxy-discovery.js';
 import { rollbackTargetLabel } from '../service/rollback-target-label.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
 import { localRestartsLabel } from '../task/local-restarts.js';
+import { unpinnedLabel } from '../volume/host-mounts.js';
 import { volumeOverlapLabel } from '../volume/overlap.js';
+import { projectLabels } from '../volume/project-mounts.js';
 import { type LabelMap, type LabelPlace, type LabelRow, ownLabel, type TrafficOptions } from './label-row.js';
 
 // All labels `shoal.*`. Validation, warnings, feature levels, rights, flags, completion and docs/reference/labels.md follow from these rows.
@@ -43,6 +45,8 @@ export const labelTable: readonly LabelRow[] = [
   volumePlacementLabel,
   volumeOverlapLabel,
   volumeLossLabel,
+  unpinnedLabel,
+  ...Object.values(projectLabels),
   firewallMatchLabel,
   proxySubnetLabel,
   taskPortsLabel,

@@ -1,7 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import { ShoalError } from '../errors.js';
 import { recoveryLabels } from '../recovery.js';
-import type { Node } from '../types.js';
+import type { Node, TaskSpec } from '../types.js';
 
 /** A parsed placement constraint, such as `node.labels.zone!=west`. */
 export interface Constraint {
@@ -104,4 +104,10 @@ function subnetOf(text: string): BlockList | undefined {
   const subnet = new BlockList();
   subnet.addSubnet(address, prefix === undefined ? widest : Number(prefix), family === 6 ? 'ipv6' : 'ipv4');
   return subnet;
+}
+
+/** Those of the nodes that the spec's constraints allow, whatever their state. */
+export function nodesSatisfying(nodes: Iterable<Node>, spec: TaskSpec | null | undefined): Node[] {
+  const constraints = parseConstraints(spec?.Placement?.Constraints ?? []);
+  return [...nodes].filter((node) => satisfies(node, constraints));
 }

@@ -4,6 +4,7 @@ import { isAutoscaled, scaleLabelNames } from '../service/autoscaling.js';
 import { canaryPolicyOf } from '../service/canary-policy.js';
 import { ingressPortKeys } from '../service/published-ports.js';
 import type { Cluster, Service } from '../types.js';
+import { hostMountsOf } from '../volume/host-mounts.js';
 
 /** Something that a node may be unable to do. `node inspect`, `shoal status` and docs/reference/limitations.md follow from these rows. */
 export interface LimitationRow {
@@ -274,6 +275,13 @@ const rows = {
     fix: 'Check that "docker volume ls" works on the node. A volume plugin that hangs can block it.',
     affects: mountsVolumes,
     isLocal: true,
+    isRetried: true,
+  },
+  'host-paths-uninspected': {
+    effect:
+      'cannot inspect the sources of bind mounts, so a new service can start elsewhere without data that this node has',
+    fix: 'Check that the engine can start containers, and that its disk has free space.',
+    affects: ({ Spec }) => hostMountsOf(Spec?.TaskTemplate).length > 0,
     isRetried: true,
   },
   'too-many-volumes': {

@@ -50,6 +50,10 @@ export interface ReasonFacts {
   'volumes-apart': 'volume';
   /** The volume has disappeared from the nodes. Also reported for rejected tasks. */
   'volume-missing': 'volume';
+  /** Nodes have not reported yet what they have at the sources of the task's bind mounts. */
+  'host-paths-awaited': never;
+  /** The nodes lack the file, data or shared file system that a node has had at the source of a bind mount. */
+  'host-path-missing': 'path';
   /** The volume is external and does not exist on the nodes. */
   'volume-external': 'volume';
   /** The volume mounts external storage, such as NFS, on some nodes but not on these nodes. */

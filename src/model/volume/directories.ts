@@ -46,7 +46,7 @@ export const volumeDirectoriesLabel = labelRow('shoal.volume.directories', parse
 });
 
 /** Without those that another one contains. */
-export function managedDirectoriesOf(labels: LabelMap | undefined): string[] {
+export function labelledDirectoriesOf(labels: LabelMap | undefined): string[] {
   const paths = volumeDirectoriesLabel.read(labels) ?? [];
   return paths.filter((path) => !paths.some((other) => other !== path && isPathWithin(path, other)));
 }

@@ -1,3 +1,4 @@
+import { withExpectedPaths } from './mounts.js';
 // The options of a task's container. In: the task, and the node's addresses, files and networks for it. Out: the request that the engine creates
 // the container from. Pure functions.
 
@@ -58,7 +59,8 @@ export function containerConfig(
   const major = engineMajor({ Description: node.description });
   const { network, endpoint } = firstNetwork(task, primaryNetwork, options, major);
   const relabelled = relabelledMounts(spec.ContainerSpec.OptionLabels);
-  const mounts = redirectDockerSocket(task, withKeptVolumes(task, container.Mounts), node.sockets).filter(
+  const given = withExpectedPaths(task, withKeptVolumes(task, container.Mounts));
+  const mounts = redirectDockerSocket(task, given, node.sockets).filter(
     ({ Target }) => options.HostConfig?.Tmpfs?.[posix.resolve('/', Target)] === undefined,
   );
   const bindOf = (mount: Mount) => bindString(mount, major, relabelled.get(mount.Target));

@@ -39,6 +39,15 @@ export function withKeptVolumes({ KeptVolumes }: Task, mounts: readonly Mount[])
   return KeptVolumes ? [...all.values()] : [...mounts];
 }
 
+/** The engine rejects the container if such a source has disappeared, instead of creating an empty directory. */
+export function withExpectedPaths({ ExpectedPaths }: Task, mounts: readonly Mount[]): Mount[] {
+  return mounts.map((mount) =>
+    mount.BindOptions && ExpectedPaths?.Paths.includes(cleanPath(mount.Source))
+      ? { ...mount, BindOptions: { ...mount.BindOptions, CreateMountpoint: false } }
+      : mount,
+  );
+}
+
 /** Converts a task's mount to the engine's format. Unset options are omitted, so that the engine's defaults apply. */
 export function mountConfig(mount: Mount): MountConfig {
   const { BindOptions: bind, VolumeOptions: volume, TmpfsOptions: tmpfs } = mount;

@@ -7,7 +7,7 @@ import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
-import { isDataPath, managedDirectoriesOf } from '../../../model/volume/directories.js';
+import { isDataPath, labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { dumpWarnings, leftOutOfSpec, leftOutOfTasks, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
 import { clusterBackupLabels } from './cluster-labels.js';
@@ -77,6 +77,6 @@ function includeCommand(view: View, spec: ServiceSpec): string {
   const paths = unmanagedMounts(view, spec)
     .map(({ source }) => source)
     .filter((path) => isDataPath(path) && !/[^/]\.\w+$/.test(path));
-  const directories = quoteShellWord([...managedDirectoriesOf(spec.Labels), ...paths].join(','));
+  const directories = quoteShellWord([...labelledDirectoriesOf(spec.Labels), ...paths].join(','));
   return paths.length === 0 ? '' : `shoal service update --volume-directories ${directories} ${spec.Name}`;
 }

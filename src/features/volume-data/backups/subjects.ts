@@ -9,6 +9,7 @@ import { dumpName, isImplicitName } from '../../../model/volume/aliases.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupsOn, type MovingGroup, replicaName } from '../changes/group.js';
+import { isUnmanagedDirectory } from '../mounts/aliased-volumes.js';
 import { latestTasksOf } from '../mounts/writable-mounts.js';
 import { backupLabels } from './labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
@@ -123,7 +124,7 @@ export class Subjects {
   #dataOf(serviceName: string): ReplicaData[] {
     this.#data ??= groupBy(
       [...currentData(this.view).values()]
-        .filter(({ nodeID, isLocal }) => nodeID !== '' && isLocal)
+        .filter(({ nodeID, isLocal, source }) => nodeID !== '' && isLocal && !isUnmanagedDirectory(this.view, source))
         .sort((a, b) => a.replica.slot - b.replica.slot || b.index - a.index),
       ({ replica }) => replica.serviceName,
     );

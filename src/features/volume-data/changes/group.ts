@@ -9,6 +9,7 @@ import { compareCodeUnits } from '../../../model/text.js';
 import type { Lease, Task, VolumeChange, VolumeUse } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { isUnmanagedDirectory } from '../mounts/aliased-volumes.js';
 
 /** Volumes of one node, and replicas, that can only move together. Both lists are sorted. */
 export interface MovingGroup {
@@ -26,7 +27,7 @@ function dataOn(view: View, nodeID: string): (ReplicaData & { name: string })[] 
   const current = [...currentData(view).values()].filter((data) => data.nodeID === nodeID);
   const placed = [...view.tasksOfNode(nodeID)].filter(mayRun).flatMap((task) => dataOfTask(view, task));
   return [...current, ...placed]
-    .filter(({ isLocal }) => isLocal)
+    .filter(({ isLocal, source }) => isLocal && !isUnmanagedDirectory(view, source))
     .map((data) => ({ ...data, name: volumeNamesByNode(view, data.source, data.replica)(nodeID) }))
     .filter((data) => !view.volumeOn(nodeID, data.name)?.IsMissing || isStillMounted(view, data))
     .filter(({ name, task }) => view.volumeOn(nodeID, name) !== undefined || (task !== undefined && mayRun(task)));

@@ -12,9 +12,11 @@ import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node, VolumeDescription } from '../../../model/types.js';
 import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
-import { directoryObstacle } from '../mounts/aliased-volumes.js';
+import { directoryObstacle, unmanagedDirectoriesOf } from '../mounts/aliased-volumes.js';
 import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
@@ -60,6 +62,17 @@ export function sourceObstacle(view: View, from: Node, group: MovingGroup): stri
     if (volume.IsGivenUp) return `the data of the volume ${name} on ${node} was given up, or has moved`;
   }
   return strangerObstacle(view, from, group);
+}
+
+/** The tasks would wait for two nodes at once. */
+export function pinnedObstacle(view: View, { uses }: MovingGroup): string | undefined {
+  const [text] = uses.flatMap(({ ServiceName }) =>
+    unmanagedDirectoriesOf(view, ServiceName).map(
+      (path) =>
+        `${ServiceName} also has data in the host path ${path}: to move that too, list it in the label ${volumeDirectoriesLabel}; to leave it behind, in ${unpinnedLabel}`,
+    ),
+  );
+  return text;
 }
 
 function kindObstacle({ Name, Driver, Options, Anonymous }: VolumeDescription): string | undefined {

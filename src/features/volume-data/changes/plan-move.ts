@@ -17,6 +17,7 @@ import {
   nodeObstacle,
   placementObstacle,
   rivalObstacle,
+  pinnedObstacle,
   sourceObstacle,
   targetObstacle,
 } from './obstacles.js';
@@ -96,7 +97,8 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     labelObstacle(view, group) ??
     nodeObstacle(from) ??
     rivalObstacle(view, from, undefined, group) ??
-    sourceObstacle(view, from, group);
+    sourceObstacle(view, from, group) ??
+    pinnedObstacle(view, group);
   if (obstacle !== undefined) return obstacle;
   const candidates = wanted ? [wanted] : candidateNodes(view, [from.ID, ...(planning.avoided ?? [])], planning.planned);
   const to = firstFit(

@@ -1,16 +1,27 @@
+import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { VolumeDescription, VolumeWork } from '../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../model/volume/aliases.js';
-import { managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 
 /** The path that an admin's label gives a directory's name. A stack has only the directories of its own services. */
 export function labelledDirectory(view: View, name: string, stack = ''): string | undefined {
   return [...view.list('Service')]
     .filter((service) => stack === '' || stackOf(service) === stack)
-    .flatMap(({ Spec }) => managedDirectoriesOf(Spec?.Labels))
+    .flatMap(({ Spec }) => managedDirectoriesOf(view, Spec))
     .find((path) => directoryVolumeName(path) === name);
 }
+
+/** The directories that keep the service on its node, and that no backup, copy or move includes. */
+export const unmanagedDirectoriesOf = (view: View, serviceName: string): string[] =>
+  hostDirectoriesOf(view, view.byName('Service', serviceName)?.Spec).flatMap(({ path, isManaged }) =>
+    isManaged ? [] : path,
+  );
+
+/** Also true for the directory of a removed service, unless another service has it. */
+export const isUnmanagedDirectory = (view: View, name: string): boolean =>
+  isDirectoryName(name) && labelledDirectory(view, name) === undefined;
 
 /** The place of a removed service's directory stays on record, but the permission to read it has ended. */
 export function directoryObstacle(view: View, name: string, stack = ''): string | undefined {

@@ -3,6 +3,7 @@ import type { Controller, ControllerPlan, FeatureController } from '../../../man
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, supportsAliases, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
@@ -22,7 +23,7 @@ import {
   parseAnonymousName,
 } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import { managedDirectoriesOf } from '../../../model/volume/directories.js';
+import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { Change, View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
@@ -71,11 +72,18 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
   const object = after ?? before;
   switch (kind) {
     case 'Cluster':
+    case 'NodePaths':
       return 'all';
     case 'Node':
       return differs<Node>((one) => [supportsAliases(one), one.Status?.State, one.SuccessorID]) ? 'all' : undefined;
-    case 'Service':
-      return differs<Service>(({ Spec }) => Spec) ? [(object as Service).Spec?.Name ?? ''] : undefined;
+    case 'Service': {
+      if (!differs<Service>(({ Spec }) => Spec)) return undefined;
+      // Its mounts may contain those of other services.
+      const hasHostMounts = [before, after].some(
+        (one) => hostMountsOf((one as Service)?.Spec?.TaskTemplate).length > 0,
+      );
+      return hasHostMounts ? 'all' : [(object as Service).Spec?.Name ?? ''];
+    }
     case 'Task': {
       const task = object as Task;
       return differs<Task>(({ Status }) => Status?.State) && mayNeedAlias(view, task) ? [task.ServiceName] : undefined;
@@ -97,7 +105,7 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
 }
 
 function mayNeedAlias(view: View, { ID, NodeID, ServiceID, KeptVolumes }: Task): boolean {
-  if (KeptVolumes || managedDirectoriesOf(view.get('Service', ServiceID)?.Spec?.Labels).length > 0) return true;
+  if (KeptVolumes || hostDirectoriesOf(view, view.get('Service', ServiceID)?.Spec).length > 0) return true;
   return [...view.volumesOfNode(NodeID)].some(({ Description }) => Description?.Anonymous?.TaskID === ID);
 }
 
@@ -156,13 +164,16 @@ function isMissing(view: View, volume: Volume, service: Service, taskIndex: numb
 }
 
 function isObsolete(view: View, location: VolumeLocation, service: Service | undefined): boolean {
-  const { Labels, TaskTemplate } = service?.Spec ?? {};
+  const { TaskTemplate } = service?.Spec ?? {};
   const [volume, node] = [volumeAt(view, location), view.get('Node', location.NodeID)];
   const alias = volume?.Description?.Alias;
   if (!alias && namedMountsOf(TaskTemplate).some(({ Source }) => Source === location.Volume)) return false;
   const target = parseAnonymousName(location.Volume)?.target;
   if (target === undefined)
-    return service !== undefined && !managedDirectoriesOf(Labels).map(directoryVolumeName).includes(location.Volume);
+    return (
+      service !== undefined &&
+      !hostDirectoriesOf(view, service.Spec).some(({ path }) => directoryVolumeName(path) === location.Volume)
+    );
   const previous = service?.PreviousSpec;
   const isForRollback = location.IsKept && previous && !hasOtherMountAt(previous.TaskTemplate, target);
   if (service && (!tracksData(service) || (hasOtherMountAt(TaskTemplate, target) && !isForRollback))) return true;
@@ -212,7 +223,7 @@ function removeUnusedAliases({ view }: MountPlan): OperationInit[] {
       .flatMap((location) => [location, { ...location, NodeID: rejoined.get(location.NodeID)?.ID ?? '' }])
       .map((location) => volumeAt(view, location)),
   );
-  const managed = new Set([...view.list('Service')].flatMap(({ Spec }) => managedDirectoriesOf(Spec?.Labels)));
+  const managed = new Set([...view.list('Service')].flatMap(({ Spec }) => managedDirectoriesOf(view, Spec)));
   const inPlace = [...view.list('VolumeCopy')].filter(({ IsInPlace }) => IsInPlace);
   const changing = new Set(changesUnderWay(view).flatMap(volumeNamesOf));
   const isUsed = (volume: Volume) => {

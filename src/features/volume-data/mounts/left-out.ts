@@ -1,3 +1,5 @@
+import { posix } from 'node:path';
+import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -11,7 +13,7 @@ import { directoryVolumeName, isImplicitName } from '../../../model/volume/alias
 import {
   cleanPath,
   isPathWithin,
-  managedDirectoriesOf,
+  labelledDirectoriesOf,
   volumeDirectoriesLabel,
 } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
@@ -24,9 +26,10 @@ type Replica = Pick<VolumeUse, 'ServiceName' | 'Slot'>;
 /** The writable mounts of the task whose data is in none of the volumes `names`. */
 export function leftOutMounts(view: View, task: Task, names: readonly string[]): WritableMount[] {
   const mounts = writableMountsOf(view, task);
-  const directories = mounts.filter(({ source }) => names.includes(directoryVolumeName(source)));
+  const isIncluded = (path: string): boolean =>
+    path !== '/' && (names.includes(directoryVolumeName(path)) || isIncluded(posix.dirname(path)));
   return mounts.filter((mount) => {
-    if (mount.kind === 'directory') return !directories.some(({ source }) => isPathWithin(mount.source, source));
+    if (mount.kind === 'directory') return !isIncluded(mount.source);
     return !names.includes(mount.source) && !(mount.kind === 'anonymous' && names.includes(stableNameOf(task, mount)));
   });
 }
@@ -53,7 +56,7 @@ export function leftOutWarnings(
 /** The writable mounts that backups and copies of a service with this spec leave out. */
 export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] {
   if (!spec.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
-  const names = managedDirectoriesOf(spec.Labels).map(directoryVolumeName);
+  const names = managedDirectoriesOf(view, spec).map(directoryVolumeName);
   const service = view.byName('Service', spec.Name);
   const [latest] = service ? latestTasksOf(view, service).values() : [];
   const task = { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' };
@@ -67,7 +70,7 @@ export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec):
 export function leftOutOfTasks(view: View, service: Service): string[] {
   const [spec, stack] = [service.Spec!, stackOf(service)];
   const whyLeftOut = ({ NodeID }: Task, { kind, source }: WritableMount) => {
-    if (kind === 'anonymous' || managedDirectoriesOf(spec.Labels).includes(source))
+    if (kind === 'anonymous' || managedDirectoriesOf(view, spec).includes(source))
       return !supportsAliases(view.get('Node', NodeID)) && 'its node needs an upgrade';
     if (kind !== 'named' || stack === '' || (view.volumeOn(NodeID, source)?.Owner?.Stack ?? stack) === stack)
       return false;
@@ -122,7 +125,7 @@ function warningOf(
   { Name, Labels, Mode }: Pick<ServiceSpec, 'Name' | 'Labels'> & Partial<ServiceSpec>,
   { kind, source, target }: WritableMount,
 ): string {
-  const isManaged = managedDirectoriesOf(Labels).some((path) => isPathWithin(source, path));
+  const isManaged = labelledDirectoriesOf(Labels).some((path) => isPathWithin(source, path));
   const why = isGlobal(Mode)
     ? ' (a global service)'
     : volumePlacementOf(Labels) === 'ignore'

@@ -1,18 +1,18 @@
 import { ShoalError } from '../../../model/errors.js';
 import type { Service } from '../../../model/types.js';
-import { isPathWithin, managedDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
 import { backupLabelsOf } from '../backups/settings.js';
 
 /** Throws if a restore of one directory would also replace that of another service, or the service's repository. */
 export function requireSeparateDirectories(view: View, service: Service): Service {
-  const own = managedDirectoriesOf(service.Spec?.Labels);
+  const own = labelledDirectoriesOf(service.Spec?.Labels);
   if (own.length === 0) return service;
   const repository = backupLabels.repository.read(backupLabelsOf(view, service.Spec)) ?? '';
   const others = [...view.list('Service')]
     .filter(({ ID }) => ID !== service.ID)
-    .flatMap(({ Spec }) => managedDirectoriesOf(Spec?.Labels))
+    .flatMap(({ Spec }) => labelledDirectoriesOf(Spec?.Labels))
     .filter((path) => !own.includes(path));
   for (const other of isFolder(repository) ? [...others, repository] : others) {
     const path = own.find((one) => isPathWithin(one, other) || isPathWithin(other, one));

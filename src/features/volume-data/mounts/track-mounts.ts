@@ -1,11 +1,11 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { hostDirectoriesOf, usesDirectory } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { dataOfTask, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
 import type { OperationInit, Service, Task, Volume, VolumeAliasInit } from '../../../model/types.js';
 import { anonymousVolumeName, directoryVolumeName, slotTemplate } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { backupLabelsOf } from '../backups/settings.js';
 import { keep_ms } from '../changes/endings.js';
@@ -36,7 +36,7 @@ export const hasBackupsOrCopies = (view: View, service: Service): boolean =>
 /** The next changes that record the managed directories and anonymous volumes of the service's replicas. */
 export function trackMounts(planning: MountPlan, service: Service): OperationInit[] {
   const { view } = planning;
-  const isStateful = hasBackupsOrCopies(view, service) || managedDirectoriesOf(service.Spec?.Labels).length > 0;
+  const isStateful = hasBackupsOrCopies(view, service) || hostDirectoriesOf(view, service.Spec).length > 0;
   // Every service is looked at when a node comes or goes, and most have no data.
   const mayHaveData = ({ KeptVolumes, Spec }: Task) => KeptVolumes || Spec?.ContainerSpec?.Mounts.length;
   if (!isStateful && ![...view.tasksOfService(service.ID)].some(mayHaveData)) return [];
@@ -48,17 +48,22 @@ export function trackMounts(planning: MountPlan, service: Service): OperationIni
 }
 
 function trackedMountsOf(view: View, { Spec }: Service, task: Task): TrackedMount[] {
-  return writableMountsOf(view, task).flatMap((mount): TrackedMount[] => {
-    if (mount.kind === 'directory' && managedDirectoriesOf(Spec?.Labels).includes(mount.source)) {
-      const name = directoryVolumeName(mount.source);
-      return [{ source: name, name, Alias: { Directory: mount.source } }];
-    }
+  const writable = writableMountsOf(view, task);
+  const directories = hostDirectoriesOf(view, Spec)
+    .filter(({ path }) => usesDirectory(task, path) || writable.some(({ source }) => source === path))
+    .map(({ path }) => ({
+      source: directoryVolumeName(path),
+      name: directoryVolumeName(path),
+      Alias: { Directory: path },
+    }));
+  const anonymous = writable.flatMap((mount): TrackedMount[] => {
     const name = stableNameOf(task, mount);
     if (mount.kind !== 'anonymous' || task.JobIteration !== null || name.length > nameLength_max) return [];
     if (hasOtherMountAt(Spec?.TaskTemplate, mount.target) || !view.volumeOn(task.NodeID, mount.source)) return [];
     const source = anonymousVolumeName(task.ServiceName, slotTemplate, mount.target);
     return [{ source, name, Alias: mount.source === name ? undefined : { Volume: mount.source } }];
   });
+  return [...directories, ...anonymous];
 }
 
 function trackMount(planning: MountPlan, service: Service, task: Task, mount: TrackedMount): OperationInit[] {

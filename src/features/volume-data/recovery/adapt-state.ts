@@ -1,3 +1,4 @@
+import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 // Changes to the state from a backup, made before any manager runs with it.
 
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
@@ -7,7 +8,6 @@ import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import type { BackupAccess, BackupSnapshot, OperationInit, Service } from '../../../model/types.js';
 import { directoryVolumeName, parseAnonymousName } from '../../../model/volume/aliases.js';
-import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import type { ObjectKind } from '../../../store/kinds.js';
 import type { View } from '../../../store/view.js';
 import { clusterBackupLabels } from '../backups/cluster-labels.js';
@@ -81,7 +81,7 @@ export function markNodesLost(view: View): OperationInit[] {
 /** Nothing else keeps a task from starting on an empty host directory; or, in a rehearsal, on the real cluster's network storage. */
 function holdIfUnsafe(view: View, service: Service): OperationInit[] {
   const spec = service.Spec!;
-  const names = managedDirectoriesOf(spec.Labels)
+  const names = managedDirectoriesOf(view, spec)
     .map(directoryVolumeName)
     .filter((name) => [...view.volumesNamed(name)].length > 0);
   const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';

@@ -1,8 +1,8 @@
 import type { ServiceRules } from '../../../manager/services/service-rules.js';
+import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { localVolumesOf } from '../../../model/service/local-volumes.js';
 import type { ServiceSpec } from '../../../model/types.js';
 import { formatDuration } from '../../../model/units.js';
-import { managedDirectoriesOf } from '../../../model/volume/directories.js';
 import { volumeDataLabels } from '../labels.js';
 import { leftOutOfSpec } from '../mounts/left-out.js';
 
@@ -17,7 +17,7 @@ export const standbyRules: ServiceRules = {
       return Labels[interval.name] === undefined ? [] : [`${interval} has no effect on ${Name} without ${copies}`];
     if (copies.read(Labels) === 0) return [];
     const leftOut = leftOutOfSpec(view, 'a standby copy', spec);
-    if (localVolumesOf(TaskTemplate).length + managedDirectoriesOf(Labels).length > 0)
+    if (localVolumesOf(TaskTemplate).length + managedDirectoriesOf(view, spec).length > 0)
       return [...healthWarnings(spec), ...leftOut];
     return [
       `${copies} has no effect unless ${Name} has anonymous volumes: it mounts no named local volume`,

@@ -11,6 +11,7 @@ import { isGlobal } from '../../../model/service/service-mode.js';
 import { awaitsPorts, lacksNeededPort } from '../../../model/task/readiness.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import type { Cluster, Node, Service, Task, Volume, VolumeChange } from '../../../model/types.js';
+import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import { isHeldBack } from '../../../model/volume/overlap.js';
 import type { Change, View } from '../../../store/view.js';
 import { earliestOf, type Plan } from '../../reconcile/plan/plan.js';
@@ -129,6 +130,7 @@ export class ReconcileQueue {
       const { Uses } = (after ?? before) as VolumeChange;
       this.add([...Uses.flatMap((use) => view.byName('Service', use.ServiceName)?.ID ?? []), ...this.#unplaced]);
     } else if (
+      kind === 'NodePaths' ||
       kind === 'VolumeCopy' ||
       kind === 'VolumeLocation' ||
       (kind === 'Volume' && !((after ?? before) as Volume).Description?.Anonymous)
@@ -222,6 +224,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
 function claimsOf({ Spec }: Service): string {
   return [
     volumePlacementOf(Spec?.Labels ?? {}) !== 'ignore',
+    Spec?.Labels[unpinnedLabel.name],
     priorityOf(Spec),
     Spec?.TaskTemplate?.RestartPolicy?.Condition === 'none',
   ].join();

@@ -31,6 +31,7 @@ import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
 import { awaitedDependency } from './dependencies.js';
+import { hostPathsOf } from './host-paths.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { isBeingMoved } from './rebalancing.js';
 import { recentFailures } from './recent-failures.js';
@@ -91,6 +92,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
     const kept = volumes.keptVolumes(unplacedTask.task, place.nodeID);
     const withData = volumes.volumesWithData(task, place.nodeID, ExpectedVolumes);
+    const paths = hostPathsOf(unplacedTask.reconciler)?.expectedPaths(task.Spec!) ?? [];
     // Such a move is given up: see moveTask.
     const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {
@@ -99,6 +101,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       NetworksAttachments: attachments,
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
       ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
+      ...(paths.length > 0 && { ExpectedPaths: { Paths: paths } }),
       ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
       ...(movesNowhere && { DesiredState: 'ready' as const }),
@@ -159,7 +162,11 @@ function groupsOf(
       waitsFor ??= recoveryHold(reconciler) ?? awaitedDependency(reconciler) ?? false;
       // What the new version waits for does not hold up tasks of the stable one.
       const isHeld = waitsFor && !canariesAwaitedBy(reconciler.service, slot.number);
-      const obstacle = isHeld ? waitsFor : (slot.throttled ?? exclusiveRunHold(reconciler.context, task));
+      const obstacle = isHeld
+        ? waitsFor
+        : (slot.throttled ??
+          exclusiveRunHold(reconciler.context, task) ??
+          hostPathsOf(reconciler)?.awaitedReports(task));
       if (obstacle) {
         leavePending(reconciler.context, unplacedTask, obstacle, false);
         continue;

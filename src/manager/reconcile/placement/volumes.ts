@@ -1,9 +1,12 @@
 import * as features from '../../../features/planning.js';
 import { groupBy } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
+import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { runsWithoutData } from '../../../model/task/one-off.js';
 import type { Mount, Task, TaskSpec, Volume, VolumeDescription } from '../../../model/types.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import { isSameDriver } from '../../../model/volume/requests.js';
 import { isGeneratedName, requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
 import { Candidate } from '../../../scheduler/nodes.js';
@@ -11,6 +14,7 @@ import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../s
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { mustHaveData } from '../../volumes/emptied-volumes.js';
+import { hostDirectoriesOf, usesDirectory } from '../../volumes/host-directories.js';
 import { implicitMounts, keptVolumesOf } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
@@ -24,6 +28,7 @@ import type { FeaturePlanning, RecoveryAdviser } from '../feature-planning.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { mayStillRun } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
+import { hostPathsOf, replicasShare } from './host-paths.js';
 
 export type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusions'>;
 
@@ -53,7 +58,7 @@ export class VolumePlacement {
   /** The requests, grouped by the nodes that their volumes rule out: with templates each slot has volumes of its own. */
   groupsOf(reconciler: ServiceReconciler, spec: TaskSpec, requests: readonly PlacementRequest[]): VolumeGroup[] {
     const mounts = this.#mountsOf(reconciler, spec);
-    if (mounts.length === 0) return [{ requests }];
+    if (mounts.length === 0 && !hostPathsOf(reconciler)) return [{ requests }];
     const volumes = this.#requirementsOf(reconciler, spec, mounts);
     if (!mounts.some(isTemplatedMount))
       return [{ requests, volumes, exclusions: this.exclusionsOf(reconciler, spec, 0) }];
@@ -79,7 +84,7 @@ export class VolumePlacement {
     };
     const { service } = reconciler;
     this.#hasUncheckedNodes ??= [...view.list('Node')].some(({ VolumeCheck }) => VolumeCheck);
-    return this.#mountsOf(reconciler, spec).flatMap((mount) => {
+    const ofVolumes = this.#mountsOf(reconciler, spec).flatMap((mount) => {
       const ownData = () => this.#dataOf(service.Spec?.Name ?? '', mount.Source);
       const volumes = this.#hasUncheckedNodes
         ? volumesFor(view, mount.Source, { serviceName: service.Spec?.Name ?? '', slot })
@@ -87,6 +92,7 @@ export class VolumePlacement {
       const unconfirmed = volumes.flatMap((volume) => unconfirmedExclusion(view, volume) ?? []);
       return [...unconfirmed, ...unfitNodes(view, { service, slot, mount, hasCurrentData, ownData })];
     });
+    return [...ofVolumes, ...(hostPathsOf(reconciler)?.exclusionsOf(spec) ?? [])];
   }
 
   /** The volumes of the task that its node is known to have, and that its mounts would not bring back. The node checks that they are still there. */
@@ -131,7 +137,25 @@ export class VolumePlacement {
       for (const { replica, source, isLocal } of dataOfTask(view, task))
         if (isLocal) locations.recordPlaced(replica, [source], task.NodeID);
     }
+    this.#recordDirectories(locations);
     return locations;
+  }
+
+  /** The location of a directory is stored only after a task has run with it, and that task may have crashed by then. */
+  #recordDirectories(locations: VolumeLocations): void {
+    const { view, nodes, plan } = this.context;
+    for (const { ID, Spec } of view.list('Service')) {
+      for (const { path } of hostDirectoriesOf(view, Spec)) {
+        const name = directoryVolumeName(path);
+        for (const task of [...view.tasksOfService(ID)].filter((one) => usesDirectory(one, path))) {
+          const [replica, nodeID] = [{ serviceName: task.ServiceName, slot: task.Slot }, task.NodeID];
+          const mayRun = mayStillRun(task, nodes);
+          const isInUse = mayRun && plan.willBeDesiredUp(task);
+          if (hasRun(task)) locations.recordData(replica, name, { nodeID, index: task.CreatedIndex, isInUse });
+          else if (mayRun) locations.recordPlaced(replica, [name], nodeID);
+        }
+      }
+    }
   }
 
   #currentData(): readonly ReplicaData[] {
@@ -176,10 +200,19 @@ export class VolumePlacement {
     const finderOf = (source: string) =>
       oncePerSlot(source, (slot) => copiesFor(view, source, { serviceName, slot }, spec).map(({ NodeID }) => NodeID));
     const finders = new Map([...local].map((source) => [source, finderOf(source)]));
+    const unlabelled = hostDirectoriesOf(view, service.Spec).filter(
+      ({ path }) => !labelledDirectoriesOf(Labels).includes(path),
+    );
+    const directories = new Map(unlabelled.map((one) => [directoryVolumeName(one.path), one]));
+    const nodesInCommon = (other: string) =>
+      nodesSatisfying(nodesSatisfying(view.list('Node'), spec), view.byName('Service', other)?.Spec?.TaskTemplate);
     return {
       serviceName,
       volumes: volumes.sort(),
-      sharesVolumes: volumePlacementOf(Labels) === 'shared',
+      sharesVolumes:
+        volumePlacementOf(Labels) === 'shared' || unlabelled.some(({ path }) => replicasShare(service.Spec!, path)),
+      isKeptApart: (volume, other) => directories.get(volume)?.isManaged === false && nodesInCommon(other).length === 0,
+      displayName: (volume) => directories.get(volume)?.path ?? volume,
       nodesWithCopy: (source, slot) => finders.get(source)?.(slot) ?? [],
       wayOut: (source, slot, nodeID) => {
         this.#advisers ??= Object.values<FeaturePlanning>(features).flatMap((one) => one.recoveryAdviser?.(view) ?? []);

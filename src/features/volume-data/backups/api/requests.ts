@@ -86,7 +86,9 @@ export function labelledRepository(
   const found = [...view.list('Service')].filter(({ ID, Spec }) => {
     if (own !== undefined || !backupLabelsOf(view, Spec)) return ID === own?.ID;
     return (
-      name === '' || hasImplicitName(Spec!, name) || mountedNamesOf(all, Spec).some((names) => names.includes(name))
+      name === '' ||
+      hasImplicitName(all, Spec!, name) ||
+      mountedNamesOf(all, Spec).some((names) => names.includes(name))
     );
   });
   const services = found.filter(({ Spec }) => caller.stack === '' || !usesClusterSettings(Spec));

@@ -15,7 +15,7 @@ import { quoteShellWord } from '../../../../model/shell-words.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../model/volume/aliases.js';
-import { managedDirectoriesOf } from '../../../../model/volume/directories.js';
+import { labelledDirectoriesOf } from '../../../../model/volume/directories.js';
 import { explainOldDaemon } from '../../cli/move-client.js';
 import { withPathOperands } from '../../cli/path-operands.js';
 import { formatSeconds } from '../../move-words.js';
@@ -121,7 +121,7 @@ export async function follow(
 async function withHostPaths({ client }: CommandContext, { Volumes = [], Services: [name] = [] }: Backup) {
   if (!name || !Volumes.some(isDirectoryName)) return Volumes;
   const service = await client.get<Service>(objectPath('services', name)).catch(() => undefined);
-  const paths = managedDirectoriesOf(service?.Spec?.Labels);
+  const paths = labelledDirectoriesOf(service?.Spec?.Labels);
   return Volumes.map((one) => paths.find((path) => directoryVolumeName(path) === one) ?? one);
 }
 

@@ -1,0 +1,69 @@
+import fs from 'node:fs';
+import { posix } from 'node:path';
+import type { HostPath } from '../../model/types.js';
+
+const sharedTypes =
+  /^(?:fuse\.)?(?:nfs4?|ceph(?:-fuse)?|glusterfs|cifs|smb3|lustre|gfs2|ocfs2|gpfs|beegfs|sshfs|juicefs|seaweedfs|mfs|rclone|s3fs)$/;
+/** The kernel's limit. */
+const links_max = 40;
+/** As many as git reads to tell binary files from text. */
+const sample_bytes = 8_000;
+
+/** The mount points of network file systems in the text of /proc/self/mountinfo. */
+export function sharedMountPoints(mountInfo: string): Set<string> {
+  const points = new Set<string>();
+  for (const fields of mountInfo.split('\n').map((line) => line.split(' '))) {
+    const point = (fields[4] ?? '').replace(/\\([0-7]{3})/g, (_, code) =>
+      String.fromCharCode(Number.parseInt(code, 8)),
+    );
+    if (sharedTypes.test(fields[fields.indexOf('-') + 1] ?? '')) points.add(point);
+    else points.delete(point); // it hides an earlier mount
+  }
+  return points;
+}
+
+/** What the host has at `path`. `root`: where the host's root directory is mounted. It never enters a network file system, which may hang. */
+export function inspectPath(root: string, path: string, shared: ReadonlySet<string>): HostPath['Kind'] {
+  const rest = path.split('/');
+  let [resolved, links] = ['/', 0];
+  try {
+    for (let part = rest.shift(); part !== undefined; part = rest.shift()) {
+      const next = posix.join(resolved, part);
+      if (shared.has(root + next)) return 'shared';
+      if (!fs.lstatSync(root + next).isSymbolicLink()) resolved = next;
+      else if (++links > links_max) return 'unknown';
+      else {
+        const target = fs.readlinkSync(root + next);
+        rest.unshift(...target.split('/'));
+        if (target.startsWith('/')) resolved = '/';
+      }
+    }
+    const stats = fs.lstatSync(root + resolved);
+    if (stats.isDirectory()) return hasEntries(root + resolved) ? 'directory' : 'empty';
+    if (!stats.isFile()) return 'special';
+    return looksLikeData(root + resolved, stats) ? 'data-file' : 'file';
+  } catch (error) {
+    return ['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '') ? 'missing' : 'unknown';
+  }
+}
+
+/** It reads two entries at most: a directory may have millions. */
+function hasEntries(path: string): boolean {
+  const directory = fs.opendirSync(path);
+  try {
+    return [directory.readSync(), directory.readSync()].some((entry) => entry && entry.name !== 'lost+found');
+  } finally {
+    directory.closeSync();
+  }
+}
+
+/** A file for an application to fill starts empty, and a database is binary but no program. */
+function looksLikeData(path: string, { size }: fs.Stats): boolean {
+  const [file, buffer] = [fs.openSync(path, 'r'), Buffer.alloc(sample_bytes)];
+  try {
+    const sample = buffer.subarray(0, fs.readSync(file, buffer));
+    return size === 0 || (sample.includes(0) && sample.toString('latin1', 1, 4) !== 'ELF');
+  } finally {
+    fs.closeSync(file);
+  }
+}

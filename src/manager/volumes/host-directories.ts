@@ -1,0 +1,98 @@
+import { groupBy, memoized } from '../../model/collections.js';
+import { settingOf } from '../../model/defaults/settings.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { volumePlacementOf } from '../../model/service/local-volumes.js';
+import { isGlobal } from '../../model/service/service-mode.js';
+import { stackLabel } from '../../model/service/stack-label.js';
+import type { HostPath, NodePaths, ServiceSpec, Task } from '../../model/types.js';
+import { isDataPath, isPathWithin, labelledDirectoriesOf } from '../../model/volume/directories.js';
+import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
+import { projectPathOf } from '../../model/volume/project-mounts.js';
+import { type View, wholeView } from '../../store/view.js';
+
+/** A host path whose data keeps tasks on its node, under the name that `directoryVolumeName` gives it. It may be a single file. */
+export interface HostDirectory {
+  path: string;
+  /** Shoal also backs it up, copies and moves it. Any other may be too large for that, or belong to the host. */
+  isManaged: boolean;
+}
+
+export const pinsHostPaths = (view: View, serviceName: string): boolean =>
+  isEnabled('host-paths', view.cluster()) &&
+  settingOf('bind-mount-placement', view.cluster(), serviceName) === 'pinned';
+
+const byPath = memoized(({ Paths }: NodePaths) => new Map(Paths.map((one) => [one.Path, one])));
+
+/** Undefined until the node has reported the path. */
+export function hostPathOn(view: View, nodeID: string, path: string): HostPath | undefined {
+  const reported = wholeView(view).get('NodePaths', nodeID);
+  return reported && byPath(reported).get(path);
+}
+
+function kindsOf(view: View, path: string): Set<HostPath['Kind'] | undefined> {
+  return new Set(Array.from(wholeView(view).list('NodePaths'), (one) => byPath(one).get(path)?.Kind));
+}
+
+/** Whether tasks may write data there that only their node has. That is assumed until nodes report otherwise. */
+function hasLocalData(view: View, { path, isWritable, upload }: HostMount): boolean {
+  if (!isWritable) return false;
+  const kinds = kindsOf(view, path);
+  if (kinds.has('data-file')) return true;
+  if (upload?.isFile || kinds.has('file') || kinds.has('special')) return false;
+  return kinds.has('directory') || !kinds.has('shared');
+}
+
+/** Whether the owner lets a task have whatever its node has at the mount's source. */
+export const isPerNode = (spec: ServiceSpec, mount: HostMount): boolean =>
+  isGlobal(spec.Mode) || volumePlacementOf(spec.Labels) === 'ignore' || isUnpinned(spec, mount);
+
+const pinningMountsOf = (spec: ServiceSpec) =>
+  hostMountsOf(spec.TaskTemplate).filter((mount) => !isPerNode(spec, mount));
+
+const stacksOfViews = new WeakMap<View, { index: number; stacks: Map<string | undefined, ServiceSpec[]> }>();
+
+/** The other services of the stack that have host mounts. Services without a stack count as one. */
+function neighboursOf(view: View, { Name, Labels }: ServiceSpec): ServiceSpec[] {
+  if (stacksOfViews.get(view)?.index !== view.index) {
+    const specs = [...view.list('Service')].flatMap(({ Spec }) => (hostMountsOf(Spec?.TaskTemplate)[0] ? Spec! : []));
+    stacksOfViews.set(view, { index: view.index, stacks: groupBy(specs, (one) => one.Labels[stackLabel]) });
+  }
+  return (stacksOfViews.get(view)!.stacks.get(Labels[stackLabel]) ?? []).filter((one) => one.Name !== Name);
+}
+
+/** The service's directories under the newest defaults. Nested mounts of a stack have one, the outermost, so their services stay together. */
+export function dataDirectoriesOf(view: View, spec: ServiceSpec): HostDirectory[] {
+  const found = new Map(labelledDirectoriesOf(spec.Labels).map((path) => [path, true]));
+  const own = pinningMountsOf(spec).filter(({ path }) => ![...found.keys()].some((one) => isPathWithin(path, one)));
+  const specs = own.length === 0 ? [] : [spec, ...neighboursOf(view, spec)];
+  const mounts = specs.flatMap((one) => pinningMountsOf(one).map((mount) => ({ mount, labels: one.Labels })));
+  const hasData = (path: string) =>
+    mounts.some(({ mount }) => isPathWithin(mount.path, path) && hasLocalData(view, mount));
+  for (const { path } of own) {
+    const enclosing = mounts
+      .filter(({ mount }) => isPathWithin(path, mount.path))
+      .sort((a, b) => a.mount.path.length - b.mount.path.length);
+    if (!hasData(path) && !enclosing.some(({ mount }) => hasLocalData(view, mount))) continue;
+    if (kindsOf(view, path).has('shared') && !hasData(path)) continue; // mounted inside a local directory
+    const managed = enclosing.find(
+      ({ mount, labels }) =>
+        labelledDirectoriesOf(labels).includes(mount.path) ||
+        (projectPathOf(labels, mount.target) && isDataPath(mount.path) && !kindsOf(view, mount.path).has('data-file')),
+    );
+    found.set((managed ?? enclosing[0]!).mount.path, managed !== undefined);
+  }
+  return Array.from(found, ([path, isManaged]) => ({ path, isManaged }));
+}
+
+export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): HostDirectory[] {
+  if (!spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
+  if (pinsHostPaths(view, spec.Name)) return dataDirectoriesOf(view, spec);
+  return labelledDirectoriesOf(spec.Labels).map((path) => ({ path, isManaged: true }));
+}
+
+export const managedDirectoriesOf = (view: View, spec: ServiceSpec | null | undefined): string[] =>
+  hostDirectoriesOf(view, spec).flatMap(({ path, isManaged }) => (isManaged ? path : []));
+
+/** Whether the task mounts the directory, a part of it, or a directory that contains it. */
+export const usesDirectory = ({ Spec }: Task, directory: string): boolean =>
+  hostMountsOf(Spec).some(({ path }) => isPathWithin(path, directory) || isPathWithin(directory, path));
