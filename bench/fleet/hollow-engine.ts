@@ -5,7 +5,7 @@ import type {
   ContainerConfig,
   ContainerEnd,
   ContainerEvent,
-  ContainerSummary,
+  ListedContainer,
 } from '../../src/worker/engine/container.js';
 import type { Engine, EngineInfo, EventStream } from '../../src/worker/engine/engine.js';
 import type { EngineNetwork, NetworkConfig } from '../../src/worker/engine/engine-networks.js';
@@ -119,8 +119,8 @@ export class HollowEngine implements Engine {
     return this.containers.get(id) ?? this.byName.get(id);
   }
 
-  async list(): Promise<ContainerSummary[]> {
-    return [...this.containers.values()];
+  async list(): Promise<ListedContainer[]> {
+    return Array.from(this.containers.values(), (one) => ({ ...one, image: '', command: '', mounts: [] }));
   }
 
   async events(_labels: unknown, call: (event: ContainerEvent) => void): Promise<EventStream> {

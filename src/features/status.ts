@@ -10,6 +10,7 @@ export { imageFallbackStatus } from './image-updates/lookups/status.js';
 export { imageUpdatesStatus } from './image-updates/status.js';
 export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
+export { overlapStatus } from './overlap-guard/status.js';
 export { readinessStatus } from './readiness/status.js';
 export { redundancyStatus } from './redundancy/status.js';
 export { schedulesStatus } from './schedules/status.js';

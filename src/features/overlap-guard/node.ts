@@ -5,20 +5,22 @@ import type { Runtime } from '../../model/runtime.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { runsBesideService } from '../../model/task/one-off.js';
 import type { Task } from '../../model/types.js';
-import { allowsOverlap, heldBackFor } from '../../model/volume/overlap.js';
+import { boundDirectoryOf } from '../../model/volume/directories.js';
+import { allowsOverlap, heldBackFor, mountsConflict } from '../../model/volume/overlap.js';
 import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
 import { labelNames } from '../../worker/container/labels.js';
-import type { ContainerSummary } from '../../worker/engine/container.js';
+import type { ContainerMount, ContainerSummary, ListedContainer } from '../../worker/engine/container.js';
 import type { Engine } from '../../worker/engine/engine.js';
 import type { NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
+import { type DataUser, isPredecessor, isUnmanaged, originOf } from './predecessors.js';
 
 const pollRange_ms = { least: 100, most: 1_000 };
 
 export const startOverlapGuard: StartNodeFeature = (node) => new OverlapGuard(node.engine, node);
 
 /**
- * Holds a task back while one before it still runs on its volumes. It asks the engine, and so also sees what the leader does not plan with: tasks
- * of a removed service or replica, those that ran on while the node was down, and containers of a former membership or of Docker's Swarm mode.
+ * Holds a task back while one before it still runs on its data. It asks the engine, and so also sees what the leader does not plan with: tasks
+ * of a removed service or replica, those that ran on while the node was down, and containers of a former membership, of Compose or of Docker's Swarm mode.
  */
 class OverlapGuard implements NodeFeature {
   /** The assigned tasks. */
@@ -51,7 +53,13 @@ class OverlapGuard implements NodeFeature {
     const found = await this.#findUser(task, starting);
     if (found === undefined) return true;
     this.#starting.delete(task.ID);
-    onWait(heldBackFor(found.container.name, found.volume));
+    onWait(
+      heldBackFor(
+        found.container.name,
+        found.volume,
+        ...(isUnmanaged(found.container) ? [originOf(found.container)] : []),
+      ),
+    );
     const backoff = new Backoff(pollRange_ms.least, pollRange_ms.most, this.runtime.random);
     do await pause(this.runtime.clock, backoff.next_ms(), signal);
     while (!signal.aborted && (await this.engine.inspect(found.container.id))?.phase === 'running');
@@ -61,27 +69,37 @@ class OverlapGuard implements NodeFeature {
   async #findUser(
     task: Task,
     starting: ReadonlySet<string>,
-  ): Promise<{ container: ContainerSummary; volume: string } | undefined> {
-    const ofService = { [labelNames.serviceName]: task.ServiceName };
-    const earlier = (await this.engine.list(ofService)).filter(
-      (one) => (one.phase === 'running' || starting.has(taskOf(one))) && this.#isReplacedBy(task, one),
-    );
-    if (earlier.length === 0) return undefined;
-    const mounts = await this.engine.volumes.mounts(ofService);
-    const mountsOf = (taskID: string) => mounts.filter((mount) => taskOf(mount) === taskID);
-    const own = mountsOf(task.ID);
-    const users = earlier.flatMap((container) =>
-      mountsOf(taskOf(container))
-        .filter((other) => own.some(({ name, isReadOnly }) => name === other.name && !(isReadOnly && other.isReadOnly)))
-        .map(({ name }) => ({ container, volume: name })),
-    );
-    if (users.length === 0) return undefined;
-    const local = (await this.engine.volumes.list()).filter((volume) => storageOf(volume) !== 'shared');
-    return users.find(({ volume }) => local.some(({ Name }) => Name === volume));
+  ): Promise<{ container: ListedContainer; volume: string } | undefined> {
+    const all = await this.engine.list({});
+    const own = all.find((one) => taskOf(one) === task.ID);
+    const others = all
+      .filter((one) => one.mounts.length > 0 && (one.phase === 'running' || starting.has(taskOf(one))))
+      .filter((one) => isUnmanaged(one) || this.#isReplacedBy(task, one));
+    if (own === undefined || others.length === 0) return undefined;
+    const volumes = new Map((await this.engine.volumes.list()).map((volume) => [volume.Name, volume]));
+    const located = (mount: ContainerMount) => {
+      const volume = task.ExclusivePaths && volumes.get(mount.source);
+      return { ...mount, source: (volume && boundDirectoryOf(volume)) ?? mount.source };
+    };
+    for (const mount of own.mounts) {
+      const volume = volumes.get(mount.source);
+      if (volume === undefined && !task.ExclusivePaths?.Paths.includes(mount.source)) continue;
+      const isShared = volume !== undefined && storageOf(volume) === 'shared';
+      if (isShared && !task.ExclusivePaths) continue;
+      const isInTheWay = (other: DataUser) =>
+        mountsConflict(located(mount), located(other.mount)) &&
+        (isUnmanaged(other.container) ? isPredecessor(task, { container: own, mount }, other) : !isShared);
+      const container = others.find((one) =>
+        one.mounts.some((theirs) => isInTheWay({ container: one, mount: theirs })),
+      );
+      if (container !== undefined) return { container, volume: mount.source };
+    }
+    return undefined;
   }
 
   /** Whether the container is another one of the task's slot. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
   #isReplacedBy(task: Task, container: ContainerSummary): boolean {
+    if (container.labels[labelNames.serviceName] !== task.ServiceName) return false;
     const other = this.#tasks.get(taskOf(container));
     if (taskOf(container) === task.ID || runsBesideService(other)) return false;
     if (container.labels[labelNames.serviceID] !== task.ServiceID) return true;
@@ -95,9 +113,12 @@ function taskOf({ labels }: Pick<ContainerSummary, 'labels'>): string {
   return labels[labelNames.taskID] ?? '';
 }
 
-function mayShareVolumes({ Spec, KeptVolumes }: Task): boolean {
+function mayShareVolumes({ Spec, KeptVolumes, ExclusivePaths }: Task): boolean {
   const container = Spec?.ContainerSpec;
   return Boolean(
-    KeptVolumes || container?.Mounts.some(isNamedVolume) || container?.OptionLabels[optionLabel('volumes_from')],
+    KeptVolumes ||
+      ExclusivePaths?.Paths.length ||
+      container?.Mounts.some(isNamedVolume) ||
+      container?.OptionLabels[optionLabel('volumes_from')],
   );
 }

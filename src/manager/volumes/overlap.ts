@@ -1,13 +1,25 @@
-import { factsOf } from '../../model/reasons/reasons.js';
+import { settingOf } from '../../model/defaults/settings.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { containerName } from '../../model/task/task-names.js';
 import type { Mount, ServiceSpec, Task } from '../../model/types.js';
-import { allowsOverlap, isHeldBack, volumeOverlapLabel } from '../../model/volume/overlap.js';
+import { cleanPath, hostPathOf } from '../../model/volume/directories.js';
+import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
+import {
+  allowsOverlap,
+  describeSource,
+  isHeldBack,
+  mountsConflict,
+  volumeOverlapLabel,
+} from '../../model/volume/overlap.js';
 import { requestedStorageOf, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
-import { namedMountsOf, namedVolumesOf } from './task-volumes.js';
+import { hostPathOn, usesDirectory } from './host-directories.js';
+import { expandedMount, namedMountsOf, namedVolumesOf } from './task-volumes.js';
 
-const reasonFor = (volume: string) => `two tasks must not use the writable local volume ${volume} concurrently`;
+const reasonFor = (volume: string) =>
+  `two tasks must not use the writable local ${describeSource(volume)} concurrently`;
 
 /** Why the successor may start only once the other task of its slot has ended; '' if their volumes do not demand that. */
 export function overlapReason(view: View, successor: Task, other: Task | undefined): string {
@@ -16,10 +28,53 @@ export function overlapReason(view: View, successor: Task, other: Task | undefin
   const labels = view.get('Service', successor.ServiceID)?.Spec?.Labels ?? {};
   if (allowsOverlap(labels) && allowsOverlap(successor.ServiceLabels)) return '';
   const others = namedVolumesOf(view, other);
-  const common = namedVolumesOf(view, successor).find(
-    ({ mount, storage }) => storage !== 'shared' && others.some((one) => conflicts(mount, one.mount)),
+  const common =
+    namedVolumesOf(view, successor).find(
+      ({ mount, storage }) => storage !== 'shared' && others.some((one) => conflicts(mount, one.mount)),
+    )?.mount.Source ?? commonPathOf(view, successor, other);
+  return common === undefined ? '' : reasonFor(common);
+}
+
+const guardsAllData = (view: View, serviceName: string) =>
+  isEnabled('host-paths', view.cluster()) && settingOf('overlap-guard', view.cluster(), serviceName) === 'all-data';
+
+/** A path counts as data until the node reports something else. */
+function isDataOn(view: View, nodeID: string, { path, upload }: HostMount): boolean {
+  const kind = hostPathOn(view, nodeID, path)?.Kind ?? 'unknown';
+  return upload?.isFile ? kind === 'data-file' : !['file', 'special', 'shared'].includes(kind);
+}
+
+function dataPathsOf(view: View, task: Task) {
+  const spec = view.get('Service', task.ServiceID)?.Spec;
+  if (!spec || !guardsAllData(view, task.ServiceName)) return [];
+  return hostMountsOf(task.Spec)
+    .filter((mount) => !isUnpinned(spec, mount) && isDataOn(view, task.NodeID, mount))
+    .map(({ path, target, isWritable }) => {
+      const written = task.Spec!.ContainerSpec!.Mounts.find(({ Target }) => cleanPath(Target) === target)!;
+      return { source: hostPathOf(expandedMount(view, task, written)) ?? path, isReadOnly: !isWritable };
+    });
+}
+
+function commonPathOf(view: View, successor: Task, other: Task): string | undefined {
+  const others = dataPathsOf(view, other);
+  return dataPathsOf(view, successor).find((own) => others.some((one) => mountsConflict(own, one)))?.source;
+}
+
+/** What the node needs for its own check of a task that is placed there. */
+export function exclusivePathsOf(view: View, task: Task, NodeID: string): Pick<Task, 'ExclusivePaths'> {
+  if (!task.Spec?.ContainerSpec?.Mounts.length || !guardsAllData(view, task.ServiceName)) return {};
+  return { ExclusivePaths: { Paths: dataPathsOf(view, { ...task, NodeID }).map(({ source }) => source) } };
+}
+
+/** Whether its node holds the task back by what was true when it was placed: the path has turned out to be no data, or a label now allows the overlap. */
+export function isHeldNeedlessly(view: View, task: Task): boolean {
+  const awaited = isHeldBack(task) ? factsOf(task.Status, 'volume-in-use')?.volume : undefined;
+  if (awaited === undefined || !hasReason(task.Status, 'unmanaged-predecessor')) return false;
+  if (allowsOverlap(view.get('Service', task.ServiceID)?.Spec?.Labels ?? {})) return true;
+  return (
+    Boolean(task.ExclusivePaths?.Paths.includes(awaited)) &&
+    !dataPathsOf(view, task).some(({ source }) => source === awaited)
   );
-  return common === undefined ? '' : reasonFor(common.mount.Source);
 }
 
 /** The same, where the successor's node has found what the store does not show: a volume that is not reported yet, or one of `volumes_from`. */
@@ -34,20 +89,28 @@ function conflicts(a: Mount, b: Mount): boolean {
   return a.Source === b.Source && !(a.ReadOnly && b.ReadOnly);
 }
 
-/** The volume for which tasks with the specification will start only after those before them on their node, as it is written there. */
+/** The volume or host path for which tasks with the specification will start only after those before them on their node, as it is written there. */
 export function exclusiveVolumeOf(view: View, spec: ServiceSpec): string | undefined {
   if (allowsOverlap(spec.Labels)) return undefined;
   const mounts = namedMountsOf(spec.TaskTemplate);
-  if (mounts.length === 0) return undefined;
+  if (!spec.TaskTemplate?.ContainerSpec?.Mounts.length) return undefined;
   const tasks = [...view.tasksOfService(view.byName('Service', spec.Name)?.ID ?? '')];
   const running = tasks.filter(({ Status }) => Status?.State === 'running');
   const others = [...mounts, ...running.flatMap(({ Spec }) => namedMountsOf(Spec))];
   const isExclusive = (mount: Mount) => others.some((other) => conflicts(mount, other));
-  return mounts.find((mount) => !isOfOneTask(mount) && isExclusive(mount) && !isShared(view, mount, running))?.Source;
+  const volume = mounts.find(
+    (mount) => !isOfOneTask(mount.Source) && isExclusive(mount) && !isShared(view, mount, running),
+  );
+  if (volume !== undefined || !guardsAllData(view, spec.Name)) return volume?.Source;
+  // Before a task has run, nobody knows whether a path is a configuration file.
+  return hostMountsOf(spec.TaskTemplate)
+    .filter((mount) => mount.isWritable && !isOfOneTask(mount.path) && !isUnpinned(spec, mount))
+    .find((mount) => running.some((task) => usesDirectory(task, mount.path) && isDataOn(view, task.NodeID, mount)))
+    ?.path;
 }
 
-function isOfOneTask({ Source }: Mount): boolean {
-  return /\{\{[^}]*\.Task\.(?:ID|Name)\b/.test(Source);
+function isOfOneTask(source: string): boolean {
+  return /\{\{[^}]*\.Task\.(?:ID|Name)\b/.test(source);
 }
 
 /** By the volumes that running tasks have for the mount; else by those of its name; else by what it would create. */

@@ -57,6 +57,11 @@ const rows = {
     values: { '0.1': 'any-node', '0.5': 'pinned' },
     effect: 'A task runs only on a node that has the files and data of its bind mounts',
   },
+  'overlap-guard': {
+    values: { '0.1': 'volumes', '0.5': 'all-data' },
+    effect:
+      'A task also waits for a predecessor that has the data of its bind mounts open, or that runs under another project or service name',
+  },
   'volume-on-loss': {
     values: { '0.1': 'start-empty', '0.4': 'wait' },
     effect: 'Tasks wait for lost data that a copy, a backup or another node may have, instead of starting empty',

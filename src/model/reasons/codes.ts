@@ -123,6 +123,8 @@ export interface ReasonFacts {
   'volume-unchecked': never;
   /** Another container is using the volume. The task starts when that container has stopped. */
   'volume-in-use': 'volume' | 'container';
+  /** Shoal does not manage that container. It belongs to this Compose project or Docker Swarm service, or to neither if both are empty. */
+  'unmanaged-predecessor': 'project' | 'service';
   /** These volumes are empty, although a backup or copy has data. The task waits on their node. */
   'volume-empty': 'volumes';
   /** Another program or container on the node is using the port. */

@@ -2,10 +2,11 @@ import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 import { type Explanation, explained, hasReason, reason } from '../reasons/reasons.js';
 import { scheduleLabels } from '../service/schedule-labels.js';
-import type { Task } from '../types.js';
+import type { Reason, Task } from '../types.js';
+import { isPathWithin } from './directories.js';
 
-// Two tasks of one slot never run on a volume of their node that either writes to: a database would lose data. The leader plans for that
-// (manager/volumes/overlap.ts), and nodes check it before they start a container (worker/volumes/overlap-guard.ts).
+// Two tasks of one slot never run on a volume or host directory that either writes to: a database would lose data. The leader plans for that
+// (manager/volumes/overlap.ts), and nodes check it before they start a container (features/overlap-guard/).
 
 export const volumeOverlapLabel = labelRow('shoal.volume.overlap', oneOf('never', 'allow'), {
   flag: 'volume-overlap',
@@ -19,11 +20,24 @@ export function allowsOverlap(labels: Readonly<Record<string, string>>): boolean
   return volumeOverlapLabel.read(labels) === 'allow' || scheduleLabels.overlap.read(labels) === 'allow';
 }
 
-/** What a node reports of a task that it holds back. */
-export function heldBackFor(container: string, volume: string): Explanation {
+const isHostPath = (source: string) => source.startsWith('/');
+
+/** `source`: a volume's name, or a host path. */
+export const describeSource = (source: string): string => `${isHostPath(source) ? 'path' : 'volume'} ${source}`;
+
+/** Whether two mounts have data in common that one of them can write. */
+export function mountsConflict<Mount extends { source: string; isReadOnly: boolean }>(a: Mount, b: Mount): boolean {
+  if (a.isReadOnly && b.isReadOnly) return false;
+  if (!isHostPath(a.source) || !isHostPath(b.source)) return a.source === b.source;
+  return isPathWithin(a.source, b.source) || isPathWithin(b.source, a.source);
+}
+
+/** What a node reports of a task that it holds back. `details`: further reasons. */
+export function heldBackFor(container: string, volume: string, ...details: Reason[]): Explanation {
   return explained(
-    `waits for the container ${container} to stop, which has the volume ${volume}`,
+    `waits for the container ${container} to stop, which has the ${describeSource(volume)}`,
     reason('volume-in-use', { container, volume }),
+    ...details,
   );
 }
 

@@ -147,6 +147,22 @@ export interface ContainerSummary {
   networks: readonly ContainerNetwork[];
 }
 
+/** A container with what it runs, and on which data. */
+export interface ListedContainer extends ContainerSummary {
+  /** The image's ID if its name has moved to another image. */
+  image: string;
+  /** With the entry point. */
+  command: string;
+  mounts: readonly ContainerMount[];
+}
+
+export interface ContainerMount {
+  /** A volume's name, or a host path. */
+  source: string;
+  target: string;
+  isReadOnly: boolean;
+}
+
 /** A container's endpoint on a network of the engine. */
 export interface ContainerNetwork {
   name: string;

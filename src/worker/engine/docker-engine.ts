@@ -16,8 +16,8 @@ import {
   type ContainerConfig,
   type ContainerEnd,
   type ContainerEvent,
-  type ContainerSummary,
   endpointConfig,
+  type ListedContainer,
 } from './container.js';
 import { judgeEnd, readEndEvidence } from './container-end.js';
 import { type ContainerEvidence, readContainerEvidence } from './container-evidence.js';
@@ -205,7 +205,7 @@ export class DockerEngine implements Engine {
     });
   }
 
-  async list(labels: Readonly<Record<string, string>>): Promise<ContainerSummary[]> {
+  async list(labels: Readonly<Record<string, string>>): Promise<ListedContainer[]> {
     const filters = JSON.stringify({ label: labelFilter(labels) });
     return this.requests.run('a container list request', readTimeout_ms, async (abortSignal) =>
       (await this.docker.listContainers({ all: true, filters, abortSignal })).map(parseContainerSummary),

@@ -1,13 +1,14 @@
 import type Docker from 'dockerode';
 import { complete } from '../../model/encoding/codec.js';
 import type { GenericResource } from '../../model/types.js';
+import { cleanPath } from '../../model/volume/directories.js';
 import type {
   Container,
   ContainerEvent,
   ContainerHealth,
   ContainerNetwork,
   ContainerPhase,
-  ContainerSummary,
+  ListedContainer,
   PortBinding,
 } from './container.js';
 import { healthOf } from './container-health.js';
@@ -92,13 +93,22 @@ const phases: Record<string, ContainerPhase> = {
   dead: 'exited',
 };
 
-export function parseContainerSummary(answer: Docker.ContainerInfo): ContainerSummary {
+export function parseContainerSummary(answer: Docker.ContainerInfo): ListedContainer {
   return {
     id: answer.Id,
     name: (answer.Names?.[0] ?? '').replace(/^\//, ''),
     labels: answer.Labels ?? {},
     phase: phases[answer.State] ?? 'exited',
     health: healthIn(answer.Status ?? ''),
+    image: answer.Image ?? '',
+    command: answer.Command ?? '',
+    mounts: (answer.Mounts ?? [])
+      .filter(({ Type }) => Type === 'volume' || Type === 'bind')
+      .map(({ Name, Source, Destination, RW }) => ({
+        source: Name || cleanPath(Source),
+        target: cleanPath(Destination),
+        isReadOnly: !RW,
+      })),
     networks: networksIn(answer.NetworkSettings?.Networks ?? {}),
   };
 }

@@ -8,7 +8,7 @@ import type {
   ContainerConfig,
   ContainerEnd,
   ContainerEvent,
-  ContainerSummary,
+  ListedContainer,
   LogConfig,
 } from './container.js';
 import type { ContainerEvidence } from './container-evidence.js';
@@ -62,7 +62,7 @@ export interface Engine extends EngineNetworks {
   /** Of a container in any phase. Throws `not-found` if it does not exist. */
   evidenceOf(id: string): Promise<ContainerEvidence>;
   /** Running and stopped containers that have all these labels. */
-  list(labels: Readonly<Record<string, string>>): Promise<ContainerSummary[]>;
+  list(labels: Readonly<Record<string, string>>): Promise<ListedContainer[]>;
 
   /**
    * Events of containers that have all these labels, from the moment this resolves until the stream ends. Engines drop events for slow

@@ -258,6 +258,8 @@ export function engineContract(under: () => EngineUnderTest): void {
     const id = await started({ HostConfig: { Mounts: [{ Type: 'volume', Target: '/data', VolumeOptions }] } });
     const [{ name = '', target, isReadOnly } = {}, ...others] = await volumes.mounts({ [label]: 'mine' });
     assert.deepEqual([isGeneratedName(name), target, isReadOnly, others], [true, '/data', false, []]);
+    const listed = (await under().engine.list({})).find((one) => one.id === id);
+    assert.deepEqual(listed?.mounts, [{ source: name, target, isReadOnly }]);
     const { Driver, Options, Labels } = (await volumes.list()).find(({ Name }) => Name === name)!;
     assert.deepEqual([Driver, Options, Labels.colour, await volumes.has(name)], ['local', {}, 'blue', true]);
 

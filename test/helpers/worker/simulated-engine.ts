@@ -6,7 +6,7 @@ import type {
   ContainerConfig,
   ContainerEnd,
   ContainerEvent,
-  ContainerSummary,
+  ListedContainer,
 } from '../../../src/worker/engine/container.js';
 import type { ContainerEvidence } from '../../../src/worker/engine/container-evidence.js';
 import type { Engine, EngineInfo, EventStream } from '../../../src/worker/engine/engine.js';
@@ -347,11 +347,19 @@ export class SimulatedEngine implements Engine {
     });
   }
 
-  list(labels: Readonly<Record<string, string>>): Promise<ContainerSummary[]> {
+  list(labels: Readonly<Record<string, string>>): Promise<ListedContainer[]> {
     return this.answer('list', () =>
       [...this.containers.values()]
         .filter((container) => container.hasLabels(labels))
-        .map((container) => container.summary()),
+        .map((container) => {
+          const { Image: image, Entrypoint = [], Cmd = [] } = container.config;
+          return {
+            ...container.summary(),
+            image,
+            command: [...Entrypoint, ...Cmd].join(' '),
+            mounts: this.volumes.mountsOf(container),
+          };
+        }),
     );
   }
 

@@ -1,5 +1,6 @@
 import { complete } from '../../../src/model/encoding/codec.js';
 import type { VolumeDescription } from '../../../src/model/types.js';
+import type { ContainerMount } from '../../../src/worker/engine/container.js';
 import type { EngineVolumes, EventStream, MountedVolume, VolumeEvent } from '../../../src/worker/engine/engine.js';
 import type { SimulatedContainer } from './simulated-container.js';
 
@@ -40,6 +41,18 @@ export class SimulatedVolumes implements EngineVolumes {
         return { name, target: Target, isReadOnly: ReadOnly, labels, isAnonymous: Source === undefined };
       });
     this.mounted.set(id, volumes);
+  }
+
+  mountsOf({ id, config }: SimulatedContainer): ContainerMount[] {
+    const binds = (config.HostConfig.Mounts ?? []).filter(({ Type }) => Type === 'bind');
+    return [
+      ...(this.mounted.get(id) ?? []).map(({ name, target, isReadOnly }) => ({ source: name, target, isReadOnly })),
+      ...binds.map(({ Source = '', Target, ReadOnly = false }) => ({
+        source: Source,
+        target: Target,
+        isReadOnly: ReadOnly,
+      })),
+    ];
   }
 
   containerStarted(container: SimulatedContainer): void {

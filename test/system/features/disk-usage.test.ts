@@ -11,7 +11,7 @@ import { buildLabels } from '../../../src/model/feature-level.js';
 import { sha256Hex } from '../../../src/model/sha256.js';
 import type { NodeInit } from '../../../src/model/types.js';
 import { labelNames } from '../../../src/worker/container/labels.js';
-import type { ContainerSummary } from '../../../src/worker/engine/container.js';
+import type { ListedContainer } from '../../../src/worker/engine/container.js';
 import { parseEngineInfo } from '../../../src/worker/engine/docker-responses.js';
 import { UnusedImages } from '../../../src/worker/images/expiry/unused-images.js';
 import { ImageCopies } from '../../../src/worker/images/image-copies.js';
@@ -75,10 +75,10 @@ describe('the disk space of a node', () => {
     addNode(2, 'worker');
     startExpiry();
     mkdirSync(join(api.folder, 'containers/c'), { recursive: true });
-    const container = { id: 'c', labels: { [labelNames.serviceName]: 'web' } } as Partial<ContainerSummary>;
+    const container = { id: 'c', labels: { [labelNames.serviceName]: 'web' } } as Partial<ListedContainer>;
     const engine = {
       info: async () => parseEngineInfo({ DockerRootDir: api.folder }),
-      list: async () => [container as ContainerSummary],
+      list: async () => [container as ListedContainer],
     };
     server.addService(serviceDefinition('NodeDisk'), nodeDiskHandlers({ nodeID: nodeID(2), engine, unused }, store));
     const port = await new Promise((resolve) =>

@@ -119,6 +119,7 @@ export class ReconcileQueue {
   recordChange({ kind, id, before, after }: Change, view: View): boolean {
     if (kind === 'Volume' && (after as Volume | undefined)?.SupersededBy)
       this.#addServicesOnNode((after as Volume).NodeID, view);
+    if (kind === 'NodePaths') this.add([...view.tasksOfNode(id)].filter(isHeldBack).map(({ ServiceID }) => ServiceID));
     if (kind === 'Cluster') this.add(servicesWithOtherUrlPorts(before as Cluster, after as Cluster));
     if (kind === 'Service') {
       this.#due.add(id);
@@ -212,6 +213,7 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (after.Status?.LocalRestarts) return true; // an update may have failed, or waits for it to be healthy again
   if (after.Http?.Ports.some(({ FormerPort }) => FormerPort !== 0) && lacksNeededPort(after)) return true;
   if (is === 'pending' && hasReason(after.Status, 'address-in-use')) return true; // a spared task may have to give it up
+  if (hasReason(after.Status, 'unmanaged-predecessor')) return true; // it may be held needlessly
   if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))
     return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';

@@ -19,7 +19,7 @@ import {
 } from '../../../scheduler/placement.js';
 import { isSummed } from '../../../store/node-tasks.js';
 import { mustNotStartEmpty } from '../../volumes/lost-data.js';
-import { overlapReason } from '../../volumes/overlap.js';
+import { exclusivePathsOf, overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
 import type { NewTask } from '../plan/plan-builder.js';
@@ -102,6 +102,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
       ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
       ...(paths.length > 0 && { ExpectedPaths: { Paths: paths } }),
+      ...exclusivePathsOf(context.view, task, place.nodeID),
       ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
       ...(movesNowhere && { DesiredState: 'ready' as const }),

@@ -1,6 +1,7 @@
 import { isTaskReady } from '../../../model/task/readiness.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import type { Task } from '../../../model/types.js';
+import { isHeldNeedlessly } from '../../volumes/overlap.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import { mayUseItsNode } from '../placement/volume-changes.js';
@@ -23,8 +24,8 @@ export function replaceTasks(reconciler: ServiceReconciler, slot: Slot): void {
   for (const task of existing) if (isTaskEnded(task)) restartEndedTask(reconciler, slot, task);
   for (const task of existing) {
     if (isTaskEnded(task)) continue;
-    if (reconciler.context.supersededTaskIDs.has(task.ID)) {
-      reconciler.stopTask(slot, task); // at once: all that it writes is lost
+    if (reconciler.context.supersededTaskIDs.has(task.ID) || isHeldNeedlessly(reconciler.context.view, task)) {
+      reconciler.stopTask(slot, task); // at once: all that it writes is lost, or it has not started
       if (slot.live.length === 0) reconciler.createTask(slot, { replaces: task });
     } else if (mustRelocate(reconciler, task)) relocateTask(reconciler, slot, task);
     else if (isBeingMoved(task)) moveTask(reconciler, slot, task);

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { hasReason } from '../../../../src/model/reasons/reasons.js';
 import type { MountInit, TaskInit } from '../../../../src/model/types.js';
+import type { MountConfig } from '../../../../src/worker/engine/container.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js';
@@ -15,7 +17,7 @@ describe('a task whose volume another container has', () => {
 
   beforeEach(async () => {
     clock = new ManualClock();
-    engine = new SimulatedEngine(clock, ['web']);
+    engine = new SimulatedEngine(clock, ['web', 'tool']);
     node = new WorkerNode(engine, clock);
     node.start();
     node.assignAll();
@@ -79,6 +81,75 @@ describe('a task whose volume another container has', () => {
         [node.state(id), engine.running().length],
         outcome === 'waits' ? ['starting', 1] : ['running', 2],
       );
+    });
+  }
+
+  const directory: MountInit = { Type: 'bind', Source: '/srv/data', Target: '/data' };
+  const guarded = { ExclusivePaths: { Paths: ['/srv/data'] } };
+
+  it('waits for the host paths that the leader has named, and for no others', async () => {
+    await run(1, directory);
+    assert.match(node.status(await run(2, directory, guarded)).Err, /which has the path \/srv\/data$/);
+    assert.equal(node.state(await run(3, directory, { ExclusivePaths: { Paths: [] } })), 'running');
+  });
+
+  const compose = (project: string, service: string) => ({
+    'com.docker.compose.project': project,
+    'com.docker.compose.service': service,
+  });
+  const swarm = { 'com.docker.swarm.service.name': 'old_db', 'com.docker.stack.namespace': 'old' };
+  const unmanaged: [
+    string,
+    'waits' | 'starts',
+    Record<string, string>,
+    { image?: string; argument?: string; theirs?: MountInit; own?: MountInit; init?: TaskInit },
+  ][] = [
+    ['its Compose service, whatever that runs', 'waits', compose('shop', 'db'), { image: 'tool', argument: '99999' }],
+    ['its Compose service, with older defaults', 'waits', compose('shop', 'db'), { init: {} }],
+    ['its service in another project', 'waits', compose('old', 'db'), { argument: '99999' }],
+    ['its service in another project, with older defaults', 'starts', compose('old', 'db'), { init: {} }],
+    ['its service in a Swarm stack of another name', 'waits', swarm, { image: 'tool' }],
+    ['its program under other names', 'waits', compose('old', 'postgres'), {}],
+    [
+      'its service on a parent directory',
+      'waits',
+      compose('shop', 'db'),
+      { own: directory, theirs: { ...directory, Source: '/srv' } },
+    ],
+    [
+      'its service on an o=bind volume of its directory',
+      'waits',
+      compose('old', 'db'),
+      { own: directory, theirs: { ...data, Source: 'bound' } },
+    ],
+    ['its service on other data', 'starts', compose('shop', 'db'), { theirs: directory }],
+    ['a backup sidecar with its image', 'starts', compose('shop', 'backup'), { argument: '99999' }],
+    ['a reader with its program', 'starts', compose('shop', 'mirror'), { theirs: readOnly }],
+    ['a file browser with its service name', 'starts', compose('files', 'db'), { image: 'tool', argument: '99999' }],
+  ];
+  for (const [
+    what,
+    outcome,
+    Labels,
+    { image = 'web', argument = '100000', theirs = data, own = data, init = guarded },
+  ] of unmanaged) {
+    it(`${outcome} beside ${what}`, async () => {
+      engine.volumes.create({ Name: 'bound', Options: { type: 'none', o: 'bind', device: '/srv/data' } });
+      const config = {
+        Image: image,
+        Entrypoint: ['sleep', argument],
+        Labels,
+        HostConfig: { Mounts: [theirs as MountConfig] },
+      };
+      void engine.create('old', config).then((id) => engine.start(id));
+      await clock.advance(1_000);
+      const id = await run(1, own, {
+        ServiceName: 'shop_db',
+        ServiceLabels: { 'com.docker.stack.namespace': 'shop' },
+        ...init,
+      });
+      assert.equal(engine.running().length, outcome === 'waits' ? 1 : 2);
+      assert.equal(hasReason(node.status(id), 'unmanaged-predecessor'), outcome === 'waits');
     });
   }
 

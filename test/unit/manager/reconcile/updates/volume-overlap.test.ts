@@ -3,7 +3,7 @@ import { ReconcileQueue } from '../../../../../src/manager/controllers/services/
 import { previewChange } from '../../../../../src/manager/dry-run/preview.js';
 import { oldestLevel } from '../../../../../src/model/feature-level.js';
 import { containerName } from '../../../../../src/model/task/task-names.js';
-import type { MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
+import type { HostPath, MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
 import { heldBackFor } from '../../../../../src/model/volume/overlap.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
@@ -86,6 +86,50 @@ describe('start-first with a volume', () => {
       assert.equal(status()?.Message.includes('writable local volume'), !applies);
     });
   }
+
+  const bind: MountInit = { Type: 'bind', Source: '/srv/data', Target: '/data' };
+  const reportPath = (Kind: HostPath['Kind']) => {
+    const NodePaths = { ID: 'node1', NodeName: 'node1', Paths: [{ Path: '/srv/data', Kind }] };
+    cluster.commit([{ Action: cluster.store.get('NodePaths', 'node1') ? 'update' : 'create', NodePaths }]);
+  };
+  const hostCases: [string, boolean, HostPath['Kind'], ServiceSpecInit?][] = [
+    ['a host directory', false, 'directory'],
+    ['a data file', false, 'data-file'],
+    ['the host directory of a global service', false, 'directory', { Mode: { Global: {} } }],
+    ['a configuration file', true, 'file'],
+    ['a socket', true, 'special'],
+    ['an unpinned directory', true, 'directory', { Labels: { 'shoal.volume.unpinned': '/data' } }],
+  ];
+  for (const [what, applies, kind, spec] of hostCases) {
+    it(`${applies ? 'applies' : 'becomes stop-first'} with ${what}`, () => {
+      start([bind], spec);
+      reportPath(kind);
+      force();
+      assert.equal(overlaps(), applies);
+      assert.deepEqual(cluster.running('db')[0]?.ExclusivePaths?.Paths, applies ? [] : ['/srv/data']);
+    });
+  }
+
+  it('applies with a host directory under the 0.4 defaults', () => {
+    cluster.useDefaults('0.4');
+    start([bind]);
+    force();
+    assert.equal(overlaps(), true);
+  });
+
+  it('replaces a task that is held back for a path which turns out to be a configuration file', () => {
+    cluster.create('db', 1, { TaskTemplate: { ContainerSpec: { Image: 'db:1', Mounts: [bind] } } });
+    cluster.planAll();
+    const { text, reasons } = heldBackFor('shop-db-1', '/srv/data');
+    cluster.report(cluster.tasks('db')[0]!, 'starting', {
+      Err: text,
+      Reasons: [...reasons, { Code: 'unmanaged-predecessor' }],
+    });
+    assert.equal(cluster.plan(), false);
+    reportPath('file');
+    cluster.settle();
+    assert.deepEqual(cluster.running('db')[0]?.ExclusivePaths?.Paths, []);
+  });
 
   it('applies with the label', () => {
     start([data], { Labels: allowed });
