@@ -318,6 +318,7 @@ describe('the structure of the sources', () => {
       'lab/delay-program',
       'daemon/sockets/remount-program',
       'features/stacks/pasted/reader-program',
+      'features/host-paths/program',
       'features/https/process/entrance-program',
       'features/https/acme/lego/lego-program',
       'features/leases/watchdog/watchdog-program',

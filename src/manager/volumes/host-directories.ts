@@ -5,13 +5,15 @@ import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { HostPath, NodePaths, ServiceSpec, Task } from '../../model/types.js';
+import { directoryVolumeName } from '../../model/volume/aliases.js';
 import { isDataPath, isPathWithin, labelledDirectoriesOf } from '../../model/volume/directories.js';
 import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
 import { projectPathOf } from '../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../store/view.js';
+import { hasRun } from './replica-data.js';
 
 /** A host path whose data keeps tasks on its node, under the name that `directoryVolumeName` gives it. It may be a single file. */
-export interface HostDirectory {
+export interface DataDirectory {
   path: string;
   /** Shoal also backs it up, copies and moves it. Any other may be too large for that, or belong to the host. */
   isManaged: boolean;
@@ -39,15 +41,22 @@ function hasLocalData(view: View, { path, isWritable, upload }: HostMount): bool
   const kinds = kindsOf(view, path);
   if (kinds.has('data-file')) return true;
   if (upload?.isFile || kinds.has('file') || kinds.has('special')) return false;
-  return kinds.has('directory') || !kinds.has('shared');
+  if (!kinds.has('shared')) return true;
+  // A local directory that tasks have used may be the share's export, or other data.
+  return [...wholeView(view).list('NodePaths')].some(
+    ({ ID }) =>
+      hostPathOn(view, ID, path)?.Kind === 'directory' &&
+      (view.volumeOn(ID, directoryVolumeName(path)) ||
+        [...view.tasksOfNode(ID)].some((task) => hasRun(task) && usesDirectory(task, path))),
+  );
 }
 
 /** Whether the owner lets a task have whatever its node has at the mount's source. */
-export const isPerNode = (spec: ServiceSpec, mount: HostMount): boolean =>
+export const takesAnyContent = (spec: ServiceSpec, mount: HostMount): boolean =>
   isGlobal(spec.Mode) || volumePlacementOf(spec.Labels) === 'ignore' || isUnpinned(spec, mount);
 
 const pinningMountsOf = (spec: ServiceSpec) =>
-  hostMountsOf(spec.TaskTemplate).filter((mount) => !isPerNode(spec, mount));
+  hostMountsOf(spec.TaskTemplate).filter((mount) => !takesAnyContent(spec, mount));
 
 const stacksOfViews = new WeakMap<View, { index: number; stacks: Map<string | undefined, ServiceSpec[]> }>();
 
@@ -60,8 +69,10 @@ function neighboursOf(view: View, { Name, Labels }: ServiceSpec): ServiceSpec[] 
   return (stacksOfViews.get(view)!.stacks.get(Labels[stackLabel]) ?? []).filter((one) => one.Name !== Name);
 }
 
+const isRecorded = (view: View, path: string) => [...view.volumesNamed(directoryVolumeName(path))].length > 0;
+
 /** The service's directories under the newest defaults. Nested mounts of a stack have one, the outermost, so their services stay together. */
-export function dataDirectoriesOf(view: View, spec: ServiceSpec): HostDirectory[] {
+export function dataDirectoriesOf(view: View, spec: ServiceSpec): DataDirectory[] {
   const found = new Map(labelledDirectoriesOf(spec.Labels).map((path) => [path, true]));
   const own = pinningMountsOf(spec).filter(({ path }) => ![...found.keys()].some((one) => isPathWithin(path, one)));
   const specs = own.length === 0 ? [] : [spec, ...neighboursOf(view, spec)];
@@ -79,12 +90,14 @@ export function dataDirectoriesOf(view: View, spec: ServiceSpec): HostDirectory[
         labelledDirectoriesOf(labels).includes(mount.path) ||
         (projectPathOf(labels, mount.target) && isDataPath(mount.path) && !kindsOf(view, mount.path).has('data-file')),
     );
-    found.set((managed ?? enclosing[0]!).mount.path, managed !== undefined);
+    // A parent that is mounted later must not rename data whose location is on record.
+    const recorded = enclosing.findLast(({ mount }) => isRecorded(view, mount.path));
+    found.set((managed ?? recorded ?? enclosing[0]!).mount.path, managed !== undefined);
   }
   return Array.from(found, ([path, isManaged]) => ({ path, isManaged }));
 }
 
-export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): HostDirectory[] {
+export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): DataDirectory[] {
   if (!spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
   if (pinsHostPaths(view, spec.Name)) return dataDirectoriesOf(view, spec);
   return labelledDirectoriesOf(spec.Labels).map((path) => ({ path, isManaged: true }));

@@ -17,6 +17,7 @@ import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
 import type { OperationInit, Service, Task, TaskState } from '../../../src/model/types.js';
 import { requestedDriverOf } from '../../../src/model/volume/storage.js';
 import { ApiFixture, type FakeEngine } from '../api-fixture.js';
+import { HostFiles } from '../manager/host-files.js';
 import { ManualClock } from '../manual-clock.js';
 import { localNodeID } from '../memory-backend.js';
 
@@ -32,6 +33,7 @@ export class StackCluster {
   readonly clock = new ManualClock(Date.parse('2030-01-01T04:00:00Z'));
   readonly api: ApiFixture;
   readonly store;
+  readonly hostFiles = new HostFiles();
   /** What every service is measured to have. Autoscaling looks at it only in `live`: no dry run can know the load to come. */
   load: ServiceLoad = noLoad;
   /** Raise it to have the registry's tags, and the local one, name other images. */
@@ -197,6 +199,7 @@ export class StackCluster {
       const Status = { State, Reasons, Timestamp: Time, Image: this.imageOf(task) };
       return State ? [{ Action: 'observe', Task: { ID: task.ID, Status } }] : [];
     });
+    Operations.push(...this.hostFiles.reports(this.store));
     if (Operations.length === 0) return false;
     this.api.backend.commit({ Operations, Origin: 'dispatcher', Time });
     this.#reportVolumes(Time);

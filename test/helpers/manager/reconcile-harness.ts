@@ -23,6 +23,7 @@ import type {
 } from '../../../src/model/types.js';
 import { LocalProposer } from '../local-proposer.js';
 import { newClusterFields } from '../new-cluster.js';
+import { HostFiles } from './host-files.js';
 import { assertWaitsHaveReasons } from './wait-reasons.js';
 
 const start_ms = Date.parse('2030-01-01T00:00:00Z');
@@ -31,6 +32,7 @@ const start_ms = Date.parse('2030-01-01T00:00:00Z');
 export class ReconcileHarness {
   now = start_ms;
   readonly random: Random;
+  readonly hostFiles = new HostFiles();
   /** Nodes whose worker does nothing (it hangs, or is cut off). */
   readonly unresponsiveNodes = new Set<string>();
   /** What becomes of a task that was told to start; running, if it says nothing. */
@@ -187,6 +189,8 @@ export class ReconcileHarness {
 
   /** Plans and commits once. Whether there was anything to do. */
   plan(): boolean {
+    const reports = this.hostFiles.reports(this.store, this.unresponsiveNodes);
+    if (reports.length > 0) this.commit(reports);
     const plan = this.reconcile();
     const { transactions } = plan;
     if (transactions.length === 0) {

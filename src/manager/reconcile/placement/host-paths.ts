@@ -11,16 +11,16 @@ import {
   type HostMount,
   hostMountsOf,
   isTemplatedPath,
+  isUnpinned,
   projectDirectoryOf,
 } from '../../../model/volume/host-mounts.js';
 import type { NodeExclusion } from '../../../scheduler/placement.js';
 import type { View } from '../../../store/view.js';
 import {
-  type HostDirectory,
+  type DataDirectory,
   hostDirectoriesOf,
   hostPathOn,
-  isPerNode,
-  pinsHostPaths,
+  takesAnyContent,
   usesDirectory,
 } from '../../volumes/host-directories.js';
 import { hasRun } from '../../volumes/replica-data.js';
@@ -45,12 +45,16 @@ interface PathNeed {
 const fileKinds = ['file', 'data-file', 'special'] as const;
 
 /** What the nodes' reports of host paths mean for the tasks of a service, in one plan. */
-class HostPathPlacement {
+export class HostPathPlacement {
   readonly #view: View;
   readonly #spec: ServiceSpec;
   readonly #nodes: ReadonlyMap<string, Node>;
-  readonly #directories: readonly HostDirectory[];
-  readonly #needsOf = memoized((spec: TaskSpec) => hostMountsOf(spec).flatMap((mount) => this.#needOf(mount) ?? []));
+  readonly #directories: readonly DataDirectory[];
+  readonly #needsOf = memoized<TaskSpec, PathNeed[]>((spec) =>
+    hostMountsOf(spec).flatMap((mount) => this.#needOf(mount) ?? []),
+  );
+  /** The service's tasks that have run. */
+  readonly #earlier: readonly Task[];
   #unreported: Node[] | undefined;
 
   constructor(private readonly reconciler: ServiceReconciler) {
@@ -59,6 +63,7 @@ class HostPathPlacement {
     const nodes = nodesSatisfying(this.#view.list('Node'), this.#spec.TaskTemplate);
     this.#nodes = new Map(nodes.map((node) => [node.ID, node]));
     this.#directories = hostDirectoriesOf(this.#view, this.#spec);
+    this.#earlier = [...this.#view.tasksOfService(reconciler.service.ID)].filter(hasRun);
   }
 
   /** Why the task cannot be placed yet. It has no text, which clients would show as an error. */
@@ -73,8 +78,10 @@ class HostPathPlacement {
   exclusionsOf(spec: TaskSpec): NodeExclusion[] {
     return this.#needsOf(spec).flatMap(({ path, kinds, noun, holders }) => {
       const lacking = [...this.#nodes.values()].filter(({ ID }) => {
-        const { Kind = 'unknown', IsLost = false } = hostPathOn(this.#view, ID, path) ?? {};
-        return IsLost || !kinds.includes(Kind);
+        const found = hostPathOn(this.#view, ID, path);
+        if (found && found.Kind !== 'unknown') return found.IsLost || !kinds.includes(found.Kind);
+        if (found && kinds === fileKinds) return false; // its engine will tell
+        return !this.#earlier.some((task) => task.NodeID === ID && usesDirectory(task, path));
       });
       if (lacking.length === 0) return [];
       const text = `${noun} ${path}, last seen on ${abbreviatedList(holders)}, was not found on ${abbreviatedNodeList(lacking)}`;
@@ -90,11 +97,10 @@ class HostPathPlacement {
 
   #unreportedNodes(): Node[] {
     if (this.#nodes.size < 2) return [];
-    const earlier = [...this.#view.tasksOfService(this.reconciler.service.ID)].filter(hasRun);
     const paths = hostMountsOf(this.#spec.TaskTemplate)
       .filter(({ path, upload }) => !isTemplatedPath(path) && !upload?.isFile)
       .map(({ path }) => path)
-      .filter((path) => !earlier.some((task) => usesDirectory(task, path)));
+      .filter((path) => !this.#earlier.some(({ Spec }) => hostMountsOf(Spec).some((one) => one.path === path)));
     return [...this.#nodes.values()].filter(
       (node) =>
         node.Status?.State === 'ready' &&
@@ -105,53 +111,56 @@ class HostPathPlacement {
 
   #needOf(mount: HostMount): PathNeed | undefined {
     const { path, upload } = mount;
+    if (upload?.isFile || isUnpinned(this.#spec, mount)) return undefined;
     const directory = this.#directories.find((one) => isPathWithin(path, one.path));
-    const isLocated = directory !== undefined && this.#isLocated(directory.path);
-    if (isLocated && directory.isManaged) return undefined; // a move or restore brings it before any report
-    const file = upload ? undefined : this.#need('the file', path, fileKinds, fileKinds);
-    if (file || isPerNode(this.#spec, mount) || upload?.isFile) return file;
-    if (isLocated) return this.#needAtHome(path, directory.path);
+    const homes = directory && this.#homesOf(directory.path);
+    if (homes && directory.isManaged) return undefined; // a move or restore brings it before any report
+    const file = upload ? undefined : this.#need('the file', path, fileKinds, () => true);
+    if (file || takesAnyContent(this.#spec, mount)) return file;
+    if (homes) return replicasShare(this.#spec, path) ? this.#needOfLocated(path, homes) : undefined;
     const project = projectDirectoryOf(this.#spec, mount);
     return (
-      this.#need('the shared file system at', path, ['shared'], ['shared', 'directory']) ??
-      this.#need('the content of', path, ['directory'], ['directory']) ??
-      (directory && this.#preparedNeed(path)) ??
-      (project ? this.#need('the project', project, ['directory'], ['directory', 'shared']) : undefined)
+      this.#need('the shared file system at', path, ['shared']) ??
+      this.#need('the content of', path, ['directory']) ??
+      // Its owner may have created it with the permissions that the task needs.
+      (directory && this.#need('the directory', path, ['empty'], (id) => this.#isAvailable(id, path))) ??
+      (project ? this.#need('the project', project, ['directory']) : undefined)
     );
   }
 
-  /** Whether the location of its data is on record, even as given up. That record outranks what other nodes have. */
-  #isLocated(path: string): boolean {
+  /** The nodes on record as having the data, which outrank the reports of others. None once it is given up; undefined if no task has had it. */
+  #homesOf(path: string): string[] | undefined {
     const name = directoryVolumeName(path);
-    return (
-      [...this.#view.list('VolumeLocation')].some(({ Volume }) => Volume === name) ||
-      [...this.#view.tasksOfService(this.reconciler.service.ID)].some((one) => hasRun(one) && usesDirectory(one, path))
-    );
+    const locations = [...this.#view.list('VolumeLocation')].filter(({ Volume }) => Volume === name);
+    const users = locations.length > 0 ? locations : this.#earlier.filter((task) => usesDirectory(task, path));
+    return users.length === 0 ? undefined : users.map(({ NodeID }) => NodeID).filter((id) => this.#nodes.has(id));
   }
 
-  /** The node that has the data must still have the directory: its disk may not be mounted. */
-  #needAtHome(path: string, directory: string): PathNeed | undefined {
-    const locations = [...this.#view.list('VolumeLocation')].filter(
-      ({ Volume, ServiceName }) => Volume === directoryVolumeName(directory) && ServiceName === this.#spec.Name,
-    );
-    const hasContent = locations.every(({ NodeID }) => hostPathOn(this.#view, NodeID, path)?.Kind === 'directory');
-    if (locations.length === 0 || !hasContent || !replicasShare(this.#spec, directory)) return undefined;
-    return this.#need('the content of', path, ['directory'], ['directory']);
+  /** Its node must still have the directory: a disk may not be mounted, or the owner may have moved the data. */
+  #needOfLocated(path: string, homes: readonly string[]): PathNeed | undefined {
+    if (homes.length === 0)
+      return this.#need('the content of', path, ['directory'], (id) => this.#isAvailable(id, path));
+    const kinds = homes.map((id) => hostPathOn(this.#view, id, path)?.Kind);
+    const expectsContent = kinds.every((kind) => kind === 'directory' || kind === 'missing');
+    return expectsContent ? this.#need('the content of', path, ['directory']) : undefined;
   }
 
-  /** Its owner may have created the empty directory with the permissions that the task needs. Nothing waits for that. */
-  #preparedNeed(path: string): PathNeed | undefined {
-    const isPrepared = (node: Node) => isSchedulable(node) && hostPathOn(this.#view, node.ID, path)?.Kind === 'empty';
-    return [...this.#nodes.values()].some(isPrepared)
-      ? this.#need('the directory', path, ['empty'], ['empty'])
-      : undefined;
+  /** For what is worth using, but not worth waiting for. */
+  #isAvailable(nodeID: string, path: string): boolean {
+    const node = this.#nodes.get(nodeID);
+    const isGivenUp = this.#view.volumeOn(nodeID, directoryVolumeName(path))?.IsGivenUp;
+    return node !== undefined && isSchedulable(node) && !isGivenUp && !hostPathOn(this.#view, nodeID, path)?.IsLost;
   }
 
-  /** Undefined unless a node has reported one of `evidence`. Only for files do the nodes count that the constraints exclude. */
-  #need(noun: string, path: string, evidence: PathNeed['kinds'], kinds: PathNeed['kinds']): PathNeed | undefined {
+  /** Undefined unless a node that `counts` has reported one of the kinds. By default all count that no constraint excludes, removed ones too. */
+  #need(
+    noun: string,
+    path: string,
+    kinds: PathNeed['kinds'],
+    counts = (nodeID: string) => this.#nodes.has(nodeID) || !this.#view.get('Node', nodeID),
+  ): PathNeed | undefined {
     const holders = [...this.#view.list('NodePaths')]
-      .filter(({ ID }) => evidence === fileKinds || this.#nodes.has(ID) || !this.#view.get('Node', ID))
-      .filter(({ ID }) => evidence.includes(hostPathOn(this.#view, ID, path)?.Kind ?? 'unknown'))
+      .filter(({ ID }) => counts(ID) && kinds.includes(hostPathOn(this.#view, ID, path)?.Kind ?? 'unknown'))
       .map(({ NodeName }) => NodeName);
     return holders.length === 0 ? undefined : { noun, path, kinds, holders: holders.sort() };
   }
@@ -163,13 +172,4 @@ export function replicasShare({ TaskTemplate, EndpointSpec }: ServiceSpec, path:
     ({ PublishMode, PublishedPort }) => PublishMode === 'host' && PublishedPort,
   );
   return !isTemplatedPath(path) && !TaskTemplate?.Placement?.MaxReplicas && !hasHostPort;
-}
-
-const placementOf = memoized((reconciler: ServiceReconciler) => new HostPathPlacement(reconciler));
-
-/** Undefined where host paths have no say. */
-export function hostPathsOf(reconciler: ServiceReconciler): HostPathPlacement | undefined {
-  const { Spec } = reconciler.service;
-  const hasSay = hostMountsOf(Spec?.TaskTemplate).length > 0 && pinsHostPaths(reconciler.context.view, Spec!.Name);
-  return hasSay ? placementOf(reconciler) : undefined;
 }

@@ -31,7 +31,6 @@ import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
 import { awaitedDependency } from './dependencies.js';
-import { hostPathsOf } from './host-paths.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { isBeingMoved } from './rebalancing.js';
 import { recentFailures } from './recent-failures.js';
@@ -92,7 +91,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
     const kept = volumes.keptVolumes(unplacedTask.task, place.nodeID);
     const withData = volumes.volumesWithData(task, place.nodeID, ExpectedVolumes);
-    const paths = hostPathsOf(unplacedTask.reconciler)?.expectedPaths(task.Spec!) ?? [];
+    const paths = volumes.hostPathsOf(unplacedTask.reconciler)?.expectedPaths(task.Spec!) ?? [];
     // Such a move is given up: see moveTask.
     const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {
@@ -167,7 +166,7 @@ function groupsOf(
         ? waitsFor
         : (slot.throttled ??
           exclusiveRunHold(reconciler.context, task) ??
-          hostPathsOf(reconciler)?.awaitedReports(task));
+          volumes.hostPathsOf(reconciler)?.awaitedReports(task));
       if (obstacle) {
         leavePending(reconciler.context, unplacedTask, obstacle, false);
         continue;

@@ -1,5 +1,5 @@
 import * as features from '../../../features/planning.js';
-import { groupBy } from '../../../model/collections.js';
+import { getOrAdd, groupBy } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
@@ -7,6 +7,7 @@ import { runsWithoutData } from '../../../model/task/one-off.js';
 import type { Mount, Task, TaskSpec, Volume, VolumeDescription } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
+import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { isSameDriver } from '../../../model/volume/requests.js';
 import { isGeneratedName, requestedDriverOf, requestedStorageOf } from '../../../model/volume/storage.js';
 import { Candidate } from '../../../scheduler/nodes.js';
@@ -14,7 +15,7 @@ import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../s
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { mustHaveData } from '../../volumes/emptied-volumes.js';
-import { hostDirectoriesOf, usesDirectory } from '../../volumes/host-directories.js';
+import { hostDirectoriesOf, pinsHostPaths, usesDirectory } from '../../volumes/host-directories.js';
 import { implicitMounts, keptVolumesOf } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
@@ -28,12 +29,13 @@ import type { FeaturePlanning, RecoveryAdviser } from '../feature-planning.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { mayStillRun } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
-import { hostPathsOf, replicasShare } from './host-paths.js';
+import { HostPathPlacement, replicasShare } from './host-paths.js';
 
 export type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusions'>;
 
 /** What volumes mean for the tasks that one plan places. Nothing is looked up before it is needed: most plans place no task with a volume. */
 export class VolumePlacement {
+  readonly #hostPaths = new Map<ServiceReconciler, HostPathPlacement>();
   #advisers: RecoveryAdviser[] | undefined;
   #companions: ReadonlyMap<string, readonly Mount[]> | undefined;
   #implicit: ReadonlyMap<string, readonly Mount[]> | undefined;
@@ -49,6 +51,14 @@ export class VolumePlacement {
     return this.#implicit;
   }
 
+  /** Undefined where host paths have no say. */
+  hostPathsOf(reconciler: ServiceReconciler): HostPathPlacement | undefined {
+    const { Spec } = reconciler.service;
+    if (hostMountsOf(Spec?.TaskTemplate).length === 0 || !pinsHostPaths(this.context.view, Spec!.Name))
+      return undefined;
+    return getOrAdd(this.#hostPaths, reconciler, () => new HostPathPlacement(reconciler));
+  }
+
   keptVolumes(task: Task, NodeID: string): Mount[] {
     if ((task.OneOff && task.KeptVolumes) || runsWithoutData(task)) return task.KeptVolumes?.Mounts ?? [];
     const implicit = this.implicitMounts.get(task.ServiceName);
@@ -58,7 +68,7 @@ export class VolumePlacement {
   /** The requests, grouped by the nodes that their volumes rule out: with templates each slot has volumes of its own. */
   groupsOf(reconciler: ServiceReconciler, spec: TaskSpec, requests: readonly PlacementRequest[]): VolumeGroup[] {
     const mounts = this.#mountsOf(reconciler, spec);
-    if (mounts.length === 0 && !hostPathsOf(reconciler)) return [{ requests }];
+    if (mounts.length === 0 && !this.hostPathsOf(reconciler)) return [{ requests }];
     const volumes = this.#requirementsOf(reconciler, spec, mounts);
     if (!mounts.some(isTemplatedMount))
       return [{ requests, volumes, exclusions: this.exclusionsOf(reconciler, spec, 0) }];
@@ -92,7 +102,7 @@ export class VolumePlacement {
       const unconfirmed = volumes.flatMap((volume) => unconfirmedExclusion(view, volume) ?? []);
       return [...unconfirmed, ...unfitNodes(view, { service, slot, mount, hasCurrentData, ownData })];
     });
-    return [...ofVolumes, ...(hostPathsOf(reconciler)?.exclusionsOf(spec) ?? [])];
+    return [...ofVolumes, ...(this.hostPathsOf(reconciler)?.exclusionsOf(spec) ?? [])];
   }
 
   /** The volumes of the task that its node is known to have, and that its mounts would not bring back. The node checks that they are still there. */

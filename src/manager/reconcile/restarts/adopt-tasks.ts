@@ -2,7 +2,9 @@ import { silencePeriod_ms } from '../../../model/node/mass-silence.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
-import { isLeftBehind } from '../../volumes/changes.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { isLeftBehind, replicaOf } from '../../volumes/changes.js';
+import { hostDirectoriesOf } from '../../volumes/host-directories.js';
 import { dataOfTask, hasRun, volumeLocationID } from '../../volumes/replica-data.js';
 import { isPaused } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -81,13 +83,16 @@ function keepsItsSpec({ context, service, specMatch, jobIteration }: ServiceReco
 }
 
 /** Whether its local volumes were given up or have gone elsewhere, or a successor may have begun with others. */
-function hasOutdatedData({ context: { view } }: ServiceReconciler, slot: Slot, task: Task): boolean {
+function hasOutdatedData({ context: { view }, service }: ServiceReconciler, slot: Slot, task: Task): boolean {
   if (isLeftBehind(view, task)) return true;
-  const local = dataOfTask(view, task).filter(({ isLocal }) => isLocal);
+  const local = [
+    ...dataOfTask(view, task).flatMap(({ isLocal, source }) => (isLocal ? source : [])),
+    ...hostDirectoriesOf(view, service.Spec).map(({ path }) => directoryVolumeName(path)),
+  ];
   if (local.length === 0) return false;
-  const isGivenUp = local.some(({ source, replica, index }) => {
-    const recorded = view.get('VolumeLocation', volumeLocationID(source, replica));
-    return recorded !== undefined && recorded.TaskIndex >= index && recorded.NodeID !== task.NodeID;
+  const isGivenUp = local.some((source) => {
+    const recorded = view.get('VolumeLocation', volumeLocationID(source, replicaOf(task)));
+    return recorded !== undefined && recorded.TaskIndex >= task.CreatedIndex && recorded.NodeID !== task.NodeID;
   });
   return isGivenUp || successorsOf(slot, task).some(({ NodeID }) => NodeID !== '' && NodeID !== task.NodeID);
 }

@@ -1,4 +1,5 @@
 import type { Logger } from 'winston';
+import { PathReporter } from '../../../../src/features/host-paths/path-reporter.js';
 import { LeaseKeeper } from '../../../../src/features/leases/node.js';
 import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { VolumeProtection } from '../../../../src/features/volume-data/protection/volume-protection.js';
@@ -10,6 +11,7 @@ import { buildLabels, newestLevel, oldestLevel } from '../../../../src/model/fea
 import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { Route, TransactionInit } from '../../../../src/model/types.js';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import type { RaftCore } from '../../../../src/raft/core/core.js';
 import type { Member, RaftNode, StateMachine } from '../../../../src/raft/node.js';
 import { startRaft } from '../../../../src/raft/start-raft.js';
@@ -273,6 +275,10 @@ export class Host {
       portProbe: this.server && simulatedPortProbe(this.engine, this.server),
       features: {
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
+        startPathReporter: (node) =>
+          new PathReporter(node, async (paths) =>
+            paths.map((path) => (this.volumes.read(directoryVolumeName(path)) ? 'directory' : 'empty')),
+          ),
         startVolumeWorker: (node) => {
           const protection = new VolumeProtection(node, simulatedProtection(this.volumes));
           this.volumes.onCreate = (name) => void (alive() && protection.recordCreation(name));

@@ -129,7 +129,7 @@ describe('adopting the newest defaults in a cluster with open task ports', () =>
     ['it would lose the data in its anonymous volume at /data', '', () => cluster.addAnonymousVolume('a')],
     [
       'it could start on another node without the files in /srv/data',
-      '--mount type=bind,source=/srv/data,target=/data',
+      '--mount type=bind,source=/srv/data,target=/data --volume-placement ignore',
     ],
     [
       'it could start on another node without the files in files',
@@ -153,7 +153,7 @@ describe('adopting the newest defaults in a cluster with open task ports', () =>
   }
 
   it('has status name the cause of a skipped restart, until the advised constraint has let it happen', async () => {
-    await createTwo('--mount type=bind,source=/srv/data,target=/data');
+    await createTwo('--mount type=bind,source=/srv/data,target=/data --volume-placement ignore');
     await cluster.adopt();
     const { out } = await cluster.shoal('status');
     await cluster.run(`service update -d --constraint-add ${/node\.id==\w+/.exec(out)} a`);

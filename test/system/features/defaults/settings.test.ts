@@ -43,6 +43,17 @@ describe('the settings of a cluster of 0.3', () => {
     assert.match((await cluster.adopt('', { input: '' })).out, /Nothing to change/);
   });
 
+  it('have status name a service whose bind mount is at risk, until its command has pinned it', async () => {
+    for (const { ID } of cluster.store.list('Node')) cluster.hostFiles.set(ID, '/mnt/nfs', 'shared');
+    await cluster.create('db', '--mount type=bind,source=/srv/db,target=/data');
+    await cluster.create('media', '--mount type=bind,source=/mnt/nfs,target=/data');
+    await cluster.create('fixed', '--mount type=bind,source=/srv/x,target=/data --constraint node.hostname==node1');
+    const status = await cluster.run('status');
+    assert.deepEqual(status.match(/\w+(?= can start on another node)/g), ['db']);
+    await cluster.follow(status, 'swarm update');
+    assert.doesNotMatch(await cluster.run('status'), /bind mount/);
+  });
+
   it('stay after a dry run, which names the services, and without a yes', async () => {
     await cluster.create('web', '-p 8080:80');
     await cluster.create('queue');

@@ -157,7 +157,8 @@ describe('writable mounts without a plain named volume', () => {
     );
   });
 
-  it('are named by each operation that leaves them out, unlike sockets and read-only mounts', async () => {
+  it('are named by each operation that leaves them out, unlike sockets and read-only mounts, with the defaults of 0.4', async () => {
+    api.backend.useDefaults('0.4');
     const nfs = { DriverConfig: { Name: 'local', Options: { type: 'nfs', device: ':/x' } } };
     const { text } = await runApp(
       [
@@ -191,7 +192,7 @@ describe('writable mounts without a plain named volume', () => {
     assert.deepEqual(api.records[0]!.Volumes, [directory]);
     await deployApp([bind], backupLabelsOf());
     lead();
-    assert.equal(api.backend.view.volumeOn('n2', directory), undefined);
+    assert.ok(!api.records[0]!.Volumes.includes(directory));
   });
 
   it('are restored to a directory only if a label names it', async () => {

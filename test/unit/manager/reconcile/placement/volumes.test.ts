@@ -244,6 +244,7 @@ describe('a service with a local volume', () => {
       const { Description, Status } = cluster.node(id);
       cluster.commit([{ Action: 'observe', Node: { ID: id, Description: { ...Description, Engine }, Status } }]);
     }
+    for (const id of ['node1', 'node2', 'node3']) cluster.hostFiles.set(id, '/srv', 'shared');
     const home = start('db', mounting(free));
     cluster.setNodeState(home, 'down');
     cluster.settle();

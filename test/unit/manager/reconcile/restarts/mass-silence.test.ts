@@ -112,12 +112,13 @@ describe('when most nodes go silent at once', () => {
     assert.deepEqual(idsOf(running()), updated);
   });
 
-  it('a stand-in with a writable bind mount goes after two minutes, and stays after an hour', () => {
+  it('a stand-in with an unpinned bind mount goes after two minutes, and stays after an hour', () => {
     for (const [away_ms, isOriginal] of [
       [120_000, true],
       [3_600_000, false],
     ] as const) {
       deploy(2, 1, {
+        Labels: { 'shoal.volume.unpinned': '/srv' },
         TaskTemplate: { ContainerSpec: { Image: 'db', Mounts: [{ Type: 'bind', Source: '/srv', Target: '/data' }] } },
       });
       lose();

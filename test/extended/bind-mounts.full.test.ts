@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Host } from '../../src/lab/hosts/host.js';
+import { packageRoot } from '../../src/model/package-root.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { nodesReady } from '../helpers/service.js';
+
+describe('bind mounts on real engines', function () {
+  this.timeout(240_000);
+  const lab = useTestLab(3);
+  const node = (number: number) => lab().hosts[number - 1] as Host;
+  const run = (line: string) => shoalOutput(node(1), ...line.split(' '));
+  async function onHost(number: number, script: string): Promise<string> {
+    const { code, stdout, stderr } = await node(number).exec(['sh', '-c', script]);
+    assert.equal(code, 0, stderr);
+    return stdout.trim();
+  }
+  /** In a stack, the engine creates missing sources. */
+  const create = (name: string, source: string) =>
+    run(
+      `service create --no-resolve-image --init --restart-delay 1s --update-monitor 1s --name ${name} --label com.docker.stack.namespace=shop --mount type=bind,source=${source},target=/data shoal/web:1`,
+    );
+  const containerOn = async (number: number, service: string) =>
+    (await docker(node(number), 'engine', 'ps', '-q', '-f', `name=^${service}\\.`)).stdout.trim();
+  const crash = async (number: number, service: string) =>
+    assert.equal((await docker(node(number), 'engine', 'kill', await containerOn(number, service))).code, 0);
+  const reads = (number: number, service: string, path: string) =>
+    eventually(
+      async () =>
+        (await docker(node(number), 'engine', 'exec', await containerOn(number, service), 'cat', path)).stdout ===
+        'kept\n',
+      `${service} reads ${path} on node${number}`,
+      90_000,
+    );
+  const statusSays = (pattern: RegExp) =>
+    eventually(async () => pattern.test((await shoal(node(1), 'status')).stdout), `status matches ${pattern}`, 90_000);
+
+  before(async () => {
+    await formCluster(lab(), 1);
+    await nodesReady(node(1), 3);
+  });
+
+  it('find existing data, keep it through a crash and a drain, and create no directory on other nodes', async () => {
+    await onHost(
+      3,
+      'mkdir -p /home/ada/db && chmod 700 /home/ada && chown 1000 /home/ada && echo kept >/home/ada/db/rows',
+    );
+    await create('db', '/home/ada/db');
+    await crash(3, 'db');
+    await reads(3, 'db', '/data/rows');
+    await run('node update --availability drain node3');
+    await statusSays(/waits for node3.*\/home\/ada\/db/s);
+    await run('node update --availability active node3');
+    await reads(3, 'db', '/data/rows');
+    for (const number of [1, 2]) await onHost(number, 'test ! -e /home/ada');
+  });
+
+  it('put no directory in place of a deleted file, and find the file when another node gets it', async () => {
+    await onHost(2, 'echo kept >/opt/app.conf');
+    await create('web', '/opt/app.conf');
+    await onHost(2, 'rm /opt/app.conf');
+    await crash(2, 'web');
+    await statusSays(/the file \/opt\/app\.conf, last seen on node2/);
+    await onHost(1, 'echo kept >/opt/app.conf');
+    await reads(1, 'web', '/data');
+    for (const number of [2, 3]) await onHost(number, 'test ! -e /opt/app.conf');
+  });
+
+  it('on GlusterFS follow their task to another node that has mounted it', async () => {
+    execFileSync('bash', [join(packageRoot(), 'scripts/require-packages'), 'glusterfs:glusterfs-client']);
+    const brick = join(dirname(node(1).engineSocket), 'brick');
+    mkdirSync(brick);
+    writeFileSync(`${brick}.vol`, `volume brick\ntype storage/posix\noption directory ${brick}\nend-volume\n`);
+    for (const number of [2, 3])
+      await onHost(number, `mkdir /srv/share && glusterfs -l ${brick}.log -f ${brick}.vol /srv/share`);
+    await onHost(2, 'echo kept >/srv/share/photo');
+    await create('media', '/srv/share');
+    const [first, second] = (await containerOn(2, 'media')) ? [2, 3] : [3, 2];
+    await reads(first, 'media', '/data/photo');
+    await run(`node update --availability drain node${first}`);
+    await reads(second, 'media', '/data/photo');
+    await onHost(1, 'test ! -e /srv/share');
+  });
+});

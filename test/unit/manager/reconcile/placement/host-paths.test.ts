@@ -1,0 +1,213 @@
+import assert from 'node:assert/strict';
+import { MountController } from '../../../../../src/features/volume-data/mounts/controller.js';
+import { managedDirectoriesOf } from '../../../../../src/manager/volumes/host-directories.js';
+import type { HostPath, MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
+import { mounting, VolumeHarness } from '../../../../helpers/manager/volume-harness.js';
+
+class Harness extends VolumeHarness {
+  recordsLocations = true;
+
+  override plan(): boolean {
+    const { transactions } = new MountController().plan(this.store, this.now, this.random);
+    const applied = this.recordsLocations ? transactions : [];
+    for (const transaction of applied) this.apply(transaction);
+    return super.plan() || applied.length > 0;
+  }
+}
+
+const bind = (Source = '/srv/db', ReadOnly = false): MountInit => ({ Type: 'bind', Source, Target: '/data', ReadOnly });
+const on = (node: string) => ({ TaskTemplate: { Placement: { Constraints: [`node.hostname==${node}`] } } });
+
+describe('a service with a bind mount', () => {
+  let cluster: Harness;
+  beforeEach(() => {
+    cluster = new Harness();
+    cluster.addNodes(3);
+  });
+  const put = (kind: HostPath['Kind'], ...nodes: string[]) => {
+    for (const node of nodes) cluster.hostFiles.set(node, '/srv/db', kind);
+  };
+  const nodes = (name = 'db') => {
+    cluster.settle();
+    return cluster.nodesOf(name).sort();
+  };
+  const start = (mount = bind(), spec: ServiceSpecInit = {}, replicas = 1, name = 'db') => {
+    cluster.create(name, replicas, mounting([mount], spec));
+    return nodes(name);
+  };
+  const crash = () => {
+    for (const task of cluster.running('db')) cluster.report(task, 'failed');
+    return nodes();
+  };
+  const lose = (node: string) => {
+    cluster.setNodeState(node, 'down');
+    return nodes();
+  };
+
+  for (const recordsLocations of [true, false]) {
+    it(`stays on its node through crashes${recordsLocations ? '' : ' before its location is stored'}`, () => {
+      cluster.recordsLocations = recordsLocations;
+      const home = start();
+      put('directory', 'node1', 'node2', 'node3');
+      for (let count = 0; count < 8; count++) assert.deepEqual(crash(), home);
+    });
+  }
+
+  it('finds its node after it was scaled to 0, and after it was removed and renamed', () => {
+    const home = start();
+    put('directory', 'node1', 'node2', 'node3');
+    cluster.create('busy', 5, on(home[0]!));
+    cluster.scale('db', 0);
+    cluster.settle();
+    cluster.scale('db', 1);
+    assert.deepEqual(nodes(), home);
+    cluster.removeService('db');
+    cluster.settle();
+    assert.deepEqual(start(bind(), {}, 1, 'renamed'), home);
+  });
+
+  it('waits for its lost node and names the path, until the owner gives the data up', () => {
+    put('directory', 'node2');
+    assert.deepEqual([start(), lose('node2')], [['node2'], []]);
+    assert.match(cluster.reasonsOf('db')[0]!, /waits for node2.* \/srv\/db \(down\).*--start-empty db/);
+    cluster.startEmpty('db');
+    assert.equal(nodes().length, 1);
+  });
+
+  it('is not placed before a slow node has reported its data', () => {
+    put('directory', 'node3');
+    cluster.unresponsiveNodes.add('node3');
+    cluster.create('db', 1, mounting([bind()]));
+    cluster.settleNow();
+    assert.equal(cluster.tasks('db')[0]!.Status!.Reasons[0]!.Code, 'host-paths-awaited');
+    cluster.unresponsiveNodes.clear();
+    assert.deepEqual(nodes(), ['node3']);
+  });
+
+  it('prefers the empty directory that the owner has prepared', () => {
+    put('empty', 'node3');
+    assert.deepEqual(start(), ['node3']);
+  });
+
+  it('starts a new directory on the node that has its project', () => {
+    cluster.hostFiles.set('node3', '/srv', 'directory');
+    assert.deepEqual(start(bind(), { Labels: { 'shoal.project.paths': '{"/data":"./db"}' } }), ['node3']);
+    assert.deepEqual(managedDirectoriesOf(cluster.store, cluster.service('db').Spec), ['/srv/db']);
+  });
+
+  it('waits while its directory is missing, and follows data that was moved by hand once told to', () => {
+    put('directory', 'node2');
+    start();
+    put('missing', 'node2');
+    put('directory', 'node3');
+    assert.deepEqual(crash(), []);
+    assert.match(cluster.reasonsOf('db')[0]!, /\/srv\/db.*was not found on/);
+    cluster.startEmpty('db');
+    assert.deepEqual(nodes(), ['node3']);
+  });
+
+  for (const other of [
+    bind(),
+    bind('/srv/db', true),
+    bind('/srv/db/uploads'),
+    bind('/srv/db/x', true),
+    bind('/srv', true),
+  ]) {
+    it(`runs beside a service that ${other.ReadOnly ? 'reads' : 'writes'} ${other.Source}`, () => {
+      cluster.create('other', 1, mounting([other]));
+      const [home] = start(bind(), {}, 2);
+      assert.deepEqual([...nodes(), ...nodes('other')], [home, home, home]);
+    });
+  }
+
+  it('keeps its node when another service mounts the parent directory later', () => {
+    put('directory', 'node3');
+    start();
+    cluster.scale('db', 0);
+    cluster.settle();
+    for (const node of ['node1', 'node2', 'node3']) cluster.hostFiles.set(node, '/srv', 'directory');
+    assert.deepEqual(start(bind('/srv'), on('node1'), 1, 'browser'), ['node1']);
+    cluster.scale('db', 1);
+    assert.deepEqual(nodes(), ['node3']);
+  });
+
+  it('has a directory of its own where constraints or a limit keep tasks apart', () => {
+    put('directory', 'node1');
+    assert.deepEqual([start(bind(), on('node1')), start(bind(), on('node2'), 1, 'second')], [['node1'], ['node2']]);
+    assert.equal(start(bind('/srv/etcd'), { TaskTemplate: { Placement: { MaxReplicas: 1 } } }, 3, 'etcd').length, 3);
+  });
+
+  it('runs only where its file is, and on a node that gets the file later', () => {
+    put('file', 'node2');
+    put('empty', 'node1');
+    assert.deepEqual(start(bind(), {}, 2), ['node2', 'node2']);
+    assert.deepEqual(cluster.running('db')[0]!.ExpectedPaths?.Paths, ['/srv/db']);
+    lose('node2');
+    cluster.removeNode('node2');
+    assert.deepEqual(nodes(), []);
+    assert.match(cluster.reasonsOf('db')[0]!, /the file \/srv\/db, last seen on node2/);
+    put('file', 'node3');
+    assert.deepEqual(nodes(), ['node3', 'node3']);
+  });
+
+  it('stays with a data file, even after the application has filled it with text', () => {
+    put('data-file', 'node1', 'node2', 'node3');
+    const [home] = start();
+    put('file', 'node1', 'node2', 'node3');
+    cluster.settle();
+    assert.deepEqual(lose(home!), []);
+  });
+
+  it('fails over on a shared file system, but not to a node that has not mounted it', () => {
+    put('directory', 'node1');
+    put('shared', 'node2', 'node3');
+    const [first] = start();
+    const [second] = lose(first!);
+    assert.deepEqual([first, second].sort(), ['node2', 'node3']);
+    put('empty', second!);
+    assert.deepEqual(crash(), []);
+  });
+
+  it('keeps its local data when another node mounts a share at that path', () => {
+    put('directory', 'node1');
+    start();
+    put('shared', 'node2');
+    assert.deepEqual(crash(), ['node1']);
+  });
+
+  const free: [string, MountInit, ServiceSpecInit?][] = [
+    ['a socket', bind('/var/run/docker.sock')],
+    ['a device', bind('/dev/dri')],
+    ['an unpinned source', bind(), { Labels: { 'shoal.volume.unpinned': '/srv/db/' } }],
+    ['an unpinned target', bind(), { Labels: { 'shoal.volume.unpinned': '/other, /data' } }],
+    ['ignored placement', bind(), { Labels: { 'shoal.volume.placement': 'ignore' } }],
+  ];
+  for (const [what, mount, spec] of free) {
+    it(`is not held by ${what}`, () => {
+      const [home] = start(mount, spec);
+      put('directory', home!);
+      cluster.settle();
+      assert.equal(lose(home!).length, 1);
+    });
+  }
+
+  it('that is global runs on every node, unless a node lacks its file', () => {
+    put('directory', 'node1');
+    assert.equal(start(bind(), { Mode: { Global: {} } }).length, 3);
+    cluster.hostFiles.set('node1', '/etc/agent.conf', 'file');
+    cluster.hostFiles.set('node2', '/etc/agent.conf', 'unknown');
+    assert.deepEqual(start(bind('/etc/agent.conf'), { Mode: { Global: {} } }, 1, 'agent'), ['node1', 'node2']);
+  });
+
+  it('moves freely with the defaults of 0.4, and keeps each replica where it is after adopting the newest', () => {
+    cluster.useDefaults('0.4');
+    start(bind(), {}, 2);
+    const homes = lose('node1');
+    assert.deepEqual(homes, ['node2', 'node3']);
+    put('directory', 'node1', 'node2');
+    put('empty', 'node3');
+    cluster.setNodeState('node1', 'ready');
+    cluster.useDefaults('0.5');
+    assert.deepEqual(crash(), homes);
+  });
+});
