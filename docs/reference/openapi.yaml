@@ -3891,6 +3891,9 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/ExpiredSnapshot"
+        ImageError:
+          type: string
+          description: why images of the cluster state were not saved
       required:
         - ID
         - State
@@ -3934,6 +3937,11 @@ components:
         DumpErrors:
           type: string
           description: the error messages that its command printed
+        Images:
+          type: array
+          description: "of a cluster state: the names of the image snapshots that it needs"
+          items:
+            type: string
       required:
         - ID
         - Time
@@ -3951,6 +3959,11 @@ components:
           type: array
           items:
             type: string
+        HostPaths:
+          type: object
+          additionalProperties:
+            type: string
+          description: of project directories, by volume name
       required:
         - Snapshots
     BindOptionsInput:
@@ -5229,6 +5242,11 @@ components:
             type: string
         Reason:
           type: string
+        HostPaths:
+          type: object
+          additionalProperties:
+            type: string
+          description: of project directories, by volume name
       required:
         - Volumes
         - Reason
@@ -6565,6 +6583,10 @@ components:
           description: remaining manual steps
           items:
             type: string
+        Images:
+          type: array
+          items:
+            $ref: "#/components/schemas/SavedImage"
       required:
         - Nodes
         - Data
@@ -6916,6 +6938,17 @@ components:
           type: string
         Level:
           type: string
+    SavedImage:
+      type: object
+      properties:
+        Reference:
+          type: string
+          description: NAME@KEY
+        Snapshot:
+          $ref: "#/components/schemas/BackupSnapshot"
+        Error:
+          type: string
+          description: "only in the response to a start or resume: why it could not be loaded"
     SeccompOptsInput:
       type: object
       properties:
@@ -7945,6 +7978,9 @@ components:
         Directory:
           type: string
           description: a path on the host
+        ProjectPath:
+          type: string
+          description: of a project directory, such as ./data
     VolumeBackupInfo:
       type: object
       properties:
@@ -7996,6 +8032,11 @@ components:
           description: "when it last passed a test restore; '': never"
         VerifyError:
           type: string
+        HostPaths:
+          type: object
+          additionalProperties:
+            type: string
+          description: of project directories, by volume name
       required:
         - ID
         - Volumes
@@ -8182,6 +8223,12 @@ components:
         Alias:
           $ref: "#/components/schemas/VolumeAlias"
           description: the anonymous volume or host directory that the name stands for
+        ProjectPath:
+          type: string
+          description: of a project directory, such as ./data
+        HostPath:
+          type: string
+          description: of a project directory, or of the one that this is a copy of
       required:
         - ID
         - Name
@@ -8311,6 +8358,11 @@ components:
         IsLossOpen:
           type: boolean
           description: an old task may still be writing; its writes after the promotion are lost in addition to LossMilliseconds
+        HostPaths:
+          type: object
+          additionalProperties:
+            type: string
+          description: of project directories, by volume name
       required:
         - ID
         - Volumes

@@ -169,6 +169,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     machine: {
       hostname: options.hostname || hostname(),
       engine: engine.access,
+images: engine.images,
       diskReserve: options.diskReserve,
       diagnose: startedFeatures.find((one) => one.diagnose)?.diagnose,
     },

@@ -101,6 +101,8 @@ const features = {
   'defaults-versions': 6,
   /** Nodes report what they have at the sources of bind mounts. */
   'host-paths': 6,
+  /** Backups of the cluster state include images. */
+  'image-backups': 6,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -192,7 +192,8 @@ describe('a cluster with one backup setting', function () {
       writeFileSync(at(`${name}.txt`), `\ufeff${readFileSync(at(name))}`.replace(/\r?\n/g, '\r\n'), 'utf16le');
     const { stdout, stderr } = await plan(`${restore().replace(/-file \S+/g, '$&.txt')} --dry-run`);
     assert.match(stdout, /shop_db +shop_data +node2 +node4 +[\da-f]{8}, .* ago/, stderr);
-    assert.deepEqual(stderr.match(/the image \S+/g), ['the image built-here:1']);
+    assert.match(stdout, /^built-here:1 +[\da-f]{8}, /m, stderr);
+    assert.doesNotMatch(stderr, /the image/);
     assert.match(await type(node(4), 'info'), /Swarm: inactive/);
   });
 

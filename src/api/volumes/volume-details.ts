@@ -73,6 +73,9 @@ export class VolumesOfNode {
       (names) =>
         differsFromRequest(actual.Description!, names.mountOf(actual)) && (node === undefined || names.mayBeOn(node)),
     );
+    const moves = moveDetailsOf(this.view, volume);
+    const [original] = moves.CopyOf ? this.view.volumesNamed(moves.CopyOf) : [volume];
+    const { ProjectPath = '', Directory = '' } = original?.Description?.Alias ?? {};
     return complete('VolumeDetails', {
       ...Description,
       ID,
@@ -87,7 +90,9 @@ export class VolumesOfNode {
       Tasks: tasks.flatMap((task) => (this.view.get('Task', task.ID) ? containerName(task) : [])).sort(),
       Containers: this.caller.stack === '' ? containers : [],
       DiffersFor: visible(differing.map(({ spec }) => spec.Name)),
-      ...moveDetailsOf(this.view, volume),
+      ProjectPath,
+      HostPath: ProjectPath && Directory,
+      ...moves,
     });
   }
 

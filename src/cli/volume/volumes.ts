@@ -14,6 +14,7 @@ import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/
 import { compareNames } from '../base/output/name-order.js';
 import { oneLine } from '../base/output/table.js';
 import { formatBytes, humanDuration } from '../base/output/units.js';
+import { withPathOperands } from './path-operands.js';
 
 type Volume = ApiType<VolumeDetails>;
 type Filter = readonly [string, string];
@@ -65,8 +66,12 @@ const listingAt = (now_ms: number): ListFormat<Volume> => ({
       name: 'Name',
       header: 'NAME',
       value: ({ Name = '' }) => Name,
-      cell: ({ Name = '', Anonymous, CopyOf }) =>
-        CopyOf ? `${CopyOf} (copy)` : Anonymous ? `${Name.slice(0, 12)} (${Anonymous.Target})` : Name,
+      cell: ({ Name = '', Anonymous, CopyOf, HostPath }) =>
+        CopyOf
+          ? `${HostPath || CopyOf} (copy)`
+          : Anonymous
+            ? `${Name.slice(0, 12)} (${Anonymous.Target})`
+            : HostPath || Name,
     },
     { name: 'Node', header: 'NODE', value: ({ Node = '' }) => Node },
     { name: 'Driver', header: 'DRIVER', value: ({ Driver = '' }) => Driver },
@@ -118,7 +123,7 @@ export const volumeLs: CommandSpec = {
   },
 };
 
-export const volumeInspect: CommandSpec = {
+export const volumeInspect = withPathOperands({
   usage: '[OPTIONS] VOLUME [VOLUME...]',
   flags: [inspectFormatFlag, nodeFlag, noSizeFlag],
   async run(context, values, references) {
@@ -137,4 +142,4 @@ export const volumeInspect: CommandSpec = {
         context.client.get<Volume>(objectPath('shoal/volumes', reference), { query: { node, usage: String(usage) } }),
     });
   },
-};
+});

@@ -16,6 +16,7 @@ import { labelledHttpPorts } from '../https/publishing/labelled-ports.js';
 import { httpRoutesOf } from '../https/routes/http-routes.js';
 import { backupLabels } from '../volume-data/backups/labels.js';
 import { backupLabelsOf } from '../volume-data/backups/settings.js';
+import { pinningDependency } from '../volume-data/failover/host-paths.js';
 import { hasBackupsOrCopies } from '../volume-data/mounts/track-mounts.js';
 import { writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
 import { runningTasksOf, slowestStart_ms } from './restart-obstacles.js';
@@ -67,7 +68,10 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'connection-hold': { concerns: isPublished },
   'on-listen-timeout': { dependency: slowStart },
   'canary-traffic': { concerns: (_, { Spec }) => canaryPolicyOf(Spec) !== undefined },
-  'bind-mount-placement': { concerns: ({ view }, { Spec }) => dataDirectoriesOf(view, Spec!).length > 0 },
+  'bind-mount-placement': {
+    concerns: ({ view }, { Spec }) => dataDirectoriesOf(view, Spec!).length > 0,
+    dependency: ({ view }, value, service) => (value === 'pinned' ? pinningDependency(view, service) : undefined),
+  },
   'volume-on-loss': { concerns: hasVolumes, preparation: waitingForData },
   'volume-prune-protection': { concerns: hasVolumes },
   'volume-anonymous': {

@@ -67,3 +67,11 @@ function looksLikeData(path: string, { size }: fs.Stats): boolean {
     fs.closeSync(file);
   }
 }
+
+/** For a local directory: whether a part of its path is a symbolic link. Top-level links are the system's own. */
+export function isLinked(root: string, path: string): boolean {
+  const parts = path.split('/');
+  const isLink = (end: number) =>
+    fs.lstatSync(root + parts.slice(0, end + 1).join('/'), { throwIfNoEntry: false })?.isSymbolicLink();
+  return parts.some((_, at) => at > 1 && isLink(at));
+}

@@ -1,8 +1,7 @@
 import { json } from 'node:stream/consumers';
-import type { HostPath } from '../../model/types.js';
 import { ProgramContainers } from '../../worker/helper-containers/program-containers.js';
 import type { StartNodeFeature } from '../../worker/tasks/node-feature.js';
-import { PathReporter } from './path-reporter.js';
+import { type InspectedPath, PathReporter } from './path-reporter.js';
 
 /** Looks from a container: the daemon's unit hides /home, and the daemon may itself run in a container. */
 export const startPathReporter: StartNodeFeature = (node) => {
@@ -19,6 +18,6 @@ export const startPathReporter: StartNodeFeature = (node) => {
       actsAsHost: true,
     });
     channel.write(`${JSON.stringify(paths)}\n`);
-    return json(channel).finally(stop) as Promise<HostPath['Kind'][]>;
+    return json(channel).finally(stop) as Promise<InspectedPath[]>;
   });
 };

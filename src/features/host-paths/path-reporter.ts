@@ -9,8 +9,8 @@ const delay_ms = { afterEnd: 2_000, awaited: 15_000, afterFailure: 60_000, after
 /** The first inspection imports an image. */
 const timeout_ms = 120_000;
 
-/** Resolves with the kind of each path. */
-type InspectPaths = (paths: readonly string[]) => Promise<HostPath['Kind'][]>;
+export type InspectedPath = Pick<HostPath, 'Kind' | 'IsLinked'>;
+type InspectPaths = (paths: readonly string[]) => Promise<InspectedPath[]>;
 
 /** Tells the managers what this node has at the paths that they ask for. */
 export class PathReporter implements NodeFeature {
@@ -65,23 +65,23 @@ export class PathReporter implements NodeFeature {
 
   async #report(): Promise<void> {
     const { Paths, IsAwaited } = this.#request;
-    const { kinds = [], failure } = Paths.length === 0 ? {} : await this.#inspectInTime(Paths);
+    const { found = [], failure } = Paths.length === 0 ? {} : await this.#inspectInTime(Paths);
     if (this.#state === 'stopped') return;
     this.node.limitations?.set('host-paths-uninspected', failure);
-    this.node.send({ HostPathReport: { Paths: Paths.map((Path, at) => ({ Path, Kind: kinds[at] ?? 'unknown' })) } });
+    this.node.send({ HostPathReport: { Paths: Paths.map((Path, at) => ({ Path, Kind: 'unknown', ...found[at] })) } });
     if (this.#state === 'outdated') this.#reportWithin(0);
     else if (Paths.length > 0)
       this.#reportWithin(delay_ms[IsAwaited ? 'awaited' : failure ? 'afterFailure' : 'routine']);
     this.#state = 'idle';
   }
 
-  #inspectInTime(paths: readonly string[]): Promise<{ kinds?: HostPath['Kind'][]; failure?: string }> {
+  #inspectInTime(paths: readonly string[]): Promise<{ found?: InspectedPath[]; failure?: string }> {
     return new Promise((resolve) => {
       const failure = `no result within ${timeout_ms / 1000} s`;
       this.#cancelTimeout = this.node.clock.after(timeout_ms, () => resolve({ failure }));
       this.inspect(paths)
         .then(
-          (kinds) => resolve({ kinds }),
+          (found) => resolve({ found }),
           (error) => resolve({ failure: messageOf(error) }),
         )
         .finally(this.#cancelTimeout);

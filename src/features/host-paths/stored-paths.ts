@@ -14,22 +14,31 @@ export const mountedPaths = (view: View): Set<string> =>
 export function storeReport(
   view: View,
   ID: string,
-  report: readonly Pick<HostPath, 'Path' | 'Kind'>[],
+  report: readonly Pick<HostPath, 'Path' | 'Kind' | 'IsLinked'>[],
   mounted: Iterable<string>,
 ): OperationInit[] {
   const [node, stored] = [view.get('Node', ID), view.get('NodePaths', ID)];
-  const kinds = new Map(report.map(({ Path, Kind }) => [Path, Kind]));
-  const Paths = [...mounted].flatMap((path) => merged(path, hostPathOn(view, ID, path), kinds.get(path)) ?? []);
+  const found = new Map(report.map((one) => [one.Path, one]));
+  const Paths = [...mounted].flatMap((path) => merged(path, hostPathOn(view, ID, path), found.get(path)) ?? []);
   if (node === undefined || isDeepStrictEqual(Paths, stored?.Paths ?? [])) return [];
   const NodePaths = { ...stored, ID, NodeName: nodeDisplayName(node), Paths };
   return [stored ? updateIfUnchanged('NodePaths', NodePaths) : { Action: 'create', NodePaths }];
 }
 
-function merged(Path: string, before: HostPath | undefined, Kind: HostPath['Kind'] | undefined): HostPath | undefined {
+function merged(
+  Path: string,
+  before: HostPath | undefined,
+  { Kind, IsLinked }: Partial<HostPath> = {},
+): HostPath | undefined {
   if (Kind === undefined || (Kind === 'unknown' && before)) return before;
   const was = before?.Kind ?? 'unknown';
   const hadContent = !['unknown', 'missing', 'empty'].includes(was);
   if (hadContent && (Kind === 'missing' || (Kind === 'empty' && was === 'shared')))
-    return { Path, Kind: was, IsLost: true };
-  return { Path, Kind: was === 'data-file' && Kind === 'file' ? was : Kind, IsLost: false }; // an application has filled it
+    return { ...before, Path, Kind: was, IsLost: true };
+  return {
+    Path,
+    Kind: was === 'data-file' && Kind === 'file' ? was : Kind,
+    IsLost: false,
+    ...(IsLinked && { IsLinked }),
+  }; // an application has filled it
 }

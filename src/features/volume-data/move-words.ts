@@ -34,3 +34,9 @@ export const wordsOf = ({ Kind = 'move' }: { Kind?: ChangeKind | undefined }) =>
 export function isBeyondCancelling({ Kind, Phase, Awaits, FromNodeID, ToNodeID }: VolumeChange): boolean {
   return Kind !== 'move' && Phase === 'installing' && (Awaits === '' || FromNodeID === ToNodeID);
 }
+
+/** Project directories by their host paths, which all commands accept. */
+export const shownVolumes = (of: {
+  Volumes?: string[] | undefined;
+  HostPaths?: Record<string, string> | undefined;
+}): string[] => (of.Volumes ?? []).map((name) => new Map(Object.entries(of.HostPaths ?? {})).get(name) ?? name);

@@ -60,11 +60,14 @@ export class VolumeWorker implements NodeFeature {
   receive({ VolumeOrders, ProtectedVolumes }: ToNode): void {
     if (ProtectedVolumes) this.protection?.follow(ProtectedVolumes);
     if (!VolumeOrders || this.#isStopped) return;
-    const { Orders } = VolumeOrders;
+    const { Orders, Repositories } = VolumeOrders;
     const { nodeID, engine, clock } = this.node;
     const send = (VolumeWorkReport: VolumeWorkReport) => this.node.send({ VolumeWorkReport });
     const works = Orders.flatMap(({ Work }) => Work ?? []);
-    this.machine.setAliases?.(works.filter(({ NodeID }) => NodeID === nodeID).flatMap(({ Volumes }) => Volumes));
+    this.machine.setAliases?.(
+      works.filter(({ NodeID }) => NodeID === nodeID).flatMap(({ Volumes }) => Volumes),
+      Repositories,
+    );
     this.machine.accept(
       works
         .filter(({ PeerNodeID }) => PeerNodeID === nodeID)
@@ -100,6 +103,7 @@ export class VolumeWorker implements NodeFeature {
         isCopiedByOthers,
         volumes: engine.volumes,
         host: this.node.host,
+        images: this.node.images,
       };
       const running = new RunningWork(order, surroundings, this.#earlierWork(order.Work));
       this.#ordered.set(keyOf(order.Work), running);

@@ -97,7 +97,9 @@ export class ImageDirectory {
   private needsImage(nodeID: string, image: string): boolean {
     for (const { Spec, Status } of this.options.view.tasksOfNode(nodeID))
       if (!isFinal(Status?.State ?? '') && imageReferences(Spec).includes(image)) return true;
-    return false;
+    return [...this.options.view.list('VolumeWork')].some(
+      ({ NodeID, Backup }) => NodeID === nodeID && Backup?.Images.includes(image),
+    );
   }
 
   private search(image: string): Promise<Search> {

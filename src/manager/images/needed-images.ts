@@ -2,9 +2,9 @@ import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { rowsOn } from '../../model/labels/label-table.js';
 import { diskLabels } from '../../model/node/disk-labels.js';
 import { copyName, normaliseImageName } from '../../model/service/image-name.js';
-import { imageReferences } from '../../model/service/image-pin.js';
+import { imageReferences, keyReference } from '../../model/service/image-pin.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { UnusedImagesResponse } from '../../model/types.js';
+import type { TaskSpec, UnusedImagesResponse } from '../../model/types.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
 import type { View } from '../../store/view.js';
 
@@ -36,3 +36,21 @@ function neededReferences(view: View): Set<string> {
   const labels = view.cluster()?.Spec?.Labels;
   return new Set([...[...specs].flatMap(imageReferences), ...helpers.map((row) => String(row.read(labels)))]);
 }
+
+/** The `keyReference` of each image that services run and that no registry gives them, the newest first. */
+export function nodeOnlyImages(view: View): string[] {
+  const specs = [...view.list('Service')].flatMap(({ ID, Spec, CanaryStatus }) => [
+    Spec?.TaskTemplate,
+    CanaryStatus?.StableSpec,
+    ...[...view.tasksOfService(ID)].filter(({ DesiredState }) => DesiredState === 'running').map((task) => task.Spec),
+  ]);
+  const references = [...new Set(specs)]
+    .sort((a, b) => (b?.ImagePin?.ChosenAt ?? 0) - (a?.ImagePin?.ChosenAt ?? 0))
+    .flatMap(pinnedReferences);
+  return [...new Set(references)];
+}
+
+export const pinnedReferences = (spec: TaskSpec | null | undefined): string[] =>
+  (spec?.ImagePin?.Images ?? [])
+    .filter(({ IsOutdated }) => !IsOutdated)
+    .map(({ Key }) => keyReference(spec?.ContainerSpec?.Image ?? '', Key));

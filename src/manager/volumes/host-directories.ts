@@ -11,6 +11,7 @@ import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/hos
 import { projectPathOf } from '../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../store/view.js';
 import { hasRun } from './replica-data.js';
+import { isInRepository } from './repository-directories.js';
 
 /** A host path whose data keeps tasks on its node, under the name that `directoryVolumeName` gives it. It may be a single file. */
 export interface DataDirectory {
@@ -69,6 +70,12 @@ function neighboursOf(view: View, { Name, Labels }: ServiceSpec): ServiceSpec[] 
   return (stacksOfViews.get(view)!.stacks.get(Labels[stackLabel]) ?? []).filter((one) => one.Name !== Name);
 }
 
+/** What the copier refuses would fail the backups of the service's volumes too. */
+export function canBeCopied(view: View, path: string): boolean {
+  const isLinked = [...wholeView(view).list('NodePaths')].some((one) => byPath(one).get(path)?.IsLinked);
+  return isDataPath(path) && !isLinked && !kindsOf(view, path).has('data-file') && !isInRepository(view, path);
+}
+
 const isRecorded = (view: View, path: string) => [...view.volumesNamed(directoryVolumeName(path))].length > 0;
 
 /** The service's directories under the newest defaults. Nested mounts of a stack have one, the outermost, so their services stay together. */
@@ -88,7 +95,7 @@ export function dataDirectoriesOf(view: View, spec: ServiceSpec): DataDirectory[
     const managed = enclosing.find(
       ({ mount, labels }) =>
         labelledDirectoriesOf(labels).includes(mount.path) ||
-        (projectPathOf(labels, mount.target) && isDataPath(mount.path) && !kindsOf(view, mount.path).has('data-file')),
+        (projectPathOf(labels, mount.target) && canBeCopied(view, mount.path)),
     );
     // A parent that is mounted later must not rename data whose location is on record.
     const recorded = enclosing.findLast(({ mount }) => isRecorded(view, mount.path));

@@ -98,6 +98,10 @@ const rows = {
     values: { '0.1': 'with-timeout', '0.5': 'always' },
     effect: 'A failed scheduled backup is retried even if it has no timeout',
   },
+  'backup-images': {
+    values: { '0.1': 'off', '0.5': 'on' },
+    effect: 'Cluster backups include the images that were built or loaded on nodes',
+  },
   'backup-check': {
     values: { '0.1': 'off', '0.4': '0 5 * * 0' },
     effect: 'Backup repositories are checked for damage every Sunday',

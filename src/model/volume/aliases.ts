@@ -1,5 +1,7 @@
 import { sha256Hex } from '../sha256.js';
-import { cleanPath } from './directories.js';
+import type { VolumeAlias } from '../types.js';
+import { cleanPath, isPathWithin } from './directories.js';
+import { stacksDirectory } from './project-mounts.js';
 
 // Stable volume names for data that has none. Snapshots contain them, so their form must not change.
 
@@ -36,3 +38,9 @@ export const isImplicitName = (name: string): boolean =>
 
 /** Under this name a snapshot has the dump of a service without volumes. */
 export const dumpName = (serviceName: string): string => `${serviceName}.dump`;
+
+/** Whether it is a project directory that Shoal has created, and may empty once its data has left. */
+export const isInStackDirectory = (alias: VolumeAlias | null | undefined): boolean =>
+  alias?.ProjectPath !== undefined &&
+  isPathWithin(alias.Directory, stacksDirectory) &&
+  alias.Directory.split('/')[4] === 'project';

@@ -20,6 +20,8 @@ export interface ProgramContainer {
   name: string;
   program: HelperProgram;
   args: readonly string[];
+  /** NAME=VALUE; they replace the usual ones. */
+  variables?: readonly string[];
   capabilities: readonly string[];
   mounts: readonly object[];
   /** It works on the engine's own folders, which neither a remapped root nor a container with a SELinux label may change. */
@@ -109,10 +111,11 @@ export class ProgramContainers {
     const { name, program, args, capabilities, mounts, actsAsHost, overrides } = container;
     const Labels = this.#helpers.labels;
     const isScratch = (mount: object) => 'Type' in mount && mount.Type === 'volume' && !('Source' in mount);
+    const variables = [reserveVariable(this.diskReserve), ...(container.variables ?? [])];
     const body = {
       Image: this.image.name,
       Cmd: [...programCommand(program), ...args],
-      Env: [reserveVariable(this.diskReserve)],
+      Env: [...new Map(variables.map((one) => [one.split('=')[0], one])).values()],
       AttachStdin: true,
       AttachStdout: true,
       AttachStderr: true,

@@ -15,7 +15,7 @@ interface Entry {
 /** An archive in use. It may be deleted after `release`. */
 export interface ArchiveLease {
   archive: ImageArchive;
-  release(): void;
+  release(options?: { isLastUse: boolean }): void;
 }
 
 /** The archives of images that this node sends or receives, on disk while they are used and a little longer. */
@@ -92,12 +92,12 @@ export class ImageArchives {
     entry.users += 1;
     entry.cancelDelete();
     let isReleased = false;
-    const release = () => {
+    const release = ({ isLastUse = false } = {}) => {
       if (isReleased) return;
       isReleased = true;
       entry.users -= 1;
       if (entry.users > 0) return;
-      entry.cancelDelete = this.clock.after(keep_ms, () => {
+      entry.cancelDelete = this.clock.after(isLastUse ? 0 : keep_ms, () => {
         this.forget(imageID, entry);
         entry.archive.then((archive) => archive.delete()).catch(() => {});
       });

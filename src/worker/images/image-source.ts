@@ -102,6 +102,12 @@ export class ImageSource {
     return [image, undefined];
   }
 
+  /** The whole archive of an image; undefined if this node does not have it. */
+  async exportNamed(image: string): Promise<ArchiveLease | undefined> {
+    const [, found] = await this.findNamed(image);
+    return found && this.export(`whole ${found.id}`, found); // one that was received may lack layers
+  }
+
   private allow(nodeID: string, imageID: string): void {
     const now_ms = this.options.clock.monotonic();
     for (const [key, end_ms] of this.permissions) if (end_ms < now_ms) this.permissions.delete(key);

@@ -2,7 +2,7 @@ import type { ImageIdentity } from './image-store.js';
 // Images that travel between nodes. In: names of images that tasks need. Out: copies on this node's engine, and the archives of this node's images for
 // other nodes.
 //
-//   image-receiver.ts  reads an image from other nodes and loads it into the engine; image-peer.ts is one of those nodes
+//   image-receiver.ts  reads an image from other nodes and loads it into the engine, by image-transfer.ts; image-peer.ts is one of those nodes
 //   image-source.ts    sends images, also those that are still arriving
 //   image-archives.ts  the archives on disk that both use: archive.ts, growing-file.ts
 //   image-copies.ts    remembers which images the cluster brought; expiry/ removes them, and its pulls and builds
@@ -13,6 +13,8 @@ import type { ImageIdentity } from './image-store.js';
 // A manager decides who reads from whom: src/manager/images/.
 
 import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
@@ -23,7 +25,8 @@ import { FlushedImages } from './flushed-images.js';
 import { ImageArchives } from './image-archives.js';
 import { ImageCopies } from './image-copies.js';
 import { ImageNames } from './image-names.js';
-import { type FetchOptions, ImageReceiver } from './image-receiver.js';
+import type { FetchOptions } from './image-transfer.js';
+import { ImageReceiver } from './image-receiver.js';
 import { ImageRepairs } from './image-repairs.js';
 import { ImageReporter } from './image-reporter.js';
 import { ImageSource } from './image-source.js';
@@ -54,6 +57,8 @@ export interface ClusterImages {
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
   findCopy(image: string): Promise<string | undefined>;
+  /** Passes the image of a `keyReference`, from any node, to `read`: in the format of `docker save`, under its `copyName`. */
+  readArchive?(reference: string, signal: AbortSignal, read: (archive: Readable) => Promise<unknown>): Promise<void>;
   /** See PinnedImages. */
   keep(reference: string): Promise<string | undefined>;
   /** The platform and the key of the image with this name; undefined if the node does not have it. */
@@ -109,6 +114,22 @@ export class NodeImages implements ClusterImages {
 
   fetch(image: string, options: FetchOptions): Promise<string | undefined> {
     return this.receiver.fetch(image, options);
+  }
+
+  async readArchive(
+    reference: string,
+    signal: AbortSignal,
+    read: (archive: Readable) => Promise<unknown>,
+  ): Promise<void> {
+    const lease = (await this.source.exportNamed(reference)) ?? (await this.receiver.download(reference, signal));
+    if (lease === undefined) throw new ShoalError('not-found', 'no available node has it');
+    const packed = lease.archive.pack(copyName(reference)).on('error', () => {}); // reading throws it
+    try {
+      await read(packed);
+    } finally {
+      packed.destroy();
+      lease.release({ isLastUse: true });
+    }
   }
 
   async findCopy(image: string): Promise<string | undefined> {

@@ -14,6 +14,7 @@ import { replicaName } from '../changes/group.js';
 import { progressOf } from '../changes/progress.js';
 import { isSourceGone } from '../lost/lost-source.js';
 import { leftOutWarnings } from '../mounts/left-out.js';
+import { projectHostPaths, returningDirectories } from '../mounts/project-directories.js';
 import { formatSeconds, isBeyondCancelling, percentOf, wordsOf } from '../move-words.js';
 
 /** A change of any kind as the API shows it. `view`: as the caller sees it, who must see the change. */
@@ -30,6 +31,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     CreatedAt,
     Kind,
     Volumes: volumeNamesOf(change),
+    HostPaths: projectHostPaths(view, volumeNamesOf(change)),
     Services: servicesOf(uses),
     FromNodeID,
     FromNode: nodeNameByID(view, FromNodeID),
@@ -61,6 +63,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
         ? []
         : [
             ...emptyVolumeWarnings(change),
+            ...returnWarnings(view, change),
             ...secondTaskWarnings(view, change, uses),
             ...repositoryWarnings(view, change),
             ...leftOutWarnings(view, `the ${Kind}`, uses, volumeNamesOf(change), ToNodeID),
@@ -98,6 +101,12 @@ export function messageOfChange(view: View, change: VolumeChange): string {
 const emptyVolumeWarnings = ({ Kind, EmptyVolumes }: VolumeChange) =>
   EmptyVolumes.map(
     (name) => `the volume ${name} is not in this ${Kind === 'restore' ? 'backup' : 'copy'}, and starts empty`,
+  );
+
+const returnWarnings = (view: View, change: VolumeChange) =>
+  returningDirectories(view, change).map(
+    ({ Alias }) =>
+      `the contents of ${Alias!.Directory} on ${nodeNameByID(view, change.ToNodeID)} are replaced, and kept as a copy until you run: shoal volume discard ${formerCopyID(change)}`,
   );
 
 /** Only a lease ends a task on a node that the managers do not reach. */

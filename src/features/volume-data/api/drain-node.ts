@@ -19,6 +19,7 @@ import { replicaName } from '../changes/group.js';
 import { planDrain } from '../changes/plan-move.js';
 import { creationOfChange } from '../changes/steps.js';
 import { leftOutOfDrain } from '../mounts/left-out.js';
+import { projectHostPaths } from '../mounts/project-directories.js';
 import { wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
 import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
@@ -106,7 +107,11 @@ function planMoving(api: Api, view: View, node: Node, rate: number, avoid: reado
   }
   return {
     changes: [...running, ...moves],
-    kept: refused.map(({ volumes, reason }) => ({ Volumes: volumes, Reason: reason })),
+    kept: refused.map(({ volumes, reason }) => ({
+      Volumes: volumes,
+      HostPaths: projectHostPaths(view, volumes),
+      Reason: reason,
+    })),
     operations: moves.flatMap((change) => creationOfChange(view, change)),
   };
 }

@@ -1,13 +1,14 @@
 // What the cluster's backup setting and dump commands leave out.
 
 import { serviceProblem } from '../../../manager/status/judgement.js';
+import { canBeCopied } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { settingOf } from '../../../model/defaults/settings.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
-import { isDataPath, labelledDirectoriesOf } from '../../../model/volume/directories.js';
+import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { dumpWarnings, leftOutOfSpec, leftOutOfTasks, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
 import { clusterBackupLabels } from './cluster-labels.js';
@@ -76,7 +77,7 @@ function includeCommand(view: View, spec: ServiceSpec): string {
   // Only the node knows whether a path is a single file; a name with an extension probably is.
   const paths = unmanagedMounts(view, spec)
     .map(({ source }) => source)
-    .filter((path) => isDataPath(path) && !/[^/]\.\w+$/.test(path));
+    .filter((path) => canBeCopied(view, path) && !/[^/]\.\w+$/.test(path));
   const directories = quoteShellWord([...labelledDirectoriesOf(spec.Labels), ...paths].join(','));
   return paths.length === 0 ? '' : `shoal service update --volume-directories ${directories} ${spec.Name}`;
 }

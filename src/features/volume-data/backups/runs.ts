@@ -17,7 +17,8 @@ import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
 import { damagedRepositoryText } from '../machine/backup-machine.js';
 import { directoryObstacle } from '../mounts/aliased-volumes.js';
-import { awaitsVolumeBackups, stateKeepWithin_ms } from './cluster-state.js';
+import { repositoryObstacle } from '../mounts/separate-directories.js';
+import { awaitsVolumeBackups, imagesToSave, stateKeepWithin_ms } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
@@ -48,8 +49,8 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
   const work = view.get('VolumeWork', run.WorkID);
   const { State, Err = '', Warning = '', Snapshots: [snapshot] = [], PauseMilliseconds = 0 } = work?.Status ?? {};
   const { ID: SnapshotID = '', Size = 0, Sizes = {}, Suspicion = '' } = snapshot ?? {};
-  const { Expired = [], Damage = '' } = work?.Status ?? {};
-  const saved = { SnapshotID, Size, Sizes, Suspicion, PauseMilliseconds, Expired, Damage };
+  const { Expired = [], Damage = '', ImageError = '' } = work?.Status ?? {};
+  const saved = { SnapshotID, Size, Sizes, Suspicion, PauseMilliseconds, Expired, Damage, ImageError };
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
     endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
@@ -125,6 +126,7 @@ export function startRun(
     Backup: {
       ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged },
       StopsCommand: hasLimit,
+      Images: imagesToSave(view, record),
       RestoredSnapshotID: record.RestoredSnapshotID,
       MayBeEmpty: record.Location !== '' && isCoveredImplicitly(view.byName('Service', record.ServiceName)?.Spec),
       Histories: historiesOf(view, NodeID, record.Volumes),
@@ -196,7 +198,11 @@ export function obstacleTo(view: View, subject: BackupSubject): string | undefin
       ? `no task has run with the volume ${name} on ${where} yet`
       : (unconfirmedExclusion(view, volume)?.why.text ?? directoryObstacle(view, name));
   };
-  return nodeObstacle(node) ?? subject.Volumes.map(obstacleOf).find((obstacle) => obstacle !== undefined);
+  return (
+    nodeObstacle(node) ??
+    repositoryObstacle(view, node, subject.Volumes) ??
+    subject.Volumes.map(obstacleOf).find((obstacle) => obstacle !== undefined)
+  );
 }
 
 /** The mark is cleared a moment after the first task has started. */

@@ -1,5 +1,8 @@
 // How the cluster's state is stored in a repository.
+
+import { copyName } from '../../../model/service/image-name.js';
 import { decodeText } from '../../../model/text-files.js';
+import type { BackupSnapshot } from '../../../model/types.js';
 
 /** Of its record, and of its directory in a snapshot. No volume can have this name, so no `volume` command reaches the state. */
 export const stateName = '_cluster-state';
@@ -14,3 +17,17 @@ export function passphraseOf(secret: Uint8Array): string {
     return Buffer.from(secret).toString('base64'); // random bytes
   }
 }
+
+/** Under this name a snapshot has the archive of an image. `reference`: a `keyReference`. */
+export const imageSnapshotName = (reference: string): string =>
+  `_image.${copyName(reference)
+    .replace(/[^\w.-]/g, '-')
+    .slice(-200)}`;
+
+/** The series of the images that the states of one cluster need. */
+export const imageSeriesOf = (stateSeries: string): string => stateSeries.replace(stateName, '_images');
+
+export const findImageSnapshot = (all: readonly BackupSnapshot[], stateSeries: string, reference: string) =>
+  all.findLast(
+    ({ Series, Volumes }) => Series === imageSeriesOf(stateSeries) && Volumes[0] === imageSnapshotName(reference),
+  );

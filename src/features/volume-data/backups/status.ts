@@ -7,6 +7,8 @@ import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import { type View, wholeView } from '../../../store/view.js';
+import { projectHostPaths } from '../mounts/project-directories.js';
+import { shownVolumes } from '../move-words.js';
 import { endedBackups } from './ended-backups.js';
 import { shortSnapshotID } from './labels.js';
 import { isOverdue, retryTime } from './planned-runs.js';
@@ -18,11 +20,13 @@ import { isInRepositoryOf } from './verification/checks.js';
 /** No later run may come that would end the problem of one by hand. */
 const failureShown_ms = 3_600_000;
 
-const subjectOf = ({ Volumes, ServiceName }: VolumeBackup) => joinedNames(Volumes, 'and') || ServiceName;
+const subjectOf = (view: View, { Volumes, ServiceName }: VolumeBackup) =>
+  joinedNames(shownVolumes({ Volumes, HostPaths: projectHostPaths(view, Volumes) }), 'and') || ServiceName;
 const labelledOf = (view: View) => [...view.list('VolumeBackup')].filter(({ Location }) => Location !== '');
 
 export const backupsStatus: FeatureStatus = {
-  problems: (view, now_ms) => [...view.list('VolumeBackup')].flatMap((record) => problemsOf(view, record, now_ms)),
+  problems: (view, now_ms) =>
+    [...view.list('VolumeBackup')].flatMap((record) => [...problemsOf(view, record, now_ms), ...imageProblems(record)]),
   summary(view) {
     const records = labelledOf(view);
     if (records.length === 0) return {};
@@ -76,7 +80,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   const unusable = failure ? undefined : whyUnusable(view, record);
   const suspect = record.Location === '' ? null : record.Suspect;
   if (!suspect && failure === undefined && unusable === undefined && !isOverdue(record, now_ms)) return [];
-  const [subject, node] = [subjectOf(record), record.NodeID && nodeNameByID(view, record.NodeID)];
+  const [subject, node] = [subjectOf(view, record), record.NodeID && nodeNameByID(view, record.NodeID)];
   const Facts = { volumes: Volumes.join(','), ...(service && { service }), ...(node && { node }) };
   const obstacle = obstacleTo(wholeView(view), record);
   const command = (flags: string) => {
@@ -142,4 +146,17 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
     );
   }
   return problems;
+}
+
+function imageProblems({ ID, Location, LastGood }: VolumeBackup): Problem[] {
+  if (!LastGood?.ImageError || Location === '') return [];
+  return [
+    newProblem('image-backup-failed', ID, {
+      Severity: 'warning',
+      Message: 'The last backup of the cluster lacks images that no registry has',
+      Details: LastGood.ImageError,
+      Remedy: 'Fix the cause, and back up again.',
+      Command: 'shoal swarm backup',
+    }),
+  ];
 }

@@ -8,6 +8,7 @@ import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import type { Node, OperationInit, Task, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { returningDirectories } from '../mounts/project-directories.js';
 import { baseCopyID } from '../standby/base-copy.js';
 import { completeChange, failChange, formerCopyID } from './endings.js';
 import { groupOfChange, liveTasksOf, type MovingGroup, mayRun, replicaName, tasksOfGroup } from './group.js';
@@ -97,6 +98,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
       return awaitingReport(move, `the removal of the previous volume ${left} on ${node}`, failure);
     }
     const { CopyID: ID, Stack, Volumes } = change;
+    const returning = returningDirectories(view, change);
     return (
       targetObstacle(view, from, to, group) ?? [
         ...enter(move, 'filling'),
@@ -104,7 +106,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
           Action: 'create',
           VolumeCopy: { ID, Purpose: 'incoming', Stack, Volumes, NodeID: to.ID },
         },
-        order(change, 'create', { NodeID: to.ID }),
+        order(change, 'create', { NodeID: to.ID, Volumes: Volumes.filter((one) => !returning.includes(one)) }),
         order(change, 'send', {
           NodeID: from.ID,
           PeerNodeID: to.ID,

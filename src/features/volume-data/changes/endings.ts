@@ -8,6 +8,7 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { historiesOf, resetSuspicions } from '../backups/history.js';
 import { isSourceGone, releaseLostVolumes } from '../lost/lost-source.js';
+import { returningDirectories } from '../mounts/project-directories.js';
 import { changeActions, progressOf, removeWork, workOf } from './progress.js';
 
 /** For the old copies of moves, and for changes that have ended. */
@@ -49,7 +50,8 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     const [old, moved] = [view.volumeOn(FromNodeID, name), view.volumeOn(ToNodeID, name)];
     const Owner = old?.Owner ?? { Stack: change.Stack };
     const generation = { Generation: view.index, SupersededBy: undefined, IsUnconfirmed: undefined };
-    const arrived = { Owner, HistoryStartedAt: histories[name] ?? new Date(now).toISOString() };
+    const FormerNodeIDs = old?.Description?.Alias?.ProjectPath ? [...new Set([...old.FormerNodeIDs, FromNodeID])] : [];
+    const arrived = { Owner, FormerNodeIDs, HistoryStartedAt: histories[name] ?? new Date(now).toISOString() };
     // The installation has put the data of an anonymous volume into a real one.
     const Description = moved?.Description?.Alias?.Volume
       ? { ...moved.Description, Alias: undefined }
@@ -145,6 +147,7 @@ function keepFormer(view: View, change: VolumeChange, now: number): OperationIni
     Purpose: 'replaced',
     NodeID: change.ToNodeID,
     StateAt,
+    ...(returningDirectories(view, change).length > 0 && { ExpiresAt: '' }),
   });
 }
 

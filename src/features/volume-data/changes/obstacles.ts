@@ -16,7 +16,9 @@ import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
+import { strandedDirectories, unpinCommand } from '../lost/stranded-directories.js';
 import { directoryObstacle, unmanagedDirectoriesOf } from '../mounts/aliased-volumes.js';
+import { repositoryObstacle } from '../mounts/separate-directories.js';
 import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
@@ -75,6 +77,17 @@ export function pinnedObstacle(view: View, { uses }: MovingGroup): string | unde
   return text;
 }
 
+/** The same for a promotion or a restore on another node. The restore of a cluster holds such services instead. */
+function strandedObstacle(view: View, from: Node, { uses }: MovingGroup): string | undefined {
+  const [text] = uses.flatMap((use) =>
+    strandedDirectories(view, from.ID, use).map(
+      (path) =>
+        `${use.ServiceName} also has data in the host path ${path} on ${nodeDisplayName(from)}, which no copy or backup includes; to go on without that data: ${unpinCommand(view, use.ServiceName)}`,
+    ),
+  );
+  return text;
+}
+
 function kindObstacle({ Name, Driver, Options, Anonymous }: VolumeDescription): string | undefined {
   if (Anonymous !== null) return `${Name} is an anonymous volume, which no other task gets`;
   if (Driver === 'local' && Object.keys(Options).length === 0) return undefined;
@@ -91,7 +104,7 @@ function strangerObstacle(view: View, from: Node, group: MovingGroup): string | 
 /** What has to do with names. A volume that the node is setting aside is none: the move waits for that. */
 export function targetObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
   const copied = [...view.list('VolumeCopy')].filter(({ NodeID }) => NodeID === to.ID).flatMap(volumeNamesOf);
-  return nameObstacle(view, from, to, group, copied);
+  return nameObstacle(view, from, to, group, copied) ?? repositoryObstacle(view, to, group.names);
 }
 
 /** `replaceable`: the names under which the target may have data that was given up. */
@@ -137,13 +150,15 @@ export function replacementObstacle(
     const other = from ? undefined : [...view.volumesNamed(name)].find(({ IsGivenUp }) => !IsGivenUp);
     if (other !== undefined) return `${nodeNameByID(view, other.NodeID)} has a volume ${name}`;
   }
+  const withRepository = repositoryObstacle(view, to, names);
+  if (withRepository !== undefined) return withRepository;
   const unreported = from ? undefined : unreportedObstacle(view, names);
   if (unreported !== undefined) return unreported;
   const stranger = from?.Status?.State === 'ready' ? strangerObstacle(view, from, group) : undefined;
   if (stranger !== undefined || from?.ID === to.ID) return stranger;
   const left = group.names.find((name) => !names.includes(name));
   if (left !== undefined) return `its tasks need the volume ${left} too, which would stay on ${nodeDisplayName(from!)}`;
-  return nameObstacle(view, from ?? to, to, group, names);
+  return (from && strandedObstacle(view, from, group)) ?? nameObstacle(view, from ?? to, to, group, names);
 }
 
 /** A node with an older version reports no volumes, although replicas have their data there. */
@@ -182,7 +197,8 @@ export function placementObstacle(
   { uses }: MovingGroup,
   now_ms: number,
   random: Random,
+  needsHostPaths = true,
 ): string | undefined {
-  const [first] = unplaceableOn(view, to.ID, uses, now_ms, random);
+  const [first] = unplaceableOn(view, to.ID, uses, now_ms, random, needsHostPaths);
   return first && `${first[0]} cannot run on ${nodeDisplayName(to)}: ${first[1].text}`;
 }

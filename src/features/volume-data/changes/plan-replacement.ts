@@ -115,6 +115,8 @@ function replacementOf(
       .filter(
         (name) => mayStartEmpty(view, from, name, fields.Stack) || (node.ID !== from?.ID && isDisposable(view, name)),
       );
+  // Where the data is lost anyway, its restore need not wait for files that the owner has yet to provide.
+  const needsHostPaths = fields.Kind === 'promotion' || from?.Status?.State === 'ready';
   const to = firstFit(
     candidates,
     group,
@@ -122,7 +124,7 @@ function replacementOf(
       nodeObstacle(node) ??
       rivalObstacle(view, from, node, group) ??
       replacementObstacle(view, from, node, [...names, ...emptyOn(node)], group) ??
-      (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random)),
+      (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random, needsHostPaths)),
   );
   if (typeof to === 'string') return to;
   return complete('VolumeChange', {

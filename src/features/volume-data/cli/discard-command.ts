@@ -3,11 +3,11 @@ import { booleanFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError, forEachReference } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { getNode } from '../../../cli/node/common.js';
+import { withPathOperands } from '../../../cli/volume/path-operands.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { VolumeCopyDetails, VolumeCopyList } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import { explainOldDaemon } from './move-client.js';
-import { withPathOperands } from './path-operands.js';
 
 const nodeFlag = textFlag('node', 'Remove only the copy on this node', { values: 'node' });
 const forceFlag = booleanFlag('force', 'Remove the copy even if it may be the last copy of a lost volume', {

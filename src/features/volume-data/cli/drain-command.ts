@@ -15,7 +15,7 @@ import type { Node } from '../../../model/api-types.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import { joinedNames } from '../../../model/text.js';
 import type { NodeDrain } from '../../../model/types.js';
-import { hasEnded } from '../move-words.js';
+import { hasEnded, shownVolumes } from '../move-words.js';
 import { cancelMoves, followMoves, reportMoves } from './follow-moves.js';
 import { lacksMoves, type Move, rateFlag } from './move-client.js';
 import { planText, volumesOfMove } from './move-texts.js';
@@ -50,7 +50,7 @@ export const nodeDrain: CommandSpec = {
       await forEachReference(references, async (reference) => {
         const { Moves = [], Kept = [] } = await drain(context, reference, options);
         moves.push(...Moves);
-        const names = Kept.flatMap(({ Volumes = [] }) => Volumes);
+        const names = Kept.flatMap(shownVolumes);
         if (names.length > 0) staying.push(`${reference} still has the data of ${joinedNames(names, 'and')}`);
       });
       return moves;
@@ -116,8 +116,10 @@ async function drain(
     context.out.write(`${JSON.stringify(answer, undefined, 4)}\n`);
     return answer;
   }
-  for (const { Volumes = [], Reason = '' } of Kept)
-    context.err.write(`Warning: ${joinedNames(Volumes, 'and')} cannot leave ${reference}: ${oneLine(Reason)}\n`);
+  for (const { Reason = '', ...kept } of Kept)
+    context.err.write(
+      `Warning: ${joinedNames(shownVolumes(kept), 'and')} cannot leave ${reference}: ${oneLine(Reason)}\n`,
+    );
   for (const move of Moves) printWarnings(context, move);
   if (dryRun === undefined) {
     printCostOfDrain(context, Preview);

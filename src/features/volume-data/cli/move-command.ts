@@ -5,9 +5,9 @@ import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
 import { createProgressLines, silentLines } from '../../../cli/base/output/progress-lines.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
+import { withPathOperands } from '../../../cli/volume/path-operands.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
 import { explainOldDaemon, type Move, rateFlag } from './move-client.js';
-import { withPathOperands } from './path-operands.js';
 
 const cancelFlag = booleanFlag('cancel', 'Cancel the move in progress');
 const fromFlag = textFlag('from', 'Node that has the volume, if the name exists on several nodes', { values: 'node' });

@@ -3,12 +3,12 @@ import { formatBytes } from '../../../cli/base/output/units.js';
 import { joinedNames } from '../../../model/text.js';
 import { formatSpan } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
-import { formatSeconds, lossText, wordsOf } from '../move-words.js';
+import { formatSeconds, lossText, shownVolumes, wordsOf } from '../move-words.js';
 import type { Move } from './move-client.js';
 
 // What commands say of a move, a promotion or a restore before and after it.
 
-export const volumesOfMove = ({ Volumes = [] }: Move) => joinedNames(Volumes, 'and');
+export const volumesOfMove = (move: Move) => joinedNames(shownVolumes(move), 'and');
 
 /** `db-data to node3` */
 export const titleOfMove = (move: Move) =>

@@ -5,10 +5,10 @@ import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
 import { createProgressLines, silentLines } from '../../../cli/base/output/progress-lines.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
+import { withPathOperands } from '../../../cli/volume/path-operands.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
 import { explainOldDaemon, type Move } from './move-client.js';
 import { replacementText } from './move-texts.js';
-import { withPathOperands } from './path-operands.js';
 
 const cancelFlag = booleanFlag('cancel', 'Cancel the promotion in progress');
 const copyFlag = textFlag('copy', "ID of the complete copy to promote; also works while the volume's node is up");

@@ -3,6 +3,7 @@
 import { closeSync, constants, openSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { checkedCall, koffi, libc } from '../../../model/libc.js';
+import { exclusionAt } from './excluded-paths.js';
 
 const c = {
   openat: libc.func('int openat(int, void *, int, int)'),
@@ -154,7 +155,7 @@ export function* namesInFolder(folder: number): Generator<string> {
     const names: string[] = [];
     for (let at = 0; at < length; at += answer.readUInt16LE(at + 16)) {
       const name = answer.toString('latin1', at + 19, answer.indexOf(0, at + 19));
-      if (name !== '.' && name !== '..') names.push(name);
+      if (name !== '.' && name !== '..' && exclusionAt(folder, name) !== 'excluded') names.push(name);
     }
     yield* names;
   }

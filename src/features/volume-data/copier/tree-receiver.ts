@@ -1,6 +1,7 @@
 import { closeSync, constants, ftruncateSync } from 'node:fs';
 import type { BaseReader } from './base-reader.js';
 import { writeFully } from './disk-table.js';
+import { exclusionAt } from './excluded-paths.js';
 import { applyMetadata } from './metadata.js';
 import { badStream, type RecordFields, recordKinds } from './records.js';
 import {
@@ -47,7 +48,7 @@ export function emptyFolder(top: number, tick: () => void): void {
       const parent = folders.at(-1);
       if (!parent) return;
       closeSync(folder.fd);
-      unlinkAt(parent.fd, folder.name, true);
+      if (!exclusionAt(parent.fd, folder.name)) unlinkAt(parent.fd, folder.name, true);
     } else if (statusAt(folder.fd, name)?.type === S_IFDIR) {
       const fd = openFolderAt(folder.fd, name);
       folders.push({ fd, name, names: namesInFolder(fd) });
@@ -131,7 +132,13 @@ export class TreeReceiver implements RootReceiver {
     this.onWrite(entry_bytes);
     switch (fields.kind) {
       case recordKinds.folder:
-        if (fields.count()) replaceAt(folder, name, this.tick, () => makeFolderAt(folder, name));
+        if (fields.count())
+          replaceAt(
+            folder,
+            name,
+            this.tick,
+            () => makeFolderAt(folder, name) || exclusionAt(folder, name) === 'ancestor',
+          );
         this.folders.push({ fd: openFolderAt(folder, name), name });
         break;
       case recordKinds.file:

@@ -6,13 +6,14 @@ import { parseConstraints, satisfies } from '../../../model/node/constraints.js'
 import { nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
-import { compareCodeUnits } from '../../../model/text.js';
+import { compareCodeUnits, joinedNames } from '../../../model/text.js';
 import type { BackupRepository, Node, Service, VolumeBackup, VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
 import type { LostGroup } from './lost-groups.js';
+import { strandedDirectories, unpinCommand } from './stranded-directories.js';
 
 /** A way to go on without lost volumes. `action` completes "to …", and does not change with the time. */
 export interface RecoveryOption {
@@ -150,9 +151,21 @@ export class RecoveryOptions {
       const flags = this.isVisible(stackOf(service)) ? constraintFlags(service, target) : [];
       return flags.length === 0 ? [] : shoal('service update --detach', ...flags, service.Spec!.Name);
     });
+    const stranded = this.lost.group.uses
+      .filter(({ ServiceName }) =>
+        this.#services.some((one) => one.Spec?.Name === ServiceName && this.isVisible(stackOf(one))),
+      )
+      .flatMap((use) =>
+        target?.ID === this.lost.node.ID
+          ? []
+          : strandedDirectories(this.view, this.lost.node.ID, use).map((path) => ({ path, use })),
+      );
+    const paths = [...new Set(stranded.map(({ path }) => path))];
+    const without = paths.length > 0 ? `, without the data in ${joinedNames(paths, 'and')}` : '';
+    updates.push(...new Set(stranded.map(({ use }) => unpinCommand(this.view, use.ServiceName))));
     const isPartial = this.lost.names.length < this.lost.group.names.length;
     return {
-      action: `${action}${isPartial ? ", which also rolls back the task's other volumes" : ''}`,
+      action: `${action}${without}${isPartial ? ", which also rolls back the task's other volumes" : ''}`,
       command: [...updates, command].join(' && '),
     };
   }

@@ -12,6 +12,7 @@ import { formatSpan } from '../../../model/units.js';
 import { isDirectoryName } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
 import { tasksOfUse } from '../api/describe-move.js';
+import { blockedFailovers } from '../failover/host-paths.js';
 import { automaticPromotion, type LostVolumes, lostVolumes } from '../failover/lost-volumes.js';
 import { type LostGroup, lostGroups } from './lost-groups.js';
 import { RecoveryOptions } from './recovery-options.js';
@@ -19,12 +20,14 @@ import { RecoveryOptions } from './recovery-options.js';
 export const lostVolumesStatus: FeatureStatus = {
   problems(view, now_ms) {
     const failovers = lostVolumes(view);
-    return lostGroups(view).flatMap((lost) => {
-      const failover = failovers.find(
-        ({ node, group }) => node.ID === lost.node.ID && group.names[0] === lost.group.names[0],
-      );
-      return lostProblem(view, lost, failover, now_ms) ?? [];
-    });
+    return lostGroups(view)
+      .flatMap((lost) => {
+        const failover = failovers.find(
+          ({ node, group }) => node.ID === lost.node.ID && group.names[0] === lost.group.names[0],
+        );
+        return lostProblem(view, lost, failover, now_ms) ?? [];
+      })
+      .concat(blockedFailovers(view));
   },
 };
 

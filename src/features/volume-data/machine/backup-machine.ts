@@ -51,7 +51,8 @@ export interface RepositoryUse {
   onProgress(progress: { done_bytes: number; total_bytes: number }): void;
   /** Whether it waits for a lock that another has on the repository. */
   onLockedOut(isLockedOut: boolean): void;
-  onData?(part: Buffer): void;
+  /** The next part waits for its result. */
+  onData?(part: Buffer): unknown;
   onFinding?(finding: { Damage?: string; Output?: string }): void;
 }
 
@@ -63,13 +64,16 @@ export interface SaveRequest {
   volumes: readonly string[];
   /** As in BackupOrder. */
   histories?: Readonly<Record<string, string>>;
+  /** As in BackupSnapshot. */
+  images?: readonly string[];
   /** Without one, the snapshot is good. */
   baseline?: Baseline | undefined;
   /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
   source:
     | { copyID: string }
     | { taskID: string; command: readonly string[]; stopsOnAbort?: boolean }
-    | { data: Buffer };
+    | { data: Buffer }
+    | { stream: AsyncIterable<Buffer> };
 }
 
 export interface SnapshotRestore {

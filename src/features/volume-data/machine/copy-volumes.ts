@@ -1,6 +1,7 @@
 import type Docker from 'dockerode';
 import { codeOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
+import { isInStackDirectory } from '../../../model/volume/aliases.js';
 import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { boundDirectoryOf, isPathWithin } from '../../../model/volume/directories.js';
 import { labelNames } from '../../../worker/container/labels.js';
@@ -20,7 +21,12 @@ export interface HostDirectory {
   /** Of its volume. */
   name: string;
   path: string;
+  /** The backup repositories inside it, relative to it. */
+  excluded: readonly string[];
+  isInStackDirectory: boolean;
 }
+
+export type NodeAlias = VolumeAlias & { repositories?: readonly string[] };
 
 /** All volumes of a copy, that of its state first. */
 export function copyVolumeNames(copyID: string, volumes: readonly string[]): string[] {
@@ -41,7 +47,7 @@ export class CopyVolumes {
   constructor(
     private readonly engine: EngineAccess,
     private readonly protection?: VolumeProtection,
-    private readonly aliases: ReadonlyMap<string, VolumeAlias> = new Map(),
+    private readonly aliases: ReadonlyMap<string, NodeAlias> = new Map(),
   ) {}
 
   engineName(name: string): string {
@@ -54,9 +60,15 @@ export class CopyVolumes {
   }
 
   directories(names: readonly string[]): HostDirectory[] {
-    return names
-      .map((name) => ({ name, path: this.aliases.get(name)?.Directory ?? '' }))
-      .filter(({ path }) => path !== '');
+    return names.flatMap((name) => {
+      const alias = this.aliases.get(name);
+      if (!alias?.Directory) return [];
+      const { Directory: path, repositories = [] } = alias;
+      const excluded = repositories
+        .filter((one) => one.startsWith(`${path}/`))
+        .map((one) => one.slice(path.length + 1));
+      return { name, path, excluded, isInStackDirectory: isInStackDirectory(alias) };
+    });
   }
 
   find(name: string): Promise<EngineVolume | undefined> {

@@ -2,17 +2,18 @@ import { SerialQueue } from '../../../model/async/serial-queue.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { DiskReserve } from '../../../model/node/disks.js';
 import type { Runtime } from '../../../model/runtime.js';
-import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
+import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { Dialer, IdentityOf } from '../../../security/identity.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ProgramContainers, type RunningProgram } from '../../../worker/helper-containers/program-containers.js';
+import { exclusionVariable } from '../copier/excluded-paths.js';
 import { finishCopy } from '../copier/finish-copy.js';
 import { startTransfer } from '../copier/transfer.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 import { ResticMachine } from '../restic/restic-machine.js';
 import { receiverCapabilities, senderCapabilities } from './copier-capabilities.js';
-import { CopyVolumes, copyVolumeNames, requirePlainVolume } from './copy-volumes.js';
+import { CopyVolumes, copyVolumeNames, type NodeAlias, requirePlainVolume } from './copy-volumes.js';
 import { Freezes } from './freeze/freezes.js';
 import type { PauseSurroundings } from './freeze/pause-records.js';
 import { HostDirectories } from './host-directories.js';
@@ -51,7 +52,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     private readonly options: VolumeMachineOptions,
     pauses: PauseSurroundings,
     inherited: Promise<void>,
-    aliases?: ReadonlyMap<string, VolumeAlias>,
+    aliases?: ReadonlyMap<string, NodeAlias>,
   ) {
     const engine = options.engine;
     this.#volumes = new CopyVolumes(engine, options.protection, aliases);
@@ -203,6 +204,7 @@ export class EngineVolumeMachine implements VolumeMachine {
       program: 'volume-copier',
       args: ['send', '/scratch', ...roots.map(({ Target }) => Target)],
       capabilities: senderCapabilities,
+      variables: [exclusionVariable(volumes.map((name) => this.#volumes.directories([name])[0]))],
       mountsHostPaths: roots.some(({ Type }) => Type === 'bind'),
       mounts: [{ Type: 'volume', Target: '/scratch' }, ...roots], // a volume without a name goes with its container
     });

@@ -7,6 +7,7 @@ import { copyVolumeName } from '../../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { ProgramContainer, ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import { reserveVariable } from '../../../worker/helper-containers/reserve-variable.js';
+import { exclusionVariable } from '../copier/excluded-paths.js';
 import { startTransfer } from '../copier/transfer.js';
 import { receiverCapabilities } from './copier-capabilities.js';
 import type { HostDirectory } from './copy-volumes.js';
@@ -46,10 +47,11 @@ export class HostDirectories {
   }
 
   /** Creates the directory if it is missing. Throws if it cannot take other contents, or those of the copy. */
-  async requireReplaceable({ name, path }: HostDirectory, copyID?: string): Promise<DirectoryState> {
-    if (copyID === undefined) await this.requireRealPath({ name, path }); // with a copy, this is a second look
+  async requireReplaceable(directory: HostDirectory, copyID?: string): Promise<DirectoryState> {
+    const { name, path } = directory;
+    if (copyID === undefined) await this.requireRealPath(directory); // with a copy, this is a second look
     const sources = [path, ...(copyID === undefined ? [] : [copyVolumeName(copyID, name)])];
-    const { channel, stop } = await this.#start(`inspect-${name}`, 'volume-swap', ['inspect'], sources);
+    const { channel, stop } = await this.#start(`inspect-${name}`, 'volume-swap', ['inspect'], sources, directory);
     const state = (await json(channel).finally(stop)) as DirectoryState;
     if (state.obstacle === undefined) return state;
     throw new ShoalError('failed-precondition', `the contents of ${path} cannot be replaced: ${state.obstacle}`);
@@ -80,15 +82,36 @@ export class HostDirectories {
 
   /** Replaces all contents of the directory. It may use the disk reserve: stopping would leave neither state. */
   fill(directory: HostDirectory, copyID: string): Promise<void> {
-    const Env = [reserveVariable({ bytes: 0, share: 0 })];
-    return this.#copy(directory, copyVolumeName(copyID, directory.name), directory.path, { Env });
+    return this.#copy(directory, copyVolumeName(copyID, directory.name), directory.path, [
+      reserveVariable({ bytes: 0, share: 0 }),
+    ]);
   }
 
-  async #copy({ name, path }: HostDirectory, from: string, to: string, config = {}): Promise<void> {
-    await this.requireRealPath({ name, path });
-    const sender = await this.#start(`send-${name}`, 'volume-copier', ['send', '/scratch'], [from]);
+  async clear(directory: HostDirectory): Promise<void> {
+    await this.requireRealPath(directory);
+    const { channel, stop } = await this.#start(
+      `clear-${directory.name}`,
+      'volume-swap',
+      ['clear'],
+      [directory.path],
+      directory,
+    );
+    await json(channel).finally(stop);
+  }
+
+  async #copy(directory: HostDirectory, from: string, to: string, variables: string[] = []): Promise<void> {
+    const { name, path } = directory;
+    await this.requireRealPath(directory);
+    const sender = await this.#start(`send-${name}`, 'volume-copier', ['send', '/scratch'], [from], directory);
     try {
-      const receiver = await this.#start(`receive-${name}`, 'volume-copier', ['receive', '/scratch'], [to], config);
+      const receiver = await this.#start(
+        `receive-${name}`,
+        'volume-copier',
+        ['receive', '/scratch'],
+        [to],
+        directory,
+        variables,
+      );
       const ends = { sender: sender.channel, receiver: receiver.channel };
       const transfer = startTransfer({ ...ends, rate: 0, clock: this.clock, names: [path], peerName: 'this node' });
       await transfer
@@ -101,16 +124,24 @@ export class HostDirectories {
   }
 
   /** `sources`: host paths or volumes. As `Binds`, by which engines of all versions create a missing directory. */
-  #start(name: string, program: ProgramContainer['program'], args: string[], sources: string[], config = {}) {
+  #start(
+    name: string,
+    program: ProgramContainer['program'],
+    args: string[],
+    sources: string[],
+    directory?: HostDirectory,
+    variables: string[] = [],
+  ) {
     return this.containers.start({
       name,
       program,
       args: [...args, ...sources.map((_, at) => `/data/${at}`)],
+      variables: [exclusionVariable([directory]), ...variables],
       capabilities: receiverCapabilities,
       mounts: [{ Type: 'volume', Target: '/scratch' }],
       mountsHostPaths: true,
       overrides: {
-        config,
+        config: {},
         hostConfig: {
           Binds: sources.map(
             (source, at) => `${source}:/data/${at}${['check', 'empty', 'send'].includes(args[0]!) ? ':ro' : ''}`,

@@ -1,5 +1,7 @@
 import * as fs from 'node:fs';
+import { exclusionOf } from '../copier/excluded-paths.js';
 import { closing, openRootFolder } from '../copier/system-calls.js';
+import { emptyFolder } from '../copier/tree-receiver.js';
 import { measureVolume } from '../copier/volume-size.js';
 
 export interface DirectoryState {
@@ -30,10 +32,21 @@ export function lacksFiles(path: string, top: string): boolean {
 
 /** `replacement`: the directory that has its next contents. */
 export function inspectDirectory(path: string, replacement: string | undefined): DirectoryState {
-  const isEmpty = fs
-    .readdirSync(path)
-    .every((name) => name === 'lost+found' && fs.readdirSync(`${path}/${name}`).length === 0);
-  return { isEmpty, obstacle: obstacleOf(path, replacement) };
+  return { isEmpty: isEmpty(path), obstacle: obstacleOf(path, replacement) };
+}
+
+function isEmpty(directory: string): boolean {
+  return fs.readdirSync(directory, { withFileTypes: true }).every((entry) => {
+    const path = `${directory}/${entry.name}`;
+    if (exclusionOf(path) === 'excluded') return true;
+    return entry.isDirectory() && (entry.name === 'lost+found' || exclusionOf(path) === 'ancestor') && isEmpty(path);
+  });
+}
+
+/** Leaves a directory with an obstacle as it is: a file system that is mounted inside may be shared. */
+export function clearDirectory(path: string): DirectoryState {
+  if (obstacleOf(path, undefined) === undefined) closing(openRootFolder(path), (root) => emptyFolder(root, () => {}));
+  return inspectDirectory(path, undefined);
 }
 
 function obstacleOf(path: string, replacement: string | undefined): string | undefined {
@@ -41,7 +54,7 @@ function obstacleOf(path: string, replacement: string | undefined): string | und
     .readFileSync('/proc/self/mountinfo', 'utf8')
     .split('\n')
     .map((line) => line.split(' ')[4]);
-  const inner = mountPoints.find((point) => point?.startsWith(`${path}/`));
+  const inner = mountPoints.find((point) => point?.startsWith(`${path}/`) && exclusionOf(point) !== 'excluded');
   if (inner !== undefined) return `another file system is mounted at ${inner.slice(path.length + 1)} inside it`;
   try {
     // Found out later, as on NFS with root_squash, this would leave the directory emptied.

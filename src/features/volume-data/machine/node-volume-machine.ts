@@ -1,7 +1,8 @@
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import type { VolumeAlias, VolumeDescription, VolumeTransferHandlers } from '../../../model/types.js';
+import type { VolumeDescription, VolumeTransferHandlers } from '../../../model/types.js';
 import { grpcStatusOf } from '../../../security/grpc-calls.js';
 import type { BackupMachine } from './backup-machine.js';
+import type { NodeAlias } from './copy-volumes.js';
 import type { EngineVolumeMachine, VolumeMachineOptions } from './engine-volume-machine.js';
 import { PauseRecords, type PauseSurroundings, resumeAbandoned } from './freeze/pause-records.js';
 import type { TransferPermit, TransferRequest, VolumeMachine } from './volume-machine.js';
@@ -20,7 +21,7 @@ export class NodeVolumeMachine implements VolumeMachine {
   };
   #machine: EngineVolumeMachine | undefined;
   #permits: readonly TransferPermit[] = [];
-  readonly #aliases = new Map<string, VolumeAlias>();
+  readonly #aliases = new Map<string, NodeAlias>();
   #isClosed = false;
   readonly #pauses: PauseSurroundings;
   readonly #inherited: Promise<void>;
@@ -44,9 +45,9 @@ export class NodeVolumeMachine implements VolumeMachine {
   }
 
   /** Other names keep theirs: work that was withdrawn may still run. */
-  setAliases(volumes: readonly VolumeDescription[]): void {
+  setAliases(volumes: readonly VolumeDescription[], repositories: readonly string[] = []): void {
     for (const { Name } of volumes) this.#aliases.delete(Name);
-    for (const { Name, Alias } of volumes) if (Alias) this.#aliases.set(Name, Alias);
+    for (const { Name, Alias } of volumes) if (Alias) this.#aliases.set(Name, { ...Alias, repositories });
   }
 
   async create(volumes: readonly VolumeDescription[]) {

@@ -1,10 +1,11 @@
 // volume-swap FOLDER: answers each SwapRequest, a line of JSON, with one. It runs in a container that has the engine's folder of volumes.
 // volume-swap inspect DIRECTORY [REPLACEMENT]: prints a DirectoryState.
+// volume-swap clear DIRECTORY: removes its contents, and prints a DirectoryState.
 // volume-swap check PATH TOP: prints the result of findNonDirectory.
 // volume-swap empty PATHS_AS_JSON TOP...: prints the results of lacksFiles.
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../model/errors.js';
-import { findNonDirectory, inspectDirectory, lacksFiles } from './inspect-directory.js';
+import { clearDirectory, findNonDirectory, inspectDirectory, lacksFiles } from './inspect-directory.js';
 import { swapFolders } from './swap-folders.js';
 
 function respond(compute: () => unknown): void {
@@ -17,6 +18,7 @@ function respond(compute: () => unknown): void {
 
 const [first = '', directory = '', other] = process.argv.slice(2);
 if (first === 'inspect') respond(() => inspectDirectory(directory, other));
+else if (first === 'clear') respond(() => clearDirectory(directory));
 else if (first === 'check') respond(() => findNonDirectory(directory, other!));
 else if (first === 'empty')
   respond(() => process.argv.slice(4).map((top, at) => lacksFiles(JSON.parse(directory)[at], top)));

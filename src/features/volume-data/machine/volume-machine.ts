@@ -11,9 +11,9 @@ export interface VolumeMachine {
 
   /**
    * Says which of these names stand for an anonymous volume or a host directory in later calls. `install` moves the data of the former to a real volume
-   * of its name. `setAside` copies a directory, and leaves it as it is: other machines may share it.
+   * of its name. `setAside` copies a directory, and empties it only if `isInStackDirectory`. `repositories`: host paths that are no part of any directory.
    */
-  setAliases?(volumes: readonly VolumeDescription[]): void;
+  setAliases?(volumes: readonly VolumeDescription[], repositories?: readonly string[]): void;
 
   /** Creates empty volumes with these names, options and labels. Throws if one exists and has data. */
   create(volumes: readonly VolumeDescription[]): Promise<void>;

@@ -153,7 +153,15 @@ export class VolumeSwaps {
     for (const volume of existing) requirePlainVolume(volume);
     const copy = await this.volumes.createCopy(copyID, names);
     const moves = existing.map(({ Name }) => ({ from: Name, to: copyVolumeName(copyID, stableNames.get(Name)) }));
-    const swap: Swap = { kind: 'set-aside', state: aside.state, moves, aside, obstacle };
+    const cleared = directories.filter((one) => one.isInStackDirectory);
+    const swap: Swap = {
+      kind: 'set-aside',
+      state: aside.state,
+      moves,
+      aside,
+      obstacle,
+      clearsDirectories: cleared.length > 0,
+    };
     const ask = (directories: Swap['directories']) =>
       this.#run(`swap-${copyID}`, [...copy, ...existing], {
         swap: { ...swap, directories },
@@ -163,6 +171,10 @@ export class VolumeSwaps {
     if ('needs' in answer && answer.needs === 'save') {
       for (const directory of directories) await this.directories.save(directory, copyID);
       answer = await ask('saved');
+    }
+    if ('needs' in answer && answer.needs === 'fill') {
+      for (const directory of cleared) await this.directories.clear(directory);
+      answer = await ask('filled');
     }
     const isUnneeded = 'refusal' in answer ? state === undefined : !accepted(answer).hadData;
     if (isUnneeded && aside.volumes.every((name) => answer.empty.includes(name)))

@@ -4,13 +4,16 @@ import type { VolumeDescription, VolumeWork } from '../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../model/volume/aliases.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
+import { directoryAlias, recordedProjectDirectory } from './project-directories.js';
 
-/** The path that an admin's label gives a directory's name. A stack has only the directories of its own services. */
+/** The path that an admin's label or a project gives a directory's name. A stack has only the directories of its own services. */
 export function labelledDirectory(view: View, name: string, stack = ''): string | undefined {
-  return [...view.list('Service')]
-    .filter((service) => stack === '' || stackOf(service) === stack)
-    .flatMap(({ Spec }) => managedDirectoriesOf(view, Spec))
-    .find((path) => directoryVolumeName(path) === name);
+  return (
+    [...view.list('Service')]
+      .filter((service) => stack === '' || stackOf(service) === stack)
+      .flatMap(({ Spec }) => managedDirectoriesOf(view, Spec))
+      .find((path) => directoryVolumeName(path) === name) ?? recordedProjectDirectory(view, name, stack)?.Directory
+  );
 }
 
 /** The directories that keep the service on its node, and that no backup, copy or move includes. */
@@ -19,7 +22,7 @@ export const unmanagedDirectoriesOf = (view: View, serviceName: string): string[
     isManaged ? [] : path,
   );
 
-/** Also true for the directory of a removed service, unless another service has it. */
+/** Also true for the labelled directory of a removed service, unless another service has it. */
 export const isUnmanagedDirectory = (view: View, name: string): boolean =>
   isDirectoryName(name) && labelledDirectory(view, name) === undefined;
 
@@ -33,7 +36,7 @@ export function directoryObstacle(view: View, name: string, stack = ''): string 
 /** For a volume that is to be replaced. The path comes from an admin's label, as anybody with the password can write a snapshot. */
 export function withDirectory(view: View, volume: VolumeDescription): VolumeDescription {
   const Directory = labelledDirectory(view, volume.Name);
-  return Directory ? { ...volume, Alias: { Directory, Volume: '' } } : volume;
+  return Directory ? { ...volume, Alias: directoryAlias(view, Directory) } : volume;
 }
 
 /** The work as its node gets it. A directory has one path everywhere, but the engine's name of an anonymous volume depends on node and time. */

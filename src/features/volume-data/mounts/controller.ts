@@ -29,6 +29,7 @@ import type { Change, View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
+import { updateDirectoryAliases } from './project-directories.js';
 import { hasBackupsOrCopies, type MountPlan, trackMounts } from './track-mounts.js';
 import { isDisposable } from './writable-mounts.js';
 
@@ -55,7 +56,14 @@ export class MountController implements Controller {
       : [...view.list('Service')];
     const planning = { view, now, newID: () => newID(random) };
     const track = () => services.filter(tracksData).flatMap((service) => trackMounts(planning, service));
-    for (const step of [track, updateLocations, createTargetDirectories, followMachines, removeUnusedAliases]) {
+    for (const step of [
+      track,
+      updateDirectoryAliases,
+      updateLocations,
+      createTargetDirectories,
+      followMachines,
+      removeUnusedAliases,
+    ]) {
       const Operations = oncePerObject(step(planning));
       if (Operations.length > 0)
         return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };

@@ -1,9 +1,13 @@
+import { repositoryDirectories } from '../../../manager/volumes/repository-directories.js';
 import { ShoalError } from '../../../model/errors.js';
-import type { Service } from '../../../model/types.js';
+import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
+import { nodeDisplayName } from '../../../model/node/node-names.js';
+import type { Node, Service } from '../../../model/types.js';
 import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
 import { backupLabelsOf } from '../backups/settings.js';
+import { projectHostPaths } from './project-directories.js';
 
 /** Throws if a restore of one directory would also replace that of another service, or the service's repository. */
 export function requireSeparateDirectories(view: View, service: Service): Service {
@@ -24,4 +28,16 @@ export function requireSeparateDirectories(view: View, service: Service): Servic
     );
   }
   return service;
+}
+
+/** An older node would back up or replace a repository together with the project directory that contains it. */
+export function repositoryObstacle(view: View, node: Node, names: readonly string[]): string | undefined {
+  if (supportedLevelOf(node) >= levelOf('host-paths')) return undefined;
+  const path = Object.values(projectHostPaths(view, names)).find((one) =>
+    repositoryDirectories(view).some((repository) => isPathWithin(repository, one)),
+  );
+  return (
+    path &&
+    `${path} contains a backup repository, for which ${nodeDisplayName(node)} needs shoal ${versionOfLevel(levelOf('host-paths'))} or newer`
+  );
 }

@@ -11,6 +11,7 @@ import { backupLabelsOf } from '../backups/settings.js';
 import { keep_ms } from '../changes/endings.js';
 import { copiesAskedBy } from '../standby/settings.js';
 import { hasWorkEnded } from '../work/states.js';
+import { directoryAlias } from './project-directories.js';
 import { isDisposable, latestTasksOf, stableNameOf, writableMountsOf } from './writable-mounts.js';
 
 /** A copy's volume has a prefix too, and is a directory, whose name has at most 255 bytes. */
@@ -54,7 +55,7 @@ function trackedMountsOf(view: View, { Spec }: Service, task: Task): TrackedMoun
     .map(({ path }) => ({
       source: directoryVolumeName(path),
       name: directoryVolumeName(path),
-      Alias: { Directory: path },
+      Alias: directoryAlias(view, path),
     }));
   const anonymous = writable.flatMap((mount): TrackedMount[] => {
     const name = stableNameOf(task, mount);

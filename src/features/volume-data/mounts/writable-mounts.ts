@@ -8,6 +8,7 @@ import { cleanPath, hostPathOf, isSystemPath } from '../../../model/volume/direc
 import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
+import { holdsNoData } from './host-files.js';
 
 /** Whether it is an anonymous volume in a cluster where a new task starts with an empty one. */
 export function isDisposable(view: View, name: string): boolean {
@@ -36,7 +37,8 @@ export function writableMountsOf(view: View, task: Task): WritableMount[] {
     const driver = view.volumeOn(task.NodeID, mount.Source)?.Description ?? requestedDriverOf(mount);
     const [path, target] = [hostPathOf(mount, driver), cleanPath(mount.Target)];
     if (path === undefined && isNamedVolume(mount)) addVolume('named', mount.Source, target, driver);
-    if (path !== undefined && !isSystemPath(path)) mounts.push({ kind: 'directory', source: path, target });
+    if (path !== undefined && !isSystemPath(path) && !holdsNoData(view, task, path, target))
+      mounts.push({ kind: 'directory', source: path, target });
   }
   for (const { Source, Target } of task.KeptVolumes?.Mounts ?? [])
     mounts.push({ kind: 'anonymous', source: Source, target: Target });

@@ -1,13 +1,10 @@
-import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 // Changes to the state from a backup, made before any manager runs with it.
 
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
-import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
-import { isGlobal } from '../../../model/service/service-mode.js';
-import type { BackupAccess, BackupSnapshot, OperationInit, Service } from '../../../model/types.js';
-import { directoryVolumeName, parseAnonymousName } from '../../../model/volume/aliases.js';
+import type { BackupAccess, BackupSnapshot, OperationInit } from '../../../model/types.js';
+import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import type { ObjectKind } from '../../../store/kinds.js';
 import type { View } from '../../../store/view.js';
 import { clusterBackupLabels } from '../backups/cluster-labels.js';
@@ -15,7 +12,6 @@ import { backupLabels } from '../backups/labels.js';
 import { nextAfter, overdueAfter } from '../backups/planned-runs.js';
 import { endRun } from '../backups/runs.js';
 import { isClusterState, passphraseOf } from '../backups/state-snapshots.js';
-import { futureTask, leftOutMounts } from '../mounts/left-out.js';
 
 export interface RestoreSource {
   location: string;
@@ -74,23 +70,5 @@ export function markNodesLost(view: View): OperationInit[] {
     ...[...view.list('VolumeLocation')]
       .filter(({ Volume }) => parseAnonymousName(Volume))
       .map((location) => updateIfUnchanged('VolumeLocation', { ...location, IsKept: true })),
-    ...[...view.list('Service')].flatMap((service) => holdIfUnsafe(view, service)),
   ];
-}
-
-/** Nothing else keeps a task from starting on an empty host directory; or, in a rehearsal, on the real cluster's network storage. */
-function holdIfUnsafe(view: View, service: Service): OperationInit[] {
-  const spec = service.Spec!;
-  const names = managedDirectoriesOf(view, spec)
-    .map(directoryVolumeName)
-    .filter((name) => [...view.volumesNamed(name)].length > 0);
-  const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
-  const reasons = leftOutMounts(view, { ...futureTask(spec, 1), NodeID }, names).flatMap(({ kind, source }) => {
-    if (kind === 'driver' && isRehearsal(view.cluster())) return `the real cluster may be using the volume ${source}`;
-    return kind === 'directory' && (isRehearsal(view.cluster()) || !isGlobal(spec.Mode))
-      ? `the host path ${source} has no backup`
-      : [];
-  });
-  const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: reasons.join('; ') };
-  return reasons.length === 0 ? [] : [updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } })];
 }

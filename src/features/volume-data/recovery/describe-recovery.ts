@@ -5,6 +5,7 @@ import type { View } from '../../../store/view.js';
 import { shortSnapshotID } from '../backups/labels.js';
 import { labelledDirectory } from '../mounts/aliased-volumes.js';
 import { nextStep } from './controller.js';
+import { awaitsPathReports, missingMountAdvice } from './missing-mounts.js';
 import { restoreProgress } from './progress.js';
 import { heldServiceProblems } from './status.js';
 
@@ -22,9 +23,20 @@ export function describeRecovery(view: View, recovery: Recovery, now: number, ra
   }
   const isBusy =
     Data.some((one) => one.State === 'waiting' || one.State === 'restoring') || Nodes.some((one) => !one.IsReplaced);
-  const IsActive = !IsFinished && (isBusy || nextStep(view, recovery, now, random).length > 0);
-  const held = heldServiceProblems(view).map(({ Message, Remedy, Command }) => `${Message}. ${Remedy}\n    ${Command}`);
-  return { State, Nodes, Data, Warnings, IsStarted: true, IsActive, Remaining: [...Data.flatMap(adviceFor), ...held] };
+  const hasNewMachines = Nodes.length > 0;
+  const IsActive =
+    (!IsFinished && (isBusy || nextStep(view, recovery, now, random).length > 0)) ||
+    (hasNewMachines && awaitsPathReports(view));
+  const held = heldServiceProblems(view).map(
+    ({ Message, Details, Remedy, Command }) =>
+      `${[Message, Details, Remedy].filter(Boolean).join('. ')}\n    ${Command}`,
+  );
+  const Remaining = [
+    ...Data.flatMap(adviceFor),
+    ...held,
+    ...(hasNewMachines ? missingMountAdvice(view, recovery) : []),
+  ];
+  return { State, Nodes, Data, Images: recovery.Images, Warnings, IsStarted: true, IsActive, Remaining };
 }
 
 function adviceFor({ State, Message, Services, Volumes, Snapshot }: LostDataInfo): string[] {

@@ -2,6 +2,7 @@
 
 import { readdir } from 'node:fs/promises';
 import type { Api } from '../../../api/http/request-context.js';
+import { pinnedReferences } from '../../../manager/images/needed-images.js';
 import { repositoryOf } from '../../../model/service/image-name.js';
 import type { RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -24,10 +25,12 @@ export function localRestic({ backend, clock, log }: Api): ResticMachine {
   });
 }
 
-/** One warning for each service whose image neither this machine nor its registry has. */
-export async function findMissingImages(api: Api, view: View): Promise<string[]> {
+/** One warning for each service whose image neither the repository, this machine nor its registry has. */
+export async function findMissingImages(api: Api, view: View, { Images }: RecoveryInfo): Promise<string[]> {
   const engine = api.backend.machine!.engine;
   const warnings = [...view.list('Service')].map(async ({ Spec, RegistryAuth }) => {
+    const pinned = pinnedReferences(Spec?.TaskTemplate);
+    if (pinned.length > 0 && pinned.every((one) => Images.some(({ Reference }) => Reference === one))) return [];
     const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
     const name = ContainerSpec?.Image ?? '';
     const image = ImagePin?.Digest ? `${repositoryOf(name)}@${ImagePin.Digest}` : name;

@@ -1,18 +1,30 @@
+import { nodeOnlyImages, pinnedReferences } from '../../../manager/images/needed-images.js';
+import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { removedNodes } from '../../../manager/volumes/removed-nodes.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { constraintText, matchesForLostNode, parseConstraints, satisfies } from '../../../model/node/constraints.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
-import type { BackupRepository, BackupSnapshot, LostData, LostNode, Recovery } from '../../../model/types.js';
+import type {
+  BackupRepository,
+  BackupSnapshot,
+  LostData,
+  LostNode,
+  Recovery,
+  SavedImage,
+} from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { accessTo } from '../backups/access.js';
 import { backupLabels } from '../backups/labels.js';
 import { isOfCluster, ownerInSeries } from '../backups/series.js';
 import { backupLabelsOf, clusterRepository, settingsOf } from '../backups/settings.js';
+import { findImageSnapshot } from '../backups/state-snapshots.js';
 import { preferredSnapshots, snapshotWarnings } from '../backups/suspect-snapshots.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { type LostGroup, lostGroups } from '../lost/lost-groups.js';
 import { leftOutWarnings } from '../mounts/left-out.js';
+import { projectHostPaths } from '../mounts/project-directories.js';
+import { shownVolumes } from '../move-words.js';
 import type { RepositoryReader } from './repository-reader.js';
 
 /** All nodes of the backup, to be replaced by one machine. */
@@ -62,7 +74,8 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
     const Services = [...new Set(group.uses.map(({ ServiceName }) => ServiceName))];
     const isScheduled = Volumes.some((name) => backupsOfVolume(view, node.ID, name).some(({ Location }) => Location));
     if (!isScheduled && group.uses.every((use) => liveTasksOf(view, use).length === 0)) {
-      warnings.push(`${Volumes.join(', ')} of ${nodeDisplayName(node)} is not restored, as no task uses it`);
+      const shown = shownVolumes({ Volumes, HostPaths: projectHostPaths(view, Volumes) });
+      warnings.push(`${shown.join(', ')} of ${nodeDisplayName(node)} is not restored, as no task uses it`);
       continue;
     }
     const { repositories, error = '' } = await findSnapshots(view, reader, lost);
@@ -108,4 +121,16 @@ async function findSnapshots(view: View, reader: RepositoryReader, { node, group
     }
   }
   return { repositories: found };
+}
+
+/** Without those that a surviving worker runs. */
+export function findSavedImages(view: View, snapshots: readonly BackupSnapshot[], state: BackupSnapshot): SavedImage[] {
+  const surviving = [...view.list('Node')]
+    .filter(({ Spec, Status }) => Spec?.Role === 'worker' && Status?.State === 'ready')
+    .flatMap(({ ID }) => [...view.tasksOfNode(ID)].filter(isTaskRunning))
+    .flatMap(({ Spec }) => pinnedReferences(Spec));
+  return nodeOnlyImages(view).flatMap((Reference) => {
+    const Snapshot = findImageSnapshot(snapshots, state.Series, Reference);
+    return Snapshot && !surviving.includes(Reference) ? { Reference, Snapshot, Error: '' } : [];
+  });
 }

@@ -5,7 +5,9 @@ import type { OperationInit } from '../../../model/types.js';
 import type { Store } from '../../../store/store.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import { adoptRepository, markNodesLost, type RestoreSource } from './adapt-state.js';
-import { findLostData, listLostNodes, withReplacements } from './plan-recovery.js';
+import { holdUnsafeServices } from './holds.js';
+import { unguardedPathWarnings } from './missing-mounts.js';
+import { findLostData, findSavedImages, listLostNodes, withReplacements } from './plan-recovery.js';
 import { recoveryID } from './progress.js';
 import type { RepositoryReader } from './repository-reader.js';
 
@@ -41,7 +43,11 @@ export async function prepareRecovery(
     recovery.Nodes = withReplacements(listLostNodes(store, request.hostname), request.replacements);
     apply(markNodesLost(store));
     recovery.Data = await findLostData(store, reader, Warnings);
+    apply(holdUnsafeServices(store, recovery));
+    Warnings.push(...unguardedPathWarnings(store));
   }
+  if (State.Images.length > 0)
+    recovery.Images = findSavedImages(store, await reader.list(request.location, request.access), State);
   apply([{ Action: 'create', Recovery: { ...recovery, Warnings } }]);
   return store;
 }

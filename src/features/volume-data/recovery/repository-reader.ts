@@ -18,7 +18,7 @@ export class RepositoryReader {
 
   list(location: string, access: BackupAccess): Promise<BackupSnapshot[]> {
     const key = `${location} ${passphraseOf(access.Password)}`;
-    return getOrAdd(this.#lists, key, () => this.machine.list(this.#use(location, access)));
+    return getOrAdd(this.#lists, key, () => this.machine.list(this.use(location, access)));
   }
 
   /** The newest cluster state, or the one whose snapshot ID begins with `id`. */
@@ -41,7 +41,7 @@ export class RepositoryReader {
       );
     }
     try {
-      const file = await this.machine.readDump(this.#use(location, access), snapshot.ID, stateName);
+      const file = await this.machine.readDump(this.use(location, access), snapshot.ID, stateName);
       const passphrase = passphraseOf(access.Passphrase.length > 0 ? access.Passphrase : access.Password);
       return { snapshot, store: (await openBackup(Readable.from([file]), passphrase)).store };
     } catch (cause) {
@@ -61,7 +61,7 @@ export class RepositoryReader {
     }
   }
 
-  #use(location: string, access: BackupAccess): RepositoryUse {
+  use(location: string, access: BackupAccess): RepositoryUse {
     return {
       ...this.request,
       location,

@@ -77,13 +77,18 @@ async function restoreFromRepository(context: CommandContext, values: FlagValues
   printPlan(context, plan);
   if (dryRun) return void out.write('Dry run: nothing was changed.\n');
   if (!plan.IsStarted) await confirm(context, values);
-  const { Warnings = [] } = await client.post<Info>(path, { body: { ...body, Snapshot: plan.State?.ID } });
+  if (plan.Images?.length) out.write('Loading the images. Do not interrupt this step.\n');
+  const { Warnings = [], Images = [] } = await client.post<Info>(path, { body: { ...body, Snapshot: plan.State?.ID } });
   printWarnings(context, { Warnings: Warnings.filter((text) => !plan.Warnings?.includes(text)) });
   out.write(
     `The cluster state ${plan.IsStarted ? 'was already' : 'is'} restored. The rest continues if you interrupt this command.\n`,
   );
   await printJoinCommand(context, 'worker');
-  if (plan.Nodes?.length) await follow(context);
+  const unloaded = Images.filter((one) => one.Error).map(
+    (one) =>
+      `The image ${imageName(one)} was not loaded: ${one.Error}. Build and deploy it again, or fix the cause and run:\n    shoal swarm restore --resume`,
+  );
+  if (plan.Nodes?.length || unloaded.length > 0) await follow(context, unloaded);
   await mentionOldDefaults(context);
 }
 
@@ -110,8 +115,10 @@ async function readRequest(context: CommandContext, values: FlagValues): Promise
   };
 }
 
+const imageName = ({ Reference = '' }) => Reference.split('@')[0]!;
+
 function printPlan(context: CommandContext, plan: Info): void {
-  const { State, Nodes = [], Data = [], Remaining = [] } = plan;
+  const { State, Nodes = [], Data = [], Images = [], Remaining = [] } = plan;
   const describe = ({ ID = '', Time = '', Size = 0 } = {}) =>
     `${shortSnapshotID(ID)}, ${formatBytes(Size)}, ${ago(Time, context.clock.now()).toLowerCase()}`;
   const nodes = Nodes.map(({ Name = '', Replacement = '', Constraints = [] }) => [
@@ -127,6 +134,12 @@ function printPlan(context: CommandContext, plan: Info): void {
   context.out.write(`Cluster state: snapshot ${describe(State)}\n\n`);
   context.out.write(table(['LOST NODE', 'REPLACED BY', 'MATCHED CONSTRAINTS'], nodes));
   context.out.write(table(['SERVICE', 'VOLUMES', 'FROM', 'TO', 'SNAPSHOT'], data));
+  context.out.write(
+    table(
+      ['IMAGE', 'SNAPSHOT'],
+      Images.map((one) => [imageName(one), describe(one.Snapshot)]),
+    ),
+  );
   printWarnings(context, { Warnings: [...(plan.Warnings ?? []), ...(plan.IsStarted ? [] : Remaining)] });
 }
 
@@ -141,7 +154,7 @@ async function confirm({ input, err }: CommandContext, values: FlagValues): Prom
     throw new CliError('Nothing was restored. Answer y, or add --force.');
 }
 
-async function follow(context: CommandContext): Promise<void> {
+async function follow(context: CommandContext, failures: readonly string[]): Promise<void> {
   const lines = createProgressLines(context.out);
   for (; ; await context.sleep(poll_ms)) {
     const {
@@ -154,6 +167,7 @@ async function follow(context: CommandContext): Promise<void> {
       lines.show({ id: Name, text: IsReplaced ? `replaced by ${Replacement}` : `waiting for ${Replacement} to join` });
     for (const { Volumes, From, Message = '' } of Data) lines.show({ id: `${Volumes} of ${From}`, text: Message });
     if (IsActive) continue;
+    Remaining.push(...failures);
     if (Remaining.length > 0) throw new CliError(['The restore needs your attention.', ...Remaining].join('\n'));
     return lines.message('The restore is complete. "shoal status" shows whether all services have started.');
   }

@@ -6,6 +6,7 @@ import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { readNodeAddresses } from '../../../api/objects/swarm.js';
 import { createBackup } from '../../../manager/backup/create-backup.js';
+import { nodeOnlyImages } from '../../../manager/images/needed-images.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
@@ -14,9 +15,12 @@ import { newID } from '../../../model/ids.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type { Recovery, RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { accessTo } from '../backups/access.js';
 import { fieldLike } from '../backups/api/requests.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
+import { clusterRepository } from '../backups/settings.js';
 import { describeRecovery } from './describe-recovery.js';
+import { loadImages } from './load-images.js';
 import { resumedRecovery } from './plan-recovery.js';
 import { prepareRecovery, type RecoveryRequest } from './prepare-recovery.js';
 import { recoveryID } from './progress.js';
@@ -62,16 +66,34 @@ async function start(api: Api, context: RequestContext, body: JSONBody, location
   if (isDryRun(context)) {
     const found = request.isStateOnly
       ? []
-      : await Promise.all([findMissingImages(api, state), findExistingVolumes(api, plan)]);
+      : await Promise.all([findMissingImages(api, state, plan), findExistingVolumes(api, plan)]);
     return { ...plan, Warnings: [...plan.Warnings, ...found.flat()], IsStarted: false };
   }
+  // First, so that no task fails for lack of its image.
+  const loaded = await withLoadedImages(api, context, state, plan);
   const passphrase = newID(api.random);
   await api.backend.restore({
     ...readNodeAddresses(body),
     backup: createBackup(state, passphrase, api.clock),
     passphrase,
   });
-  return plan;
+  return loaded;
+}
+
+async function withLoadedImages(
+  api: Api,
+  context: RequestContext,
+  view: View,
+  info: RecoveryInfo,
+): Promise<RecoveryInfo> {
+  const needed = nodeOnlyImages(view);
+  const Images = info.Images.filter(({ Reference }) => needed.includes(Reference));
+  if (Images.length === 0 || isDryRun(context)) return { ...info, Images };
+  const restic = (await import('./local-engine.js')).localRestic(api);
+  const repository = clusterRepository(view);
+  const reader = new RepositoryReader(restic, { workID: newID(api.random), signal: context.closed });
+  const use = reader.use(repository.Location, accessTo(view, repository)!);
+  return { ...info, Images: await loadImages(api.backend.machine!.images, restic, use, { ...info, Images }) };
 }
 
 function readRequest(body: JSONBody, location: string, hostname: string): RecoveryRequest {
@@ -100,9 +122,9 @@ function readRequest(body: JSONBody, location: string, hostname: string): Recove
   return { location, access, isRehearsal, isStateOnly, hostname, replacements, snapshotID: body.string('Snapshot') };
 }
 
-function resume(api: Api, context: RequestContext, body: JSONBody): Promise<RecoveryInfo> {
+async function resume(api: Api, context: RequestContext, body: JSONBody): Promise<RecoveryInfo> {
   const manager = requireManager(api);
-  return retryOnConflict(async () => {
+  const info = await retryOnConflict(async () => {
     const view = await manager.read();
     const stored = recoveryOf(view);
     if (stored.IsFinished) return describe(api, view);
@@ -110,6 +132,7 @@ function resume(api: Api, context: RequestContext, body: JSONBody): Promise<Reco
     if (!isDryRun(context)) await propose(api, manager, [updateIfUnchanged('Recovery', resumed)]);
     return describe(api, view, resumed);
   });
+  return withLoadedImages(api, context, await manager.read(), info);
 }
 
 const describe = ({ clock, random }: Api, view: View, recovery = recoveryOf(view)) =>

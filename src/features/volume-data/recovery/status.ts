@@ -1,6 +1,8 @@
 import { type FeatureStatus, newProblem, serviceProblem } from '../../../manager/status/judgement.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
 import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import type { Problem } from '../../../model/status/report.js';
+import { joinedNames } from '../../../model/text.js';
 import type { View } from '../../../store/view.js';
 import { coverageProblems } from '../backups/cluster-coverage.js';
 import { isStillLost, recoveryID } from './progress.js';
@@ -42,8 +44,18 @@ export function heldServiceProblems(view: View): Problem[] {
       serviceProblem('recovery-hold', service, {
         Severity: 'error',
         Message: `${service.Spec?.Name} is held: ${hold.read(service.Spec?.Labels)}`,
+        Details: describePlaces(view, service.Spec!.Name),
         Remedy: 'Provide the data, or change the mount. Then start it:',
         Command: `shoal service update --detach --label-add ${hold}=off ${service.Spec?.Name}`,
       }),
     );
+}
+
+function describePlaces(view: View, serviceName: string): string {
+  const names = [...view.list('VolumeLocation')]
+    .filter(
+      ({ ServiceName, NodeID }) => ServiceName === serviceName && view.get('Node', NodeID)?.Status?.State === 'ready',
+    )
+    .map(({ NodeID }) => nodeNameByID(view, NodeID));
+  return names.length === 0 ? '' : `It will run on ${joinedNames([...new Set(names)], 'and')}`;
 }

@@ -2,11 +2,12 @@ import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { expiredSnapshots } from '../backups/retention.js';
-import { isClusterState } from '../backups/state-snapshots.js';
+import { imageSnapshotName, isClusterState } from '../backups/state-snapshots.js';
 import { isAlternative, isGood, sharesHistory } from '../backups/suspect-snapshots.js';
 import type { RepositoryUse } from '../machine/backup-machine.js';
 import { takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
+import { saveImages, unneededImages } from './save-images.js';
 import { saveState } from './save-state.js';
 
 /** A list is one entry in Raft's log. */
@@ -41,24 +42,32 @@ export async function backUp(context: WorkContext): Promise<void> {
     volumes: volumeNamesOf(work),
     source,
     histories: order.Histories,
+    images: order.Images.map(imageSnapshotName),
     baseline: order.IsAccepted
       ? undefined
       : { snapshots: restored ? [restored] : good, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
   };
   const snapshot = await (isClusterState(subject) ? saveState(context, use, request) : backups.save(use, request));
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
+  await saveImages(context, use, earlier);
   if (!Object.values(order.Keep).some((count) => count > 0)) return;
   // After damage, retention could keep incomplete snapshots in the place of sound ones. The warning is for managers of 0.3.0.
   const doubt = use.isDamaged ? 'the repository is damaged' : snapshot.Suspicion;
   if (doubt) return report({ Warning: `older backups were not removed: ${doubt}` });
-  await applyRetention(context, [...earlier.filter((one) => sharesHistory(one, snapshot)), snapshot]).catch((error) => {
+  await applyRetention(context, earlier, snapshot).catch((error) => {
     report({ Warning: `older backups were not removed: ${messageOf(error)}` });
   });
 }
 
-async function applyRetention(context: WorkContext, history: readonly BackupSnapshot[]): Promise<void> {
+async function applyRetention(
+  context: WorkContext,
+  earlier: readonly BackupSnapshot[],
+  snapshot: BackupSnapshot,
+): Promise<void> {
+  const history = [...earlier.filter((one) => sharesHistory(one, snapshot)), snapshot];
   const { Keep: keep, KeepWithinMilliseconds: within_ms, DefersRetention } = context.work.Backup!;
   const expired = expiredSnapshots(history, { keep, within_ms, now_ms: context.clock.now() });
+  if (isClusterState(snapshot)) expired.push(...unneededImages([...earlier, snapshot], snapshot.Series, expired));
   const Expired = expired.slice(0, listedSnapshots_max).map(({ ID, Time }) => ({ ID, Time, IsRemoved: false }));
   context.report({ Expired });
   if (Expired.length > 0 && !DefersRetention) await forgetSnapshots(context, Expired);
@@ -96,7 +105,9 @@ export async function reportSnapshots(context: WorkContext): Promise<void> {
   );
   // However many follow them, a restore needs the newest and the newest good one of each series.
   const needed = new Set(new Map(found.map((one) => [`${one.Series} ${isGood(one)}`, one])).values());
-  const Snapshots = found.filter((one, at) => at >= found.length - listedSnapshots_max || needed.has(one));
+  const Snapshots = found
+    .filter((one, at) => at >= found.length - listedSnapshots_max || needed.has(one))
+    .map((one) => ({ ...one, Images: [] }));
   report({ Snapshots, OlderSnapshots: found.length - Snapshots.length });
 }
 

@@ -48,7 +48,7 @@ export async function runJob(
       if (report.is === 'done') return snapshots;
       if (report.is === 'failed') throw new ShoalError(report.code, report.message);
       if (report.is === 'snapshot') snapshots.push(report.snapshot);
-      else if (report.is === 'data') use.onData?.(Buffer.from(report.base64, 'base64'));
+      else if (report.is === 'data') await use.onData?.(Buffer.from(report.base64, 'base64'));
       else if (report.is === 'progress') use.onProgress(report);
       else if (report.is === 'lock') use.onLockedOut(report.isLockedOut);
       else if (report.is === 'finding') use.onFinding?.(report.finding);

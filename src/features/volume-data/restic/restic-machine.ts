@@ -70,9 +70,9 @@ export class ResticMachine implements BackupMachine {
       ? {
           mounts: [{ Type: 'volume', Target: places.volumes }],
           dump: (write, signal) =>
-            'data' in source
-              ? writeInParts(source.data, write)
-              : readCommandOutput(engine, clock, { ...source, write, signal }),
+            'taskID' in source
+              ? readCommandOutput(engine, clock, { ...source, write, signal })
+              : writeInParts('data' in source ? [source.data] : source.stream, write),
         }
       : { mounts: await this.#stagedMounts(source.copyID, volumes), capabilities: ['DAC_OVERRIDE'] };
     const [snapshot] = await this.#run(use, { task, subject: series, ...input });
@@ -90,11 +90,13 @@ export class ResticMachine implements BackupMachine {
 
   async readDump(use: RepositoryUse, snapshotID: string, name: string): Promise<Buffer> {
     const parts: Buffer[] = [];
-    await this.#run(
-      { ...use, onData: (part) => parts.push(part) },
-      { task: { is: 'read', snapshotID, name }, subject: `read ${use.workID}` },
-    );
+    await this.streamDump({ ...use, onData: (part) => parts.push(part) }, snapshotID, name);
     return Buffer.concat(parts);
+  }
+
+  /** Gives the dump to `use.onData`. */
+  async streamDump(use: RepositoryUse, snapshotID: string, name: string): Promise<void> {
+    await this.#run(use, { task: { is: 'read', snapshotID, name }, subject: `read ${use.workID}` });
   }
 
   restore(use: RepositoryUse, { snapshotID, copyID, volumes }: SnapshotRestore): Promise<void> {
@@ -220,8 +222,12 @@ export class ResticMachine implements BackupMachine {
 }
 
 /** Frames have a limited size. */
-async function writeInParts(data: Buffer, write: Parameters<DumpSource>[0]): Promise<string> {
-  for (let at = 0; at < data.length; at += 2 ** 20) await write(data.subarray(at, at + 2 ** 20));
+async function writeInParts(
+  source: Buffer[] | AsyncIterable<Buffer>,
+  write: Parameters<DumpSource>[0],
+): Promise<string> {
+  for await (const data of source)
+    for (let at = 0; at < data.length; at += 2 ** 20) await write(data.subarray(at, at + 2 ** 20));
   return '';
 }
 

@@ -6,6 +6,7 @@ import type {
 } from '../../../manager/dispatcher/dispatcher-feature.js';
 import { truncate } from '../../../manager/dispatcher/sessions/node-input.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { repositoryDirectories } from '../../../manager/volumes/repository-directories.js';
 import { timestamp } from '../../../model/async/clock.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
@@ -35,6 +36,7 @@ function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
     Err: truncate(Err),
     Step: truncate(Step) as WorkStep,
     Warning: truncate(Warning),
+    ImageError: truncate(status.ImageError),
   };
   const Expired = status.Expired.slice(0, snapshots_max);
   const findings = { Damage: truncate(status.Damage), Output: status.Output.slice(-output_max) };
@@ -62,6 +64,7 @@ export class VolumeWorkExchange implements DispatcherFeature {
       ({ NodeID, PeerNodeID, Status }) => (NodeID === nodeID || PeerNodeID === nodeID) && !hasWorkEnded(Status),
     );
     return {
+      Repositories: own.length === 0 ? [] : repositoryDirectories(store),
       Orders: own.map((Work) => {
         const peer = store.get('Node', Work.PeerNodeID);
         const Access = Work.NodeID === nodeID ? accessFor(store, Work) : null;

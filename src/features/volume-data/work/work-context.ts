@@ -1,12 +1,14 @@
 import type { Clock } from '../../../model/async/clock.js';
 import type { VolumeOrder, VolumeWork, VolumeWorkStatus } from '../../../model/types.js';
 import type { EngineVolumes } from '../../../worker/engine/engine.js';
+import type { ClusterImages } from '../../../worker/images/node-images.js';
 import type { NodeHost } from '../../../worker/tasks/node-feature.js';
 import type { VolumeMachine } from '../machine/volume-machine.js';
 
 /** What an action has to work with. */
 export interface WorkContext {
   host?: NodeHost | undefined;
+  images?: ClusterImages | undefined;
   machine: VolumeMachine;
   volumes: EngineVolumes;
   clock: Clock;

@@ -277,7 +277,7 @@ export class Host {
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
         startPathReporter: (node) =>
           new PathReporter(node, async (paths) =>
-            paths.map((path) => (this.volumes.read(directoryVolumeName(path)) ? 'directory' : 'empty')),
+            paths.map((path) => ({ Kind: this.volumes.read(directoryVolumeName(path)) ? 'directory' : 'empty' })),
           ),
         startVolumeWorker: (node) => {
           const protection = new VolumeProtection(node, simulatedProtection(this.volumes));

@@ -8,7 +8,7 @@ import { seededRandom } from '../../../../src/model/random.js';
 import { DockerImages } from '../../../../src/worker/engine/docker-images.js';
 import { FlushedImages } from '../../../../src/worker/images/flushed-images.js';
 import { ImageCopies } from '../../../../src/worker/images/image-copies.js';
-import type { FetchOptions } from '../../../../src/worker/images/image-receiver.js';
+import type { FetchOptions } from '../../../../src/worker/images/image-transfer.js';
 import { ImageRepairs } from '../../../../src/worker/images/image-repairs.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';

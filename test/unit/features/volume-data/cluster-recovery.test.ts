@@ -243,6 +243,43 @@ describe('the restore of a cluster from its repository', () => {
     }
   });
 
+  it('restores the volume of a service whose directory has no backup, and starts it there once it is released', async () => {
+    cluster.create('db', 1, mounting([volumeMount('db'), { Type: 'bind', Source: '/srv/media', Target: '/media' }]));
+    cluster.settleNow();
+    cluster.apply(new MountController().plan(cluster.store, cluster.now, cluster.random).transactions[0]!);
+    cluster.save('db.1');
+    await cluster.recover();
+    cluster.finishWork();
+    assert.match(
+      cluster.info.Remaining.join(),
+      /^db is held: the host path .srv.media has no backup. It will run on new1/,
+    );
+    assert.deepEqual(cluster.placesOf('db'), ['']);
+    cluster.update('db', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
+    cluster.settleNow();
+    assert.deepEqual(cluster.placesOf('db'), ['new1']);
+  });
+
+  it('holds a service whose snapshot lacks one of its volumes', async () => {
+    cluster.create('db', 1, mounting([volumeMount('db'), { ...volumeMount('logs'), Target: '/logs' }]));
+    cluster.settleNow();
+    cluster.save('db.1');
+    await cluster.recover();
+    cluster.finishWork();
+    assert.match(cluster.info.Remaining.join(), /db is held: its snapshot lacks logs/);
+    assert.deepEqual(cluster.placesOf('db'), ['']);
+  });
+
+  it('names an external volume until a new machine has it', async () => {
+    const Labels = { 'com.docker.stack.namespace': 'shop', 'com.docker.stack.image': 'app' };
+    cluster.deploy('app', { Labels, mount: { Type: 'volume', Source: 'nas', Target: '/nas', VolumeOptions: {} } });
+    await cluster.recover();
+    assert.match(cluster.info.Remaining.join(), /app needs the external volume nas.* on new1/);
+    cluster.createVolume('new1', 'nas');
+    cluster.settleNow();
+    assert.deepEqual([cluster.info.Remaining, cluster.placesOf('app')], [[], ['new1']]);
+  });
+
   it('names the volumes of global services, which have no backups', async () => {
     cluster.create('agent', 1, mounting([volumeMount('spool')], { Mode: { Global: {} } }));
     cluster.settleNow();

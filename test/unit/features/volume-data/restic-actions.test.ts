@@ -1,17 +1,18 @@
 import assert from 'node:assert/strict';
+import { stateName } from '../../../../src/features/volume-data/backups/state-snapshots.js';
 import type { BackupMachine } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { listedSnapshots_max } from '../../../../src/features/volume-data/restic/actions.js';
 import { workActions } from '../../../../src/features/volume-data/work/actions.js';
 import type { WorkContext } from '../../../../src/features/volume-data/work/work-context.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import type { VolumeWorkInit } from '../../../../src/model/types.js';
+import type { BackupSnapshot, VolumeWorkInit } from '../../../../src/model/types.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
-async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>) {
+async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>, more = {}) {
   const order = complete('VolumeOrder', { Work: { Repository: { Location: '/backups' }, ...init }, Access: {} });
   const status = complete('VolumeWorkStatus', {});
   const report = (fields: object) => Object.assign(status, fields);
-  const context = { machine: { backups }, order, work: order.Work, clock: new ManualClock(), report };
+  const context = { machine: { backups }, order, work: order.Work, clock: new ManualClock(), report, ...more };
   await workActions[init.Action!]!(context as unknown as WorkContext);
   return status;
 }
@@ -66,5 +67,67 @@ describe('work with backups on a node', () => {
     const backups = { prepare, save: () => Promise.reject(new Error('full')), forget: async () => void forgotten++ };
     await assert.rejects(statusAfter(dump, backups), /full/);
     assert.equal(forgotten, 0);
+  });
+});
+
+describe('the backup of a cluster state with images', () => {
+  let repository: BackupSnapshot[];
+  let read: string[];
+  beforeEach(() => {
+    [repository, read] = [[], []];
+  });
+
+  let count = 0;
+  const backups: Partial<BackupMachine> = {
+    prepare: async () => [...repository],
+    readDump: async () => Buffer.alloc(0),
+    async save(_, { series: Series, volumes, images = [] }) {
+      repository.push(
+        complete('BackupSnapshot', {
+          ID: `${count++}`,
+          Time: new Date(0).toISOString(),
+          Series,
+          Volumes: [...volumes],
+          Images: [...images],
+        }),
+      );
+      return repository.at(-1)!;
+    },
+    async forget(_use, _series, ids) {
+      repository = repository.filter(({ ID }) => !ids.includes(ID));
+    },
+  };
+  async function readArchive(reference: string, _: unknown, save: () => Promise<unknown>) {
+    if (reference.startsWith('gone')) throw new Error('no available node has it');
+    read.push(reference);
+    await save();
+  }
+  const backUp = (Images: string[], cluster = 'here') =>
+    statusAfter(
+      {
+        Action: 'backup',
+        Volumes: [{ Name: stateName }],
+        Backup: { Series: `volume:${stateName}@${cluster}`, Command: ['state'], Keep: { last: 2 }, Images },
+      },
+      backups,
+      { signal: new AbortController().signal, images: { readArchive }, host: { async *backUpState() {} } },
+    );
+  const savedImages = () =>
+    repository.flatMap(({ Volumes: [name] }) => /^_image.app-shoal-(.*)/.exec(name!)?.[1] ?? []);
+
+  it('reads an image once, and removes it with the last state of its cluster that needs it', async () => {
+    await backUp(['app@other'], 'elsewhere');
+    for (const key of ['one', 'one', 'one', 'two']) await backUp([`app@${key}`]);
+    assert.deepEqual(savedImages(), ['other', 'one', 'two']);
+    await backUp(['app@two']);
+    assert.deepEqual([savedImages(), read.length], [['other', 'two'], 3]);
+  });
+
+  it('saves the state and the other images if one is gone, and names that', async () => {
+    const { Snapshots, ImageError } = await backUp(['gone@one', 'app@two']);
+    assert.deepEqual(
+      [Snapshots.length, savedImages(), ImageError],
+      [1, ['two'], 'the image gone was not saved: no available node has it'],
+    );
   });
 });

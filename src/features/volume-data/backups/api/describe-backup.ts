@@ -9,6 +9,7 @@ import type {
 } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { dumpWarnings, leftOutWarnings } from '../../mounts/left-out.js';
+import { projectHostPaths } from '../../mounts/project-directories.js';
 import { latestTasksOf } from '../../mounts/writable-mounts.js';
 import { percentOf } from '../../move-words.js';
 import { isOverdue } from '../planned-runs.js';
@@ -24,6 +25,7 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
   const service = view.byName('Service', ServiceName);
   return {
     ...{ ID, Volumes, Stack, NodeID, Schedule, NextAt },
+    HostPaths: projectHostPaths(view, Volumes),
     Services: service ? [ServiceName] : [],
     Node: NodeID && nodeNameByID(view, NodeID),
     Repository: locationOf(record),
@@ -47,6 +49,7 @@ function describeRun(view: View, run: BackupRun): BackupRunInfo {
   return complete('BackupRunInfo', {
     ...{ ID, State, Message, StartedAt, EndedAt, SnapshotID, Size, PauseMilliseconds, IsCancelled },
     Error: run.Error,
+    ImageError: run.ImageError,
     Suspicion: run.Suspicion,
     Expired: run.Expired,
     IsDump: run.Command.length > 0,

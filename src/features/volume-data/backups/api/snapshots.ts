@@ -11,6 +11,7 @@ import { nodeDisplayName } from '../../../../model/node/node-names.js';
 import type { BackupRepository, BackupSnapshotList, Node, Volume, VolumeWorkStatus } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { nodeObstacle } from '../../changes/obstacles.js';
+import { projectHostPaths } from '../../mounts/project-directories.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { listing_ms_max } from '../controller.js';
@@ -97,7 +98,14 @@ export async function readSnapshots(
     status.OlderSnapshots > 0
       ? ['older snapshots are left out; restic lists them all, and --snapshot accepts any of them']
       : [];
-  return { Snapshots, Warnings };
+  return {
+    Snapshots,
+    Warnings,
+    HostPaths: projectHostPaths(
+      manager.view,
+      Snapshots.flatMap((one) => one.Volumes),
+    ),
+  };
 }
 
 /** Or why there is none. */

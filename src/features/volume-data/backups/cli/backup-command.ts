@@ -9,6 +9,7 @@ import { oneLine } from '../../../../cli/base/output/table.js';
 import { formatBytes } from '../../../../cli/base/output/units.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { getNode } from '../../../../cli/node/common.js';
+import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { Service } from '../../../../model/api-types.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import { quoteShellWord } from '../../../../model/shell-words.js';
@@ -17,8 +18,7 @@ import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../model/volume/aliases.js';
 import { labelledDirectoriesOf } from '../../../../model/volume/directories.js';
 import { explainOldDaemon } from '../../cli/move-client.js';
-import { withPathOperands } from '../../cli/path-operands.js';
-import { formatSeconds } from '../../move-words.js';
+import { formatSeconds, shownVolumes } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
 import { shellWarnings } from '../shell-syntax.js';
 import { snapshotTitle } from '../suspect-snapshots.js';
@@ -118,7 +118,8 @@ export async function follow(
   return { ...ended, Volumes: await withHostPaths(context, ended), ...(Last && { Last }) };
 }
 
-async function withHostPaths({ client }: CommandContext, { Volumes = [], Services: [name] = [] }: Backup) {
+async function withHostPaths({ client }: CommandContext, backup: Backup) {
+  const [Volumes, name] = [shownVolumes(backup), backup.Services?.[0]];
   if (!name || !Volumes.some(isDirectoryName)) return Volumes;
   const service = await client.get<Service>(objectPath('services', name)).catch(() => undefined);
   const paths = labelledDirectoriesOf(service?.Spec?.Labels);

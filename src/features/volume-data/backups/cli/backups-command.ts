@@ -2,11 +2,12 @@ import { textFlag } from '../../../../cli/base/command-line/flag.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../../../../cli/base/output/list-format.js';
 import { formatBytes } from '../../../../cli/base/output/units.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
+import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import type { BackupSnapshot, BackupSnapshotList } from '../../../../model/types.js';
 import { shortTime } from '../../../../model/wording.js';
 import { explainOldDaemon } from '../../cli/move-client.js';
-import { withPathOperands } from '../../cli/path-operands.js';
+import { shownVolumes } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
 import { snapshotTitle } from '../suspect-snapshots.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
@@ -40,6 +41,7 @@ export const volumeBackups = withPathOperands({
     printWarnings(context, list);
     const suspect = list.Snapshots?.filter(({ Suspicion }) => Suspicion) ?? [];
     printWarnings(context, { Warnings: suspect.map((one) => `${snapshotTitle(one)} looks wrong: ${one.Suspicion}`) });
-    context.out.write(await formatList(listing, list.Snapshots ?? [], values));
+    const rows = (list.Snapshots ?? []).map((one) => ({ ...one, Volumes: shownVolumes({ ...list, ...one }) }));
+    context.out.write(await formatList(listing, rows, values));
   },
 });

@@ -7,13 +7,14 @@ import { createProgressLines, silentLines } from '../../../../cli/base/output/pr
 import { formatBytes } from '../../../../cli/base/output/units.js';
 import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { askYesOrNo } from '../../../../cli/base/prompt.js';
+import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { VolumeRestore } from '../../../../model/types.js';
 import { cancelChange, followToEnd } from '../../cli/follow-moves.js';
 import { explainOldDaemon } from '../../cli/move-client.js';
 import { replacementText } from '../../cli/move-texts.js';
-import { withPathOperands } from '../../cli/path-operands.js';
+import { shownVolumes } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
@@ -94,7 +95,7 @@ function planText({ clock }: CommandContext, { Move = {}, Snapshot = {} }: Resto
 }
 
 async function confirm(context: CommandContext, plan: Restore): Promise<void> {
-  const names = joinedNames(plan.Replaces ?? [], 'and');
+  const names = joinedNames(shownVolumes({ ...plan.Move, Volumes: plan.Replaces }), 'and');
   context.err.write(`${planText(context, plan, false)}\n`);
   const isConfirmed = await askYesOrNo(context.input, context.err, `Replace the data of ${names}?`);
   if (isConfirmed) return;

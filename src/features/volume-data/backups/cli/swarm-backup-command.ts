@@ -21,7 +21,8 @@ export const swarmBackup: CommandSpec = {
     const ended = await Promise.all(started.Backups.map((backup) => follow(context, backup, lines)));
     for (const backup of ended)
       lines.message(backup.Last?.State === 'done' ? backupSuccessText(backup) : backupFailureText(backup));
-    if (ended.some(({ Last }) => Last?.Error || Last?.Suspicion))
+    printWarnings(context, { Warnings: ended.flatMap(({ Last }) => Last?.ImageError || []) });
+    if (ended.some(({ Last }) => Last?.ImageError || Last?.Error || Last?.Suspicion))
       throw new CliError('Some backups failed or are suspect: see "shoal status".');
   },
 };

@@ -6,9 +6,9 @@ import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
 import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
+import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { BackupCheckInfo } from '../../../../model/types.js';
 import { lacksMoves } from '../../cli/move-client.js';
-import { withPathOperands } from '../../cli/path-operands.js';
 
 const poll_ms = 200;
 const Cancel = booleanFlag('cancel', 'Cancel the run in progress');

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { ShoalError } from '../../../../model/errors.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
@@ -77,7 +78,10 @@ export async function readDump(restic: Restic, { snapshotID, name }: TaskOf<'rea
   const file = `${places.scratch}/dump`;
   const args = ['dump', '--no-lock', `--target=${file}`, snapshotID, `${folderInSnapshot(name)}/dump`];
   restic.check(await restic.run(args), 'read');
-  for await (const part of createReadStream(file)) restic.report({ is: 'data', base64: part.toString('base64') });
+  for await (const part of createReadStream(file)) {
+    restic.report({ is: 'data', base64: part.toString('base64') });
+    if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
+  }
 }
 
 export async function askForSnapshots(

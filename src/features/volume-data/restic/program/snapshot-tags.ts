@@ -1,5 +1,5 @@
 // What Shoal notes in the tags of a snapshot: `shoal`, `dump`, `stack=NAME`, `suspect=REASON`, `errors=MESSAGES`, and for each volume `volume=NAME`,
-// `room=NAME:BYTES`, `size=NAME:BYTES` and `history=NAME:TIME`.
+// `room=NAME:BYTES`, `size=NAME:BYTES` and `history=NAME:TIME`. A cluster state has `image=NAME` for each image that it needs.
 
 import { unescape as decode } from 'node:querystring';
 import type { BackupSnapshot } from '../../../../model/types.js';
@@ -24,13 +24,14 @@ export interface ResticSnapshot {
 
 /** `sizes`: of each volume, or of the dump. `room` is what it takes on a disk: restic knows only the lengths of files, which include their holes. */
 export function tagsOf(task: TaskOf<'save'>, sizes: readonly VolumeSize[], errors: string): string[] {
-  const { stack, isDump, volumes, histories = {} } = task;
+  const { stack, isDump, volumes, histories = {}, images = [] } = task;
   const roomAt = (at: number) => Math.ceil(sizes[isDump ? 0 : at]!.room_bytes);
   return [
     ownTag,
     ...(isDump ? ['dump'] : volumes.map((volume, at) => `size=${volume}:${sizes[at]!.length_bytes}`)),
     ...textTag('stack', stack),
     ...textTag('errors', errors),
+    ...images.map((name) => `image=${name}`),
     ...volumes.flatMap((volume, at) => [`volume=${volume}`, `room=${volume}:${roomAt(at)}`]),
     ...Object.entries(histories).map(([volume, history]) => `history=${volume}:${history}`),
   ];
@@ -67,5 +68,6 @@ export function describeSnapshot(snapshot: ResticSnapshot): BackupSnapshot {
     Sizes: byVolume('size', (text) => (/^\d{1,15}$/.test(text) ? Number(text) : 0)),
     Suspicion: isUnjudgedEmpty ? 'it is empty' : textOf('suspect'),
     DumpErrors: textOf('errors'),
+    Images: valuesOf(snapshot, 'image='),
   };
 }

@@ -1,0 +1,68 @@
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { managedDirectoriesOf, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
+import type { OperationInit, ServiceSpec, VolumeAlias, VolumeChange, VolumeDescription } from '../../../model/types.js';
+import { directoryVolumeName, isInStackDirectory } from '../../../model/volume/aliases.js';
+import { isPathWithin } from '../../../model/volume/directories.js';
+import { hostMountsOf } from '../../../model/volume/host-mounts.js';
+import { projectPathOf } from '../../../model/volume/project-mounts.js';
+import type { View } from '../../../store/view.js';
+
+/** The alias of a host directory. That of a project directory stays on record when its stack is removed, so it still counts as a volume. */
+export function directoryAlias(view: View, Directory: string): VolumeAlias {
+  const overlaps = (path: string) => isPathWithin(path, Directory) || isPathWithin(Directory, path);
+  const specs = [...view.list('Service')]
+    .flatMap(({ Spec }) => Spec ?? [])
+    .filter(
+      (spec) =>
+        hostMountsOf(spec.TaskTemplate).some(({ path }) => path === Directory) ||
+        managedDirectoriesOf(view, spec).some(overlaps),
+    );
+  const [ProjectPath] =
+    specs.length === 0
+      ? [recordedProjectDirectory(view, directoryVolumeName(Directory))?.ProjectPath]
+      : specs.flatMap((spec) => projectPathsOf(view, spec, Directory));
+  return { Volume: '', Directory, ...(ProjectPath && { ProjectPath }) };
+}
+
+function projectPathsOf(view: View, spec: ServiceSpec, directory: string): string[] {
+  if (!pinsHostPaths(view, spec.Name) || !managedDirectoriesOf(view, spec).includes(directory)) return [];
+  return hostMountsOf(spec.TaskTemplate)
+    .filter(({ path }) => path === directory)
+    .flatMap(({ target }) => projectPathOf(spec.Labels, target) ?? []);
+}
+
+export function recordedProjectDirectory(view: View, name: string, stack = ''): VolumeAlias | undefined {
+  return [...view.volumesNamed(name)]
+    .filter(({ Owner }) => stack === '' || Owner?.Stack === stack)
+    .map(({ Description }) => Description?.Alias ?? undefined)
+    .find((alias) => alias?.ProjectPath);
+}
+
+/** A label or a node's report changes what is a project directory, without a new task. */
+export function updateDirectoryAliases({ view }: { view: View }): OperationInit[] {
+  return [...view.list('Volume')].flatMap((volume) => {
+    const { Directory, ProjectPath } = volume.Description?.Alias ?? {};
+    const Alias = Directory && directoryAlias(view, Directory);
+    if (!Alias || Alias.ProjectPath === ProjectPath) return [];
+    return updateIfUnchanged('Volume', { ...volume, Description: { ...volume.Description, Alias } });
+  });
+}
+
+/** By name, for those that are project directories. */
+export function projectHostPaths(view: View, names: readonly string[]): Record<string, string> {
+  const entries = names.map((name) => [name, recordedProjectDirectory(view, name)?.Directory]);
+  return Object.fromEntries(entries.filter(([, path]) => path));
+}
+
+/** The owner's directories that a move takes back to a node. Shoal has not emptied them there, and the owner may have changed them since. */
+export function returningDirectories(
+  view: View,
+  { Kind, Volumes, FromNodeID, ToNodeID }: VolumeChange,
+): VolumeDescription[] {
+  return Volumes.filter(
+    ({ Name, Alias }) =>
+      Kind === 'move' &&
+      !isInStackDirectory(Alias) &&
+      view.volumeOn(FromNodeID, Name)?.FormerNodeIDs.includes(ToNodeID),
+  );
+}

@@ -1,0 +1,79 @@
+import { isDeepStrictEqual } from 'node:util';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { managedDirectoriesOf, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
+import { currentData, writeLocation } from '../../../manager/volumes/replica-data.js';
+import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
+import { isSharedByHand } from '../../../manager/volumes/unfit-nodes.js';
+import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
+import { isGlobal } from '../../../model/service/service-mode.js';
+import type { LostData, OperationInit, Recovery, ServiceSpec, Task } from '../../../model/types.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
+import { isExternalVolume } from '../../../model/volume/requests.js';
+import type { View } from '../../../store/view.js';
+import { isUnmanagedDirectory, labelledDirectory } from '../mounts/aliased-volumes.js';
+import { futureTask, leftOutMounts } from '../mounts/left-out.js';
+import { isDisposable } from '../mounts/writable-mounts.js';
+import { isStillLost, replacementOf } from './progress.js';
+
+/** Holds the services that nothing else keeps from starting on an empty mount; or, in a rehearsal, on the real cluster's network storage. */
+export function holdUnsafeServices(view: View, { Data }: Recovery): OperationInit[] {
+  return [...view.list('Service')].flatMap((service) => {
+    const spec = service.Spec!;
+    const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
+    const task = { ...futureTask(spec, 1), NodeID };
+    const reasons = leftOutReasons(view, spec, task);
+    if (pinsHostPaths(view, spec.Name)) reasons.push(...volumeReasons(view, task, Data));
+    const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: [...new Set(reasons)].join('; ') };
+    return reasons.length === 0 ? [] : updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } });
+  });
+}
+
+function leftOutReasons(view: View, spec: ServiceSpec, task: Task): string[] {
+  const names = managedDirectoriesOf(view, spec)
+    .map(directoryVolumeName)
+    .filter((name) => [...view.volumesNamed(name)].length > 0);
+  const mayBeEmpty = (target: string) =>
+    isGlobal(spec.Mode) || hostMountsOf(task.Spec).some((mount) => mount.target === target && isUnpinned(spec, mount));
+  return leftOutMounts(view, task, names).flatMap(({ kind, source, target }) => {
+    if (kind === 'driver' && isRehearsal(view.cluster())) return `the real cluster may be using the volume ${source}`;
+    return kind === 'directory' && (isRehearsal(view.cluster()) || !mayBeEmpty(target))
+      ? `the host path ${source} has no backup`
+      : [];
+  });
+}
+
+/** The engine would create these empty: what a service has gained since its snapshot, and volumes whose options only the lost nodes had. */
+function volumeReasons(view: View, task: Task, lost: readonly LostData[]): string[] {
+  const unsaved = lost
+    .filter(({ Services, Snapshot }) => Services.includes(task.ServiceName) && Snapshot?.IsDump === false)
+    .flatMap(({ Volumes, Snapshot }) => Volumes.filter((name) => !Snapshot!.Volumes.includes(name)))
+    .filter((name) => !isDisposable(view, name));
+  const madeByHand = namedMountsOf(task.Spec).filter(
+    (mount) => isSharedByHand(view, mount) && !isExternalVolume(mount, task.ServiceLabels),
+  );
+  return [
+    ...unsaved.map((name) => `its snapshot lacks ${labelledDirectory(view, name) ?? name}`),
+    ...madeByHand.map(({ Source }) => `the volume ${Source} was created by hand, with a driver or options`),
+  ];
+}
+
+/** A directory without a backup belongs on the machine that has its services' volumes, or else on the replacement of its node. The owner provides it there. */
+export function relocateDirectories(view: View, { Nodes, Data }: Recovery): OperationInit[] {
+  const all = [...currentData(view).values()];
+  const waiting = Data.filter((data) => isStillLost(view, data)).flatMap(({ Services }) => Services);
+  const isUp = (nodeID: string) => view.get('Node', nodeID)?.Status?.State === 'ready';
+  return all.flatMap((data) => {
+    const lost = Nodes.find(({ ID, IsReplaced }) => IsReplaced && ID === data.nodeID);
+    if (!lost || isUp(lost.ID) || !isUnmanagedDirectory(view, data.source)) return [];
+    const users = all
+      .filter(({ source, nodeID }) => source === data.source && nodeID === lost.ID)
+      .map(({ replica }) => replica);
+    if (users.some(({ serviceName }) => waiting.includes(serviceName))) return [];
+    const restored = all.find(
+      ({ replica, nodeID }) => isUp(nodeID) && users.some((one) => isDeepStrictEqual(one, replica)),
+    );
+    const nodeID = restored?.nodeID ?? replacementOf(view, lost)?.ID;
+    return nodeID ? writeLocation(view, { ...data, nodeID }) : [];
+  });
+}

@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import type { Host } from '../../src/lab/hosts/host.js';
+import { splitWords } from '../../src/model/shell-words.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
+import { loadImage } from '../helpers/real-programs/images.js';
+import { nodesReady } from '../helpers/service.js';
+
+const [own, live] = ['/srv/shoal/shop/project/data', '/home/me/blog/db'];
+
+describe("a project's directories and images, with real engines and restic", function () {
+  this.timeout(300_000);
+  const { at } = useBackupServers(() => lab());
+  const lab = useTestLab(3);
+  const node = (number: number) => lab().hosts[number - 1] as Host;
+  const run = (line: string, number = 1) => shoalOutput(node(number), ...splitWords(line));
+
+  async function succeed(running: ReturnType<Host['exec']>): Promise<string> {
+    const { code, stdout, stderr } = await running;
+    assert.equal(code, 0, stderr);
+    return stdout.trim();
+  }
+  const onHost = (number: number, script: string) => succeed(node(number).exec(['sh', '-ec', script]));
+  const engine = (number: number, line: string) => succeed(docker(node(number), 'engine', ...splitWords(line)));
+  const shows = (line: string, pattern: RegExp) =>
+    eventually(() => run(line).then((text) => (pattern.test(text) ? undefined : text)));
+
+  async function inTask(service: string, number: number, script: string): Promise<string> {
+    const find = () => engine(number, `ps -q -f name=^${service} -f status=running`);
+    await eventually(async () =>
+      (await find()) ? undefined : run(`service ps --no-trunc ${service}`, number === 3 ? 3 : 1),
+    );
+    return engine(number, `exec ${await find()} sh -ec '${script}'`);
+  }
+
+  const create = (name: string, source: string, relative: string, image = 'shoal/web:1') =>
+    run(
+      `service create -d --stop-grace-period 1s --name ${name} --label com.docker.stack.namespace=${name.split('_')[0]} --label 'shoal.project.paths={"/data":"${relative}"}' --mount type=bind,source=${source},target=/data ${image}`,
+    );
+
+  before(async () => {
+    const { hosts } = lab();
+    await Promise.all([
+      formCluster(Object.create(lab(), { hosts: { value: hosts.slice(0, 2) } }), 1),
+      loadImage(hosts, 'restic/restic:0.18.1'),
+    ]);
+    await nodesReady(node(1), 2);
+    writeFileSync(at('password'), 'word');
+    await run(`secret create password ${at('password')}`);
+    await onHost(2, `mkdir -p ${own}/inner ${live}/old; echo 1 | tee ${own}/rows ${live}/rows ${live}/old/rows`);
+  });
+
+  it("moves nested directories of the stack's own place away, and back after its removal", async () => {
+    await create('shop_app', own, './data');
+    await create('shop_job', `${own}/inner`, './data/inner');
+    await inTask('shop_job', 2, 'echo 2 >/data/rows');
+    await shows('volume ls --no-size', /\/srv\/shoal\/shop\/project\/data .*shop_app, shop_job/);
+    assert.match(
+      await run('volume move ./data node1'),
+      new RegExp(`Moved ${own} to node1.*old copy stays on node2 until`, 's'),
+    );
+    await inTask('shop_job', 1, 'echo 3 >>/data/rows');
+    await eventually(async () => (await onHost(2, `ls ${own}`)) || undefined);
+    await run('stack rm shop');
+    await run('volume move ./data node2');
+    await create('shop_app', own, './data');
+    assert.equal(await inTask('shop_app', 2, 'cat /data/rows /data/inner/rows'), '1\n2\n3');
+    await run('stack rm shop');
+  });
+
+  it('neither backs up nor replaces a repository inside a directory', async () => {
+    await create('blog_db', live, './db');
+    await shows('volume ls --no-size', /\/home\/me\/blog\/db /);
+    const repository = `--repository ${live}/old/restic --password-secret password`;
+    assert.match(await run(`volume backup ${repository} ./db`), /Backed up \/home\/me\/blog\/db: snapshot \w+, 4 ?B/);
+    await onHost(2, `echo wrong | tee ${live}/rows ${live}/old/rows ${live}/old/more`);
+    await run(`volume restore --force ${repository} ./db`);
+    assert.equal(await inTask('blog_db', 2, 'cat /data/rows /data/old/rows; ls /data/old'), '1\n1\nrestic\nrows');
+    assert.match(await run(`volume backups ${repository} ./db`), /\/home\/me\/blog\/db +files/);
+  });
+
+  it("moves an owner's directory away and back, and keeps what it had until that is discarded", async () => {
+    await run('node drain node2');
+    await inTask('blog_db', 1, 'echo 2 >>/data/rows');
+    await shows('volume ls --no-size', /db \(copy\) +node2 .*until/);
+    assert.equal(await onHost(2, `cat ${live}/rows`), '1');
+    await run('node update --availability active node2');
+    const { code, stderr } = await shoal(node(1), 'volume', 'move', './db', 'node2');
+    assert.equal(code, 0, stderr);
+    assert.equal(await inTask('blog_db', 2, 'cat /data/rows; ls /data/old'), '1\n2\nrestic\nrows');
+    await run(/volume discard \S+/.exec(stderr)![0]);
+    await run('stack rm blog');
+  });
+
+  it('brings a project back on an empty machine, with its images, which are saved once', async () => {
+    await engine(2, 'run --name base --entrypoint sh shoal/web:1 -c "head -c 30000000 /dev/urandom >/big"');
+    await engine(2, `commit -c 'ENTRYPOINT ["sleep","9999"]' -c 'CMD []' base by-hand:1`);
+    await onHost(2, 'echo key >/opt/licence');
+    await run('service create -d --name licensed --mount type=bind,source=/opt/licence,target=/licence,ro by-hand:1');
+    await inTask('licensed', 2, 'true');
+
+    await onHost(1, 'mkdir -p /srv/shoal/site/project/data');
+    await create('site_web', '/srv/shoal/site/project/data', './data');
+
+    await inTask('site_web', 1, 'echo 1 >/data/rows');
+    await shows('volume ls --no-size', /site\/project\/data /);
+    await run(`swarm update --backup manual --backup-repository ${at('repository')} --backup-password password`);
+    for (const _ of [1, 2]) await run('swarm backup');
+    assert.equal((await run('volume backups')).match(/_image\./g)?.length, 2);
+    assert.equal(await engine(1, 'images -q by-hand'), '');
+    assert.doesNotMatch((await shoal(node(1), 'status')).stdout, /leaves out/);
+    await Promise.all([node(1).crash(), node(2).crash()]);
+
+    const restore = `swarm restore --force --repository ${at('repository')} --password-file ${at('password')}`;
+    const { stdout, stderr } = await shoal(node(3), ...splitWords(restore));
+
+    assert.match(stdout, /^by-hand:1 +[\da-f]{8}, /m, stderr);
+    assert.match(stderr, /attention.\nlicensed needs the host path \/opt\/licence.* on node3.\n$/);
+    assert.equal(await inTask('site_web', 3, 'cat /data/rows'), '1');
+    await onHost(3, 'echo key >/opt/licence');
+    assert.equal(await inTask('licensed', 3, 'cat /licence; wc -c </big'), 'key\n30000000');
+    assert.match(await run('swarm restore --resume', 3), /The restore is complete/);
+  });
+});

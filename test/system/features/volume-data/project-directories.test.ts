@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
+import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import { splitWords } from '../../../../src/model/shell-words.js';
+import type { HostPathInit } from '../../../../src/model/types.js';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
+import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
+import { mounting } from '../../../helpers/reported-volumes.js';
+
+const project = '/home/me/shop';
+const bind = (name: string) => ({ Type: 'bind', Source: `${project}/${name}`, Target: `/${name}` });
+const relative = (...names: string[]) => ({
+  'shoal.project.paths': JSON.stringify(Object.fromEntries(names.map((name) => [`/${name}`, `./${name}`]))),
+});
+const volume = { Type: 'volume', Source: 'shop_data', Target: '/db' };
+const failover = { 'shoal.volume.copies': '1', 'shoal.volume.failover': 'auto' };
+
+describe('the bind mounts of a project', () => {
+  let api: BackupCluster;
+  const random = seededRandom(2);
+  beforeEach(async () => {
+    api = await new BackupCluster().start();
+    for (const name of ['node2', 'node3']) api.setLevel(name, 6);
+  });
+  afterEach(() => api.stop());
+
+  function lead(): void {
+    for (let plans = 0; plans < 5; plans++) {
+      for (const transaction of new MountController().plan(api.backend.view, api.now, random).transactions)
+        api.backend.commit(transaction);
+      api.lead();
+    }
+  }
+
+  async function runApp(Mounts: object[], labels: object, found: Record<string, HostPathInit> = {}): Promise<void> {
+    const { Name, Labels } = mounting('shop_app', 'shop', {});
+    const spec = {
+      Name,
+      Labels: { ...Labels, ...labels },
+      TaskTemplate: { ContainerSpec: { Image: 'lab/bb', Mounts } },
+    };
+    const { status, text } = await api.deploy(spec);
+    assert.equal(status, 201, text);
+    const Paths = Object.entries(found).map(([name, report]) => ({ ...report, Path: `${project}/${name}` }));
+    api.commit({ Action: 'create', NodePaths: { ID: 'n2', NodeName: 'node2', Paths } });
+    api.addTask('shop_app', 'node2');
+    lead();
+  }
+
+  it('are backed up if they are directories, and named if they have other data', async () => {
+    const found = {
+      data: { Kind: 'directory' },
+      conf: { Kind: 'file' },
+      sqlite: { Kind: 'data-file' },
+      restic: { Kind: 'directory' },
+      link: { Kind: 'directory', IsLinked: true },
+    } as const;
+    const names = Object.keys(found);
+    await runApp(
+      names.map(bind),
+      { ...relative(...names), ...backupLabelsOf({ repository: `${project}/restic` }) },
+      found,
+    );
+    const { err } = await api.shoal('volume backup -d ./data/');
+    assert.deepEqual(api.records[0]!.Volumes, [directoryVolumeName(`${project}/data`)]);
+    assert.deepEqual(err.match(/(?<=leaves out )\S+/g), ['/sqlite', '/restic', '/link'], err);
+    assert.match((await api.shoal('volume backup ./other')).err, /no stack has a project directory/);
+  });
+
+  it('are restored and backed up after their service is removed', async () => {
+    await runApp([bind('data')], relative('data'));
+    await api.shoal('service rm shop_app');
+    lead();
+    api.setSnapshots({ Volumes: [directoryVolumeName(`${project}/data`)] });
+    for (const command of ['backup -d', 'restore -df']) {
+      const { code, err } = await api.shoal(
+        `volume ${command} --repository ${bucket} --password-secret shop_key ./data`,
+      );
+      assert.equal(code, 0, err);
+    }
+    assert.equal(api.change.Volumes[0]!.Alias?.Directory, `${project}/data`);
+  });
+
+  it('do not move to a node that lacks a mounted file', async () => {
+    await runApp([bind('data'), bind('conf')], relative('data', 'conf'), { conf: { Kind: 'file' } });
+    assert.match((await api.shoal('volume move -d ./data node3')).err, /cannot run on node3: .*shop\/conf/);
+  });
+
+  it('without a copy block a promotion, until the owner runs the command that leaves them behind', async () => {
+    await runApp([volume, bind('media')], {}, { media: { Kind: 'directory' } });
+    const copy = { ID: 'copy', Purpose: 'standby' as const, Stack: 'shop', NodeID: 'n3', SourceNodeID: 'n2' };
+    const Volumes = [{ Name: 'shop_data', Driver: 'local' }];
+    api.commit({ Action: 'create', VolumeCopy: { ...copy, Volumes, StateAt: new Date(api.now).toISOString() } });
+    api.observeNode('node2', { Status: { State: 'down' } });
+    const { err } = await api.shoal('volume promote -d shop_data');
+    const [, line = ''] = /without the data in \S+media.*\n *\$ (.*)/.exec((await api.shoal('status')).out) ?? [];
+    const commands = line.split(' && ');
+    assert.ok(err.includes(`without that data: ${commands[0]}`), err);
+    for (const command of commands) await api.shoal(`${splitWords(command).slice(1).join(' ')} -d`);
+    assert.equal(api.change.Kind, 'promotion');
+  });
+
+  it('without a copy are in the status of a service with automatic failover', async () => {
+    await runApp([volume, bind('media')], failover);
+    assert.match((await api.shoal('status')).out, /shop_app cannot fail over automatically\n.*includes \S+media/);
+  });
+
+  it('stay unpinned when the defaults are adopted, if automatic failover depends on that', async () => {
+    api.backend.useDefaults('0.4');
+    await runApp([volume, bind('media')], failover);
+    const { out, err } = await api.shoal('swarm update --defaults latest');
+    assert.match(out + err, /automatic\s+failover\s+would\s+be\s+blocked/);
+    assert.equal(pinsHostPaths(api.backend.view, 'shop_app'), false);
+  });
+});
