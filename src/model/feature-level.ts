@@ -103,6 +103,8 @@ const features = {
   'host-paths': 6,
   /** Backups of the cluster state include images. */
   'image-backups': 6,
+  /** Nodes report what anonymous volumes contain, and the store has the data that changes have dropped. */
+  'data-guard': 6,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

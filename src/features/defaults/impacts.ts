@@ -86,6 +86,7 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
         ? 'Its next task would lose the data in its anonymous volumes.'
         : undefined,
   },
+  'anonymous-volume-reuse': { concerns: ({ view }, service) => mounts(view, service, 'anonymous') },
   'volume-backup-keep-within': { concerns: hasBackups },
   'volume-backup-timeout': { concerns: hasBackups, dependency: slowBackup },
   'backup-retries': { concerns: hasBackups },

@@ -64,7 +64,7 @@ export const volumeDataLabels = {
   anonymous: labelRow('shoal.volume.anonymous', oneOf('keep', 'discard'), {
     on: 'cluster',
     ...overriding('volume-anonymous'),
-    help: 'Whether a service with backups or copies keeps its anonymous volumes when a task is replaced ("keep", "discard")',
+    help: 'Whether a service keeps the data in its anonymous volumes when a task is replaced ("keep", "discard")',
     guide: 'volumes.md#anonymous-volumes',
     level: 5,
   }),

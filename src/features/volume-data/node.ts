@@ -7,6 +7,7 @@ import type { NodeContext, NodeFeature, StartNodeFeature } from '../../worker/ta
 import { hasItsData } from './lost/empty-start-guard.js';
 import { NodeVolumeMachine } from './machine/node-volume-machine.js';
 import type { VolumeMachine } from './machine/volume-machine.js';
+import { fillNamedVolumes } from './mounts/fill-named-volumes.js';
 import { ProtectionContainer } from './protection/protection-container.js';
 import { VolumeProtection } from './protection/volume-protection.js';
 import { RunningWork } from './work/running-work.js';
@@ -50,6 +51,10 @@ export class VolumeWorker implements NodeFeature {
 
   admitsCreation(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean> {
     return hasItsData(this.node, this.machine, task, signal, onWait);
+  }
+
+  admits(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean> {
+    return fillNamedVolumes(this.node, this.machine, task, signal, onWait);
   }
 
   /** Scripts remove a volume as soon as the tasks or containers of its service are gone, so it must be released by then. */

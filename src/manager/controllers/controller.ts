@@ -37,6 +37,8 @@ export type FeatureController = (inputs: ControllerInputs) => Controller | undef
  * calls it on the leader and carries out its plans.
  */
 export interface Controller {
+  /** While it is due, it plans before the others, which depend on what it records. */
+  readonly isUrgent?: boolean;
   /** Names it in the log. */
   readonly name: string;
   /** It always asks to be woken again. A dry run jumps ahead to the next wake-up of every other controller, and ends when there is none. */

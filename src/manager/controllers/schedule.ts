@@ -2,6 +2,9 @@ import type { Commit, View } from '../../store/view.js';
 import { earliestOf } from '../reconcile/plan/plan.js';
 import type { Controller } from './controller.js';
 
+/** In a row, so that the other controllers cannot starve. */
+const urgentPlans_max = 10;
+
 interface Entry {
   readonly controller: Controller;
   isDue: boolean;
@@ -12,6 +15,7 @@ interface Entry {
 export class ControllerSchedule {
   /** The controller with the oldest plan first. */
   readonly #entries: Entry[];
+  #urgentPlans = 0;
 
   /** `areDue`: whether they are due at once, or only after a change. */
   constructor(controllers: readonly Controller[], areDue: boolean) {
@@ -33,13 +37,16 @@ export class ControllerSchedule {
     for (const entry of this.#entries) entry.isDue = true;
   }
 
-  /** The due controller that has waited longest. */
+  /** An urgent controller that is due, or else the one that has waited longest. */
   next(now: number): Controller | undefined {
-    return this.#entries.find(({ isDue, wakeAt }) => isDue || (wakeAt !== undefined && wakeAt <= now))?.controller;
+    const due = this.#entries.filter(({ isDue, wakeAt }) => isDue || (wakeAt !== undefined && wakeAt <= now));
+    const urgent = this.#urgentPlans < urgentPlans_max ? due.find(({ controller }) => controller.isUrgent) : undefined;
+    return (urgent ?? due[0])?.controller;
   }
 
   /** The controller has made a plan; it is due again at `wakeAt`, or once something that concerns it changes. */
   recordPlan(controller: Controller, wakeAt: number | undefined): void {
+    this.#urgentPlans = controller.isUrgent ? this.#urgentPlans + 1 : 0;
     const at = this.#entries.findIndex((entry) => entry.controller === controller);
     if (at >= 0) this.#entries.splice(at, 1);
     this.#entries.push({ controller, isDue: false, wakeAt });

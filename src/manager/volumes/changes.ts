@@ -64,7 +64,7 @@ export interface ClosedVolumes {
 
 export function closedVolumes(view: View): ClosedVolumes[] {
   const closed: ClosedVolumes[] = [...view.list('VolumeCopy')]
-    .filter(({ IsInPlace }) => IsInPlace)
+    .filter(({ IsInPlace, Retired }) => IsInPlace && !Retired?.IsHeld)
     .map((copy) => ({ nodeID: copy.NodeID, names: volumeNamesOf(copy), kind: 'move' }));
   for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
     const { FromNodeID, ToNodeID, Kind: kind } = change;

@@ -5,7 +5,7 @@ import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import { sourceServiceID } from '../../model/task/one-off.js';
-import type { Mount, Node, Service, Task, TaskSpec, Volume } from '../../model/types.js';
+import type { Mount, Node, Service, Task, TaskSpec, Volume, VolumeLocation } from '../../model/types.js';
 import {
   anonymousVolumeName,
   directoryVolumeName,
@@ -13,10 +13,13 @@ import {
   slotTemplate,
 } from '../../model/volume/aliases.js';
 import { cleanPath } from '../../model/volume/directories.js';
+import { isUnpinnedTarget, suitsImage } from '../../model/volume/kept-volumes.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
-import { isUnderWay } from './changes.js';
+import { isUnderWay, replicaOf } from './changes.js';
 import { hostDirectoriesOf } from './host-directories.js';
+import { hasNamedSuccessor } from './named-successors.js';
+import { volumeLocationID } from './replica-data.js';
 
 export const supportsAliases = (node: Node | undefined): boolean =>
   node !== undefined && supportedLevelOf(node) >= levelOf('volume-recovery');
@@ -44,19 +47,22 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
     const own = getOrAdd(mounts, serviceName, () => []);
     if (!own.some((one) => one.Source === Source)) own.push(complete('Mount', { Type: 'volume', Source, Target }));
   };
-  const addAnonymous = (name: string, stack?: string) => {
+  const addAnonymous = (name: string, stack?: string, location?: VolumeLocation) => {
     const { serviceName = '', target = '' } = parseAnonymousName(name) ?? {};
     const service = view.byName('Service', serviceName);
     if (service === undefined || !tracksData(service) || (stack !== undefined && stack !== stackOf(service))) return;
-    if (!hasOtherMountAt(service.Spec?.TaskTemplate, target))
+    if (isUnpinnedTarget(service.Spec, target)) return;
+    const spec = service.Spec?.TaskTemplate;
+    if (!hasOtherMountAt(spec, target) || hasNamedSuccessor(view, spec, location))
       add(serviceName, anonymousVolumeName(serviceName, slotTemplate, target), target);
   };
   for (const { Spec } of view.list('Service'))
     for (const { path } of hostDirectoriesOf(view, Spec)) add(Spec!.Name, directoryVolumeName(path));
   const located = new Set<Volume | undefined>();
-  for (const { Volume: source, Slot, NodeID, IsKept } of view.list('VolumeLocation')) {
+  for (const location of view.list('VolumeLocation')) {
+    const { Volume: source, Slot, NodeID, IsKept } = location;
     const volume = view.volumeOn(NodeID, source.replace(slotTemplate, String(Slot)));
-    if (IsKept) addAnonymous(source, volume?.Owner?.Stack);
+    if (IsKept) addAnonymous(source, volume?.Owner?.Stack, location);
     located.add(volume);
   }
   // What is restored before its service has run has no location yet.
@@ -74,7 +80,7 @@ export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]
   const stack = view.get('Service', sourceServiceID(task))?.Spec?.Labels[stackLabel] ?? '';
   const VolumeOptions = stack === '' ? null : { Labels: { [stackLabel]: stack } };
   return implicit
-    .filter(({ Target }) => Target !== '' && !hasOtherMountAt(task.Spec, Target))
+    .filter(({ Target }) => Target !== '' && takesKeptVolume(view, task, Target))
     .flatMap((mount) => {
       const name = anonymousVolumeName(task.ServiceName, task.Slot, mount.Target);
       const volume = view.volumeOn(task.NodeID, name);
@@ -82,4 +88,17 @@ export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]
       if (volume && !volume.IsUnwritten && volume.Owner?.Stack !== stack) return [];
       return complete('Mount', { ...mount, VolumeOptions, Source: volume?.Description?.Alias?.Volume || name });
     });
+}
+
+/** Of the replica's anonymous volume at `target`. */
+export function anonymousLocationOf(view: View, task: Task, target: string): VolumeLocation | undefined {
+  const source = anonymousVolumeName(task.ServiceName, slotTemplate, target);
+  return view.get('VolumeLocation', volumeLocationID(source, replicaOf(task)));
+}
+
+function takesKeptVolume(view: View, task: Task, target: string): boolean {
+  const location = anonymousLocationOf(view, task, target);
+  if (hasOtherMountAt(task.Spec, target))
+    return !task.OneOff && location?.NodeID === task.NodeID && hasNamedSuccessor(view, task.Spec, location);
+  return !location?.Contents || suitsImage(location.Contents, task.Spec);
 }

@@ -115,6 +115,7 @@ export function writeLocation(view: View, { replica, source, nodeID, index }: Re
     NodeID: nodeID,
     TaskIndex: index,
     ...(before?.IsKept && nodeID !== '' && { IsKept: true }),
+    ...(before?.Contents && nodeID !== '' && { Contents: before.Contents }),
   };
   if (before === undefined) return { Action: 'create', VolumeLocation };
   return { Action: 'update', ExpectedVersion: before.Version?.Index ?? 0, VolumeLocation };

@@ -77,6 +77,11 @@ const rows = {
       'A service with backups or copies keeps its anonymous volumes when a task is replaced, and therefore runs only on the node that has them',
     label: 'shoal.volume.anonymous',
   },
+  'anonymous-volume-reuse': {
+    values: { '0.1': 'with-backups', '0.5': 'by-contents' },
+    effect:
+      "Tasks keep the data in their anonymous volumes even without backups, and stay on its node; a new image's files replace those of the old image",
+  },
   'volume-missing-external': {
     values: { '0.1': 'wait', '0.4': 'fail' },
     effect: 'A deployment fails if an external volume does not exist',

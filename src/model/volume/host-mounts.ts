@@ -57,7 +57,7 @@ const namesOf = ({ Labels }: ServiceSpec, { path, target }: HostMount) =>
   [path, target, projectPathOf(Labels, target) ?? path].map(cleanPath);
 
 export const unpinnedLabel = labelRow('shoal.volume.unpinned', parsePaths, {
-  help: 'Bind mounts that do not keep tasks on a node, by source or target; a task on another node gets the directory there, or an empty one',
+  help: 'Bind mounts and anonymous volumes that do not keep tasks on a node, by source or target; a task on another node gets the directory there, or an empty one',
   example: '/var/cache/app',
   guide: 'volumes.md#store-data-in-a-bind-mount',
   level: 6,

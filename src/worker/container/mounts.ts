@@ -1,6 +1,7 @@
 import { ShoalError } from '../../model/errors.js';
 import type { Mount, Task } from '../../model/types.js';
 import { cleanPath } from '../../model/volume/directories.js';
+import { mountedKeptVolumes } from '../../model/volume/kept-volumes.js';
 import type { MountConfig } from '../engine/container.js';
 
 /** The first engine whose mounts can create their source (API 1.42). */
@@ -28,15 +29,15 @@ export function bindString(mount: Mount, engineMajor: number, selinux?: 'z' | 'Z
 }
 
 /** A kept volume becomes the source of the anonymous mount at its target, or takes the place of the image's VOLUME. */
-export function withKeptVolumes({ KeptVolumes }: Task, mounts: readonly Mount[]): Mount[] {
+export function withKeptVolumes(task: Task, mounts: readonly Mount[]): Mount[] {
   const all = new Map(mounts.map((mount) => [cleanPath(mount.Target), mount]));
-  for (const kept of KeptVolumes?.Mounts ?? []) {
+  for (const kept of mountedKeptVolumes(task)) {
     const own = all.get(kept.Target) ?? kept;
     const Labels = { ...own.VolumeOptions?.Labels, ...kept.VolumeOptions?.Labels };
     const VolumeOptions = own.VolumeOptions ? { ...own.VolumeOptions, Labels } : kept.VolumeOptions;
     all.set(kept.Target, { ...own, Source: kept.Source, VolumeOptions });
   }
-  return KeptVolumes ? [...all.values()] : [...mounts];
+  return task.KeptVolumes ? [...all.values()] : [...mounts];
 }
 
 /** The engine rejects the container if such a source has disappeared, instead of creating an empty directory. */

@@ -1,18 +1,34 @@
 import type Docker from 'dockerode';
-import type { VolumeDescription } from '../../model/types.js';
-import type { EngineVolumes, EventStream, MountedVolume, VolumeEvent } from './engine.js';
+import type { VolumeContents, VolumeDescription } from '../../model/types.js';
+import type { EngineVolumes, EventStream, MountedVolume, MountingContainer, VolumeEvent } from './engine.js';
 import { type EngineEvent, type EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
+import { VolumeFiles } from './volume-files.js';
 
 // The engine asks every plugin for its volumes, and waits for one that does not answer.
 const timeout_ms = 90_000;
 
 const eventKinds: readonly VolumeEvent['kind'][] = ['create', 'mount', 'destroy', 'prune'];
 
+const phases: Record<string, MountingContainer['phase']> = {
+  created: 'created',
+  exited: 'exited',
+  dead: 'exited',
+  removing: 'exited',
+};
+
 export class DockerVolumes implements EngineVolumes {
+  readonly #files: VolumeFiles;
+
   constructor(
     private readonly docker: Docker,
     private readonly requests: EngineRequests,
-  ) {}
+  ) {
+    this.#files = new VolumeFiles(docker, requests);
+  }
+
+  contentsOf(container: MountingContainer, target: string): Promise<VolumeContents> {
+    return this.#files.contentsOf(container, target);
+  }
 
   list(): Promise<VolumeDescription[]> {
     return this.requests.run('a volume list request', timeout_ms, async (abortSignal) => {
@@ -41,7 +57,7 @@ export class DockerVolumes implements EngineVolumes {
     const filters = JSON.stringify({ label: labelFilter(labels) });
     return this.requests.run('a list', timeout_ms, async (abortSignal) => {
       const containers = await this.docker.listContainers({ all: true, filters, abortSignal });
-      return containers.flatMap(({ Mounts, Labels }) =>
+      return containers.flatMap(({ Id, ImageID, State, Mounts, Labels }) =>
         (Mounts ?? [])
           .filter(({ Type }) => Type === 'volume')
           .map(({ Name = '', Destination, RW }) => ({
@@ -49,6 +65,12 @@ export class DockerVolumes implements EngineVolumes {
             target: Destination,
             isReadOnly: !RW,
             labels: Labels ?? {},
+            container: {
+              id: Id,
+              imageID: ImageID,
+              phase: phases[State] ?? 'running',
+              targets: Mounts.map((one) => one.Destination),
+            },
           })),
       );
     });

@@ -2,7 +2,7 @@
 // whatever the engine's version. engine-monitor.ts tracks whether the engine is available.
 
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
-import type { GenericResource, VolumeDescription } from '../../model/types.js';
+import type { GenericResource, VolumeContents, VolumeDescription } from '../../model/types.js';
 import type {
   Container,
   ContainerConfig,
@@ -79,8 +79,10 @@ export interface EngineVolumes {
   /** Without `Anonymous`. The volumes of a plugin that does not answer are left out. */
   list(): Promise<VolumeDescription[]>;
   has(name: string): Promise<boolean>;
-  /** The volumes of the containers, running or not, that have all these labels. */
+  /** The volumes of the containers, running or not, that have all these labels; the newest container first. */
   mounts(labels: Readonly<Record<string, string>>): Promise<MountedVolume[]>;
+  /** Compares the files at a container's mount with those of its image. */
+  contentsOf(container: MountingContainer, target: string): Promise<VolumeContents>;
   /** Calls back when a volume is created, mounted or removed, from the moment this resolves until the stream ends. */
   events(call: (event: VolumeEvent) => void): Promise<EventStream>;
 }
@@ -91,6 +93,15 @@ export interface MountedVolume {
   isReadOnly: boolean;
   /** Of the container. */
   labels: Readonly<Record<string, string>>;
+  container?: MountingContainer;
+}
+
+export interface MountingContainer {
+  id: string;
+  imageID: string;
+  phase: 'created' | 'running' | 'exited';
+  /** Of all its mounts. */
+  targets: readonly string[];
 }
 
 export interface VolumeEvent {

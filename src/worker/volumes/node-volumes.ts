@@ -9,6 +9,7 @@ import { withinReportLimits } from '../../model/volume/report-limits.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
 import { labelNames, oneOffLabel } from '../container/labels.js';
 import type { EngineVolumes, EventStream, VolumeEvent } from '../engine/engine.js';
+import { ContentsWatch } from './contents-watch.js';
 
 /** For the volumes of plugins, which other nodes create and remove without an event here. */
 const listInterval_ms = 300_000;
@@ -30,12 +31,14 @@ export class NodeVolumes {
   report: VolumeReport | undefined;
   /** Named volumes that went while the engine was watched, and are not back: somebody removed them. Others that are gone may be on a missing disk. */
   readonly #removed = new Set<string>();
+  readonly #contents: ContentsWatch;
   #stream: EventStream | undefined;
   #isStale = false;
   #isStopped = false;
   #wake = () => {};
 
   constructor(private readonly options: NodeVolumesOptions) {
+    this.#contents = new ContentsWatch(options, () => this.#markStale());
     void this.#run();
   }
 
@@ -52,6 +55,7 @@ export class NodeVolumes {
 
   stop(): void {
     this.#isStopped = true;
+    this.#contents.follow([]);
     this.#stream?.close();
     this.#wake();
   }
@@ -102,15 +106,19 @@ export class NodeVolumes {
   async #list(): Promise<VolumeDescription[]> {
     const { engine, nodeID } = this.options;
     const all = await engine.list();
-    if (all.length === 0) return [];
+    const listed = all.length === 0 ? [] : await engine.mounts({ [labelNames.nodeID]: nodeID });
+    // A one-off task only borrows the anonymous volumes of a replica.
+    const ofTasks = listed.filter(({ labels }) => !labels[oneOffLabel]);
+    if (!this.#isStopped) this.#contents.follow(ofTasks);
     const mounts = new Map<string, TaskMount>();
-    for (const { name, target, isReadOnly, labels } of await engine.mounts({ [labelNames.nodeID]: nodeID })) {
-      if (labels[oneOffLabel]) continue; // it only borrows the anonymous volumes of a replica
+    for (const { name, target, isReadOnly, labels } of ofTasks) {
       mounts.set(name, { TaskID: labels[labelNames.taskID] ?? '', Target: target, ReadOnly: isReadOnly });
     }
     const isMounted = ({ Name }: VolumeDescription) => Number(mounts.has(Name));
     return all
-      .flatMap((volume) => {
+      .flatMap((plain) => {
+        const Contents = this.#contents.of(plain.Name);
+        const volume = Contents ? { ...plain, Contents } : plain;
         if (!isGeneratedName(volume.Name)) return volume;
         const Anonymous = mounts.get(volume.Name);
         return Anonymous === undefined ? [] : { ...volume, Anonymous };

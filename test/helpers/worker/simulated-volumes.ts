@@ -74,6 +74,11 @@ export class SimulatedVolumes implements EngineVolumes {
     return this.answer(() => [...this.all.values()]);
   }
 
+  /** It has no files, and its mounts name no container to look into. */
+  contentsOf(): Promise<'unknown'> {
+    return this.answer(() => 'unknown' as const);
+  }
+
   has(name: string): Promise<boolean> {
     return this.answer(() => this.all.has(name));
   }

@@ -5,6 +5,7 @@ import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import type { SwarmSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
+import { keepsByContents } from '../mounts/writable-mounts.js';
 import { leftOutOfClusterBackups } from './cluster-coverage.js';
 import { clusterBackupLabels, clusterBackupSettings, clusterSecretNames } from './cluster-labels.js';
 import { isFolder, manual } from './labels.js';
@@ -59,6 +60,7 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
 
 function pinningWarnings(view: View): string[] {
   if (clusterSetting(volumeDataLabels.anonymous, view.cluster()) === 'discard') return [];
+  if (keepsByContents(view, '')) return [];
   const anonymous = [...view.list('Volume')].filter(({ Description }) => Description?.Anonymous);
   return [...new Set(anonymous.flatMap(({ Owner }) => view.byName('Service', Owner?.ServiceName ?? '') ?? []))]
     .filter((service) => tracksData(service) && isCoveredImplicitly(service.Spec))

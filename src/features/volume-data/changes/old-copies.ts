@@ -24,6 +24,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   // A machine that was reinstalled has not brought it along.
   if (rejoined !== undefined && (!isPromotable(copy) || isCopyReported(view, copy, rejoined.ID)))
     return [update({ NodeID: rejoined.ID }), ...(work ? [removeWork(work)] : [])];
+  if (copy.Retired?.IsHeld) return !IsDiscarded && isDue(Date.parse(ExpiresAt)) ? [update({ IsDiscarded: true })] : [];
   if (!IsInPlace && !IsDiscarded) {
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
     return hasExpired && !mayBeTheLast(view, copy) && !isPromoted(view, copy) ? [update({ IsDiscarded: true })] : [];
@@ -44,6 +45,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
 
 /** Whether no node that is up has one of its volumes. While their heir has one, others of its name are those of other replicas. */
 export function mayBeTheLast(view: View, copy: VolumeCopy): boolean {
+  if (copy.Retired) return false; // it is, and is meant to be deleted
   const isAtHand = ({ NodeID, IsMissing, IsGivenUp, IsUnwritten }: Volume) =>
     !IsMissing && !IsGivenUp && !IsUnwritten && view.get('Node', NodeID)?.Status?.State === 'ready';
   if (copy.HeirNodeID !== '' && view.get('Node', copy.HeirNodeID) === undefined) return true;

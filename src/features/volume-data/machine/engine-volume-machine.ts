@@ -81,6 +81,11 @@ export class EngineVolumeMachine implements VolumeMachine {
     return this.#directories.findEmpty(volumes, taskID);
   }
 
+  async copyVolume(from: string, to: string): Promise<void> {
+    await this.#requireVolumes([from]);
+    await this.#directories.mirror({ name: to, path: to }, from, to);
+  }
+
   async users(volumes: readonly string[]): Promise<VolumeUser[]> {
     return (await this.#volumes.users(volumes)).map(({ name, isTask, isRunning }) => ({ name, isTask, isRunning }));
   }

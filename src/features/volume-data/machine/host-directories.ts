@@ -100,8 +100,13 @@ export class HostDirectories {
   }
 
   async #copy(directory: HostDirectory, from: string, to: string, variables: string[] = []): Promise<void> {
-    const { name, path } = directory;
     await this.requireRealPath(directory);
+    await this.mirror(directory, from, to, variables);
+  }
+
+  /** Replaces all contents of `to`. Both may be volumes. */
+  async mirror(directory: HostDirectory, from: string, to: string, variables: string[] = []): Promise<void> {
+    const { name, path } = directory;
     const sender = await this.#start(`send-${name}`, 'volume-copier', ['send', '/scratch'], [from], directory);
     try {
       const receiver = await this.#start(

@@ -58,6 +58,10 @@ export class NodeVolumeMachine implements VolumeMachine {
     return (await this.#load()).findEmpty(volumes, taskID);
   }
 
+  async copyVolume(from: string, to: string) {
+    return (await this.#load()).copyVolume?.(from, to);
+  }
+
   async users(volumes: readonly string[]) {
     return (await this.#load()).users(volumes);
   }

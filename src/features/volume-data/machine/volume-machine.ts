@@ -21,6 +21,9 @@ export interface VolumeMachine {
   /** Those that have no files, before this task starts. */
   findEmpty(volumes: readonly VolumeDescription[], taskID: string): Promise<VolumeDescription[]>;
 
+  /** Replaces the contents of the volume `to`. Both are the engine's names. */
+  copyVolume?(from: string, to: string): Promise<void>;
+
   /** The containers that mount one of the volumes, stopped ones too, but for the machine's own. */
   users(volumes: readonly string[]): Promise<VolumeUser[]>;
 

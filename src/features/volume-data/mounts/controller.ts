@@ -2,20 +2,29 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, supportsAliases, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
-import { volumeOfData } from '../../../manager/volumes/replica-data.js';
-import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
+import { namedMountsOf, namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
+import { groupBy } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { factsOf } from '../../../model/reasons/reasons.js';
-import { stackOf } from '../../../model/service/stack-label.js';
-import type { Node, OperationInit, Service, Task, Volume, VolumeLocation, VolumeWork } from '../../../model/types.js';
+import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
+import type {
+  Node,
+  OperationInit,
+  Service,
+  Task,
+  Volume,
+  VolumeCopy,
+  VolumeLocation,
+  VolumeWork,
+} from '../../../model/types.js';
 import {
   directoryVolumeName,
   isDirectoryName,
@@ -29,8 +38,11 @@ import type { Change, View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
+import { inheritVolumes } from './inherit-volumes.js';
 import { updateDirectoryAliases } from './project-directories.js';
-import { hasBackupsOrCopies, type MountPlan, trackMounts } from './track-mounts.js';
+import { recordContents } from './record-contents.js';
+import { retireLeftovers, retireVolumes } from './retire-volumes.js';
+import { hasBackupsOrCopies, implicitLocations, type MountPlan, trackMounts, volumeAt } from './track-mounts.js';
 import { isDisposable } from './writable-mounts.js';
 
 /** A dry run has no nodes that would report volumes. */
@@ -39,6 +51,8 @@ export const createMountController: FeatureController = ({ monotonic_ms }) => mo
 /** Gives anonymous volumes and managed directories a `Volume` with an alias and a `VolumeLocation`, so that all other code takes them for named volumes. */
 export class MountController implements Controller {
   readonly name = 'volume aliases';
+  /** A change that makes a volume worth keeping may also replace its task. */
+  readonly isUrgent = true;
   /** The names of the services whose tasks are to be looked at; undefined: all. */
   #changed: Set<string> | undefined;
 
@@ -55,14 +69,23 @@ export class MountController implements Controller {
       ? [...this.#changed].flatMap((name) => view.byName('Service', name) ?? [])
       : [...view.list('Service')];
     const planning = { view, now, newID: () => newID(random) };
-    const track = () => services.filter(tracksData).flatMap((service) => trackMounts(planning, service));
+    const withAnonymous = new Set(
+      Array.from(view.list('Volume'), ({ Description, Owner }) => Description?.Contents && Owner?.ServiceName),
+    );
+    const locations = groupBy(implicitLocations(view), ({ ServiceName }) => ServiceName);
+    const forEach = (step: (service: Service, name: string) => OperationInit[]) => () =>
+      services.filter(tracksData).flatMap((service) => step(service, service.Spec?.Name ?? ''));
     for (const step of [
-      track,
+      forEach((service, name) => trackMounts(planning, service, withAnonymous.has(name))),
+      forEach((service, name) => (locations.has(name) ? recordContents(view, service, locations.get(name)!) : [])),
+      forEach((service) => inheritVolumes(view, service)),
+      retireVolumes,
       updateDirectoryAliases,
       updateLocations,
       createTargetDirectories,
       followMachines,
       removeUnusedAliases,
+      retireLeftovers,
     ]) {
       const Operations = oncePerObject(step(planning));
       if (Operations.length > 0)
@@ -83,9 +106,13 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
     case 'NodePaths':
       return 'all';
     case 'Node':
-      return differs<Node>((one) => [supportsAliases(one), one.Status?.State, one.SuccessorID]) ? 'all' : undefined;
+      return differs<Node>((one) => [supportsAliases(one), one.Status?.State, one.Spec?.Availability, one.SuccessorID])
+        ? 'all'
+        : undefined;
     case 'Service': {
-      if (!differs<Service>(({ Spec }) => Spec)) return undefined;
+      if (!differs<Service>(({ Spec }) => Spec))
+        return view.count('VolumeLocation') > 0 && differs<Service>((one) => one.UpdateStatus?.State) ? [] : undefined;
+      if (!after && namedMountsOf((before as Service).Spec?.TaskTemplate).length > 0) return 'all'; // others may inherit them
       // Its mounts may contain those of other services.
       const hasHostMounts = [before, after].some(
         (one) => hostMountsOf((one as Service)?.Spec?.TaskTemplate).length > 0,
@@ -94,7 +121,9 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
     }
     case 'Task': {
       const task = object as Task;
-      return differs<Task>(({ Status }) => Status?.State) && mayNeedAlias(view, task) ? [task.ServiceName] : undefined;
+      return differs<Task>(({ Status, DesiredState }) => [Status?.State, DesiredState]) && mayNeedAlias(view, task)
+        ? [task.ServiceName]
+        : undefined;
     }
     case 'Volume': {
       const { Description, Owner } = object as Volume;
@@ -103,8 +132,9 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
     case 'VolumeLocation':
       return [(object as VolumeLocation).ServiceName];
     case 'VolumeChange':
-    case 'VolumeCopy':
       return [];
+    case 'VolumeCopy':
+      return [(object as VolumeCopy).Retired?.ServiceName ?? ''];
     case 'VolumeWork':
       return ['create', 'install'].includes((object as VolumeWork).Action) ? [] : undefined;
     default:
@@ -112,7 +142,10 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
   }
 }
 
-function mayNeedAlias(view: View, { ID, NodeID, ServiceID, KeptVolumes }: Task): boolean {
+function mayNeedAlias(view: View, task: Task): boolean {
+  const { ID, NodeID, ServiceID, KeptVolumes } = task;
+  const stack = view.get('Service', ServiceID)?.Spec?.Labels[stackLabel];
+  if (stack && namedVolumesOf(view, task).some(({ volume }) => (volume?.Owner?.Stack || stack) !== stack)) return true;
   if (KeptVolumes || hostDirectoriesOf(view, view.get('Service', ServiceID)?.Spec).length > 0) return true;
   return [...view.volumesOfNode(NodeID)].some(({ Description }) => Description?.Anonymous?.TaskID === ID);
 }
@@ -125,14 +158,6 @@ function oncePerObject(operations: readonly OperationInit[]): OperationInit[] {
 }
 
 const changesUnderWay = (view: View) => [...view.list('VolumeChange')].filter(isUnderWay);
-
-const implicitLocations = (view: View) =>
-  [...view.list('VolumeLocation')].filter(
-    ({ Volume, ServiceName }) => isDirectoryName(Volume) || parseAnonymousName(Volume)?.serviceName === ServiceName,
-  );
-
-const volumeAt = (view: View, location: VolumeLocation) =>
-  volumeOfData(view, { replica: replicaOf(location), source: location.Volume, nodeID: location.NodeID });
 
 function updateLocations({ view }: MountPlan): OperationInit[] {
   const changing = new Set(changesUnderWay(view).flatMap(({ Uses }) => Uses.map(replicaName)));
@@ -152,6 +177,7 @@ function updateLocations({ view }: MountPlan): OperationInit[] {
 
 /** A disposable volume is kept only until a task runs with it again. */
 function shouldKeep(view: View, location: VolumeLocation, service: Service): boolean {
+  if (location.Contents) return true;
   const isWanted = hasBackupsOrCopies(view, service) || !volumeAt(view, location)?.Description?.Alias;
   const hasOptedOut = !isWanted && backupLabels.times.read(service.Spec?.Labels) === optedOut;
   if (!isDisposable(view, location.Volume) && !hasOptedOut) return location.IsKept || isWanted;
@@ -182,6 +208,9 @@ function isObsolete(view: View, location: VolumeLocation, service: Service | und
       service !== undefined &&
       !hostDirectoriesOf(view, service.Spec).some(({ path }) => directoryVolumeName(path) === location.Volume)
     );
+  // Such a volume is retired instead.
+  const isRetirable = location.Contents || (!service && location.IsKept && isEnabled('data-guard', view.cluster()));
+  if (isRetirable && volume && !volume.IsMissing) return false;
   const previous = service?.PreviousSpec;
   const isForRollback = location.IsKept && previous && !hasOtherMountAt(previous.TaskTemplate, target);
   if (service && (!tracksData(service) || (hasOtherMountAt(TaskTemplate, target) && !isForRollback))) return true;

@@ -19,6 +19,7 @@ import {
 import type { View } from '../../../store/view.js';
 import { backupLabels } from '../backups/labels.js';
 import { groupsOn, replicaName } from '../changes/group.js';
+import { heirOfVolume } from './inherit-volumes.js';
 import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
 type Replica = Pick<VolumeUse, 'ServiceName' | 'Slot'>;
@@ -74,6 +75,7 @@ export function leftOutOfTasks(view: View, service: Service): string[] {
       return !supportsAliases(view.get('Node', NodeID)) && 'its node needs an upgrade';
     if (kind !== 'named' || stack === '' || (view.volumeOn(NodeID, source)?.Owner?.Stack ?? stack) === stack)
       return false;
+    if (heirOfVolume(view, view.volumeOn(NodeID, source)!) === stack) return false;
     const isBackedUp = backupsOfVolume(view, NodeID, source).some(({ Location }) => Location);
     return !isBackedUp && 'it does not belong to this stack';
   };

@@ -1,18 +1,41 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { replicaOf } from '../../../manager/volumes/changes.js';
 import { hostDirectoriesOf, usesDirectory } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt, supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
-import { dataOfTask, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
+import { dataOfTask, volumeLocationID, volumeOfData, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
-import type { OperationInit, Service, Task, Volume, VolumeAliasInit } from '../../../model/types.js';
-import { anonymousVolumeName, directoryVolumeName, slotTemplate } from '../../../model/volume/aliases.js';
+import type {
+  OperationInit,
+  Service,
+  Task,
+  Volume,
+  VolumeAliasInit,
+  VolumeContents,
+  VolumeLocation,
+} from '../../../model/types.js';
+import {
+  anonymousVolumeName,
+  directoryVolumeName,
+  isDirectoryName,
+  parseAnonymousName,
+  slotTemplate,
+} from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { backupLabelsOf } from '../backups/settings.js';
 import { keep_ms } from '../changes/endings.js';
 import { copiesAskedBy } from '../standby/settings.js';
 import { hasWorkEnded } from '../work/states.js';
 import { directoryAlias } from './project-directories.js';
-import { isDisposable, latestTasksOf, stableNameOf, writableMountsOf } from './writable-mounts.js';
+import {
+  contentsOfVolume,
+  isDisposable,
+  latestTasksOf,
+  stableNameOf,
+  type WritableMount,
+  writableMountsOf,
+} from './writable-mounts.js';
 
 /** A copy's volume has a prefix too, and is a directory, whose name has at most 255 bytes. */
 const nameLength_max = 200;
@@ -23,6 +46,7 @@ interface TrackedMount {
   name: string;
   /** Undefined: the engine's volume has that name. */
   Alias: VolumeAliasInit | undefined;
+  contents?: VolumeContents | undefined;
 }
 
 export interface MountPlan {
@@ -35,18 +59,26 @@ export const hasBackupsOrCopies = (view: View, service: Service): boolean =>
   backupLabelsOf(view, service.Spec) !== undefined || copiesAskedBy(service) > 0;
 
 /** The next changes that record the managed directories and anonymous volumes of the service's replicas. */
-export function trackMounts(planning: MountPlan, service: Service): OperationInit[] {
+export function trackMounts(planning: MountPlan, service: Service, hasAnonymous: boolean): OperationInit[] {
   const { view } = planning;
   const isStateful = hasBackupsOrCopies(view, service) || hostDirectoriesOf(view, service.Spec).length > 0;
   // Every service is looked at when a node comes or goes, and most have no data.
   const mayHaveData = ({ KeptVolumes, Spec }: Task) => KeptVolumes || Spec?.ContainerSpec?.Mounts.length;
-  if (!isStateful && ![...view.tasksOfService(service.ID)].some(mayHaveData)) return [];
+  if (!isStateful && !hasAnonymous && ![...view.tasksOfService(service.ID)].some(mayHaveData)) return [];
+  // An empty volume is no reason to overrule the owner's update order.
+  const mayOverlap = service.Spec?.UpdateConfig?.Order === 'start-first';
   return [...latestTasksOf(view, service).values()].flatMap((task) => {
+    if (!supportsAliases(view.get('Node', task.NodeID))) return [];
     const hasData = isStateful || task.KeptVolumes || dataOfTask(view, task).some(({ isLocal }) => isLocal);
-    if (!hasData || !supportsAliases(view.get('Node', task.NodeID))) return [];
-    return trackedMountsOf(view, service, task).flatMap((mount) => trackMount(planning, service, task, mount));
+    return trackedMountsOf(view, service, task)
+      .filter(({ contents }) => hasData || (contents && !(mayOverlap && ['unknown', 'empty'].includes(contents))))
+      .flatMap((mount) => trackMount(planning, service, task, mount));
   });
 }
+
+/** Whether the task's anonymous volume can get a name of its replica. */
+export const isTrackable = (task: Task, mount: WritableMount): boolean =>
+  mount.kind === 'anonymous' && task.JobIteration === null && stableNameOf(task, mount).length <= nameLength_max;
 
 function trackedMountsOf(view: View, { Spec }: Service, task: Task): TrackedMount[] {
   const writable = writableMountsOf(view, task);
@@ -59,10 +91,11 @@ function trackedMountsOf(view: View, { Spec }: Service, task: Task): TrackedMoun
     }));
   const anonymous = writable.flatMap((mount): TrackedMount[] => {
     const name = stableNameOf(task, mount);
-    if (mount.kind !== 'anonymous' || task.JobIteration !== null || name.length > nameLength_max) return [];
+    if (!isTrackable(task, mount)) return [];
     if (hasOtherMountAt(Spec?.TaskTemplate, mount.target) || !view.volumeOn(task.NodeID, mount.source)) return [];
     const source = anonymousVolumeName(task.ServiceName, slotTemplate, mount.target);
-    return [{ source, name, Alias: mount.source === name ? undefined : { Volume: mount.source } }];
+    const contents = contentsOfVolume(view, task, mount.source);
+    return [{ source, name, contents, Alias: mount.source === name ? undefined : { Volume: mount.source } }];
   });
   return [...directories, ...anonymous];
 }
@@ -77,6 +110,10 @@ function trackMount(planning: MountPlan, service: Service, task: Task, mount: Tr
     view.get('VolumeLocation', volumeLocationID(source, replica)),
   ];
   if ((recorded?.TaskIndex ?? -1) >= index) return [];
+  // The former volume must be retired and set aside first: it has the same name.
+  const isSame = recorded?.NodeID === NodeID && Alias?.Volume === known?.Description?.Alias?.Volume;
+  if ((recorded?.Contents && !isSame && view.volumeOn(recorded.NodeID, Name)) || isBeingRetired(view, NodeID, Name))
+    return [];
   if (!Alias?.Directory && known && known.Owner?.Stack !== stackOf(service)) return [];
   const previous = view.volumeOn(recorded?.NodeID ?? '', Name);
   const unused = [known, previous].find((one) => one && !one.Description?.Alias && !one.IsGivenUp);
@@ -106,6 +143,11 @@ function trackMount(planning: MountPlan, service: Service, task: Task, mount: Tr
   ];
 }
 
+const isBeingRetired = (view: View, nodeID: string, name: string) =>
+  [...view.list('VolumeCopy')].some(
+    (copy) => copy.Retired && copy.IsInPlace && copy.NodeID === nodeID && volumeNamesOf(copy).includes(name),
+  );
+
 /** A volume that a move or a restore has filled, and that the replica's next task did not get, becomes an old copy. */
 function setAside({ view, now, newID }: MountPlan, volume: Volume, HeirNodeID: string): OperationInit[] {
   const { NodeID, Owner, Description } = volume;
@@ -126,3 +168,13 @@ function failReaders(view: View, nodeID: string, name: string): OperationInit[] 
     .filter(({ Action }) => ['send', 'keep', 'backup'].includes(Action))
     .map((work) => updateIfUnchanged('VolumeWork', { ...work, Status: { ...work.Status, State: 'failed', Err } }));
 }
+
+export const implicitLocations = (view: View): VolumeLocation[] =>
+  [...view.list('VolumeLocation')].filter(
+    ({ Volume, ServiceName }) => isDirectoryName(Volume) || parseAnonymousName(Volume)?.serviceName === ServiceName,
+  );
+
+export const volumeAt = (view: View, location: VolumeLocation): Volume | undefined =>
+  volumeOfData(view, { replica: replicaOf(location), source: location.Volume, nodeID: location.NodeID });
+
+export const engineNameOf = (volume: Volume): string => volume.Description?.Alias?.Volume || nameOfVolume(volume);

@@ -1,12 +1,15 @@
 import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { expandedMount } from '../../../manager/volumes/task-volumes.js';
+import { settingOf } from '../../../model/defaults/settings.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
-import type { Service, Task } from '../../../model/types.js';
+import type { Service, Task, VolumeContents } from '../../../model/types.js';
 import { anonymousVolumeName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { cleanPath, hostPathOf, isSystemPath } from '../../../model/volume/directories.js';
+import { isUnpinnedTarget, mountedKeptVolumes } from '../../../model/volume/kept-volumes.js';
 import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '../../../model/volume/storage.js';
-import type { View } from '../../../store/view.js';
+import { type View, wholeView } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
 import { holdsNoData } from './host-files.js';
 
@@ -14,6 +17,18 @@ import { holdsNoData } from './host-files.js';
 export function isDisposable(view: View, name: string): boolean {
   const owner = parseAnonymousName(name)?.serviceName;
   return owner !== undefined && clusterSetting(volumeDataLabels.anonymous, view.cluster(), owner) === 'discard';
+}
+
+/** Whether the contents of the service's anonymous volumes decide if they are kept. */
+export const keepsByContents = (view: View, serviceName: string): boolean =>
+  isEnabled('data-guard', view.cluster()) &&
+  settingOf('anonymous-volume-reuse', view.cluster(), serviceName) === 'by-contents' &&
+  clusterSetting(volumeDataLabels.anonymous, view.cluster(), serviceName) === 'keep';
+
+/** What a node has found in the task's anonymous volume, where that decides. Undefined with older defaults or nodes. */
+export function contentsOfVolume(view: View, task: Task, name: string): VolumeContents | undefined {
+  const reported = wholeView(view).volumeOn(task.NodeID, name)?.Description?.Contents;
+  return reported && keepsByContents(view, task.ServiceName) ? reported : undefined;
 }
 
 /** A place outside its container where a task can keep data. */
@@ -25,7 +40,7 @@ export interface WritableMount {
   target: string;
 }
 
-/** Without tmpfs mounts, sockets and devices. Anonymous volumes are known once the task's node has reported them. */
+/** Without tmpfs mounts, sockets, devices, and anonymous volumes that have only an image's files or a cache. Anonymous volumes are known once the task's node has reported them. */
 export function writableMountsOf(view: View, task: Task): WritableMount[] {
   const mounts: WritableMount[] = [];
   const addVolume = (kind: WritableMount['kind'], source: string, target: string, driver: VolumeDriver) => {
@@ -40,11 +55,13 @@ export function writableMountsOf(view: View, task: Task): WritableMount[] {
     if (path !== undefined && !isSystemPath(path) && !holdsNoData(view, task, path, target))
       mounts.push({ kind: 'directory', source: path, target });
   }
-  for (const { Source, Target } of task.KeptVolumes?.Mounts ?? [])
+  for (const { Source, Target } of mountedKeptVolumes(task))
     mounts.push({ kind: 'anonymous', source: Source, target: Target });
   for (const { Description } of view.volumesOfNode(task.NodeID)) {
     if (Description?.Anonymous?.TaskID !== task.ID || Description.Anonymous.ReadOnly) continue;
     const target = cleanPath(Description.Anonymous.Target);
+    if (['image', 'scratch'].includes(contentsOfVolume(view, task, Description.Name) ?? '')) continue;
+    if (isUnpinnedTarget(view.get('Service', task.ServiceID)?.Spec, target)) continue;
     if (!hasOtherMountAt(task.Spec, target) && !mounts.some((mount) => mount.target === target))
       addVolume('anonymous', Description.Name, target, Description);
   }

@@ -5,6 +5,7 @@ import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { copiesFor } from '../../../manager/volumes/unused-copies.js';
 import { getOrAdd, groupBy } from '../../../model/collections.js';
 import { settingOf } from '../../../model/defaults/settings.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
@@ -51,7 +52,9 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
   for (const service of protectsTaskVolumes ? view.list('Service') : [])
     for (const volume of volumesNeededBy(view, service, located)) protect(volume.NodeID, [nameOfVolume(volume)]);
   for (const { ID, ServiceName, IsKept, Volume: source } of view.list('VolumeLocation')) {
-    const volume = view.byName('Service', ServiceName) && located.get(ID);
+    // That of a removed service is about to become an old copy.
+    const isAnonymous = isEnabled('data-guard', view.cluster()) && located.get(ID)?.Description?.Alias?.Volume;
+    const volume = (view.byName('Service', ServiceName) || isAnonymous) && located.get(ID);
     // A kept anonymous volume would otherwise be removed with its first container. A directory has only its marker to protect.
     if (volume && (IsKept || isDirectoryName(source))) protect(volume.NodeID, [nameOfVolume(volume)]);
   }

@@ -1,0 +1,31 @@
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import type { OperationInit, Service, Volume, VolumeLocation } from '../../../model/types.js';
+import { imageIdentitiesOf } from '../../../model/volume/kept-volumes.js';
+import type { View } from '../../../store/view.js';
+import { engineNameOf, volumeAt } from './track-mounts.js';
+import { contentsOfVolume, isDisposable, latestTasksOf } from './writable-mounts.js';
+
+/** Copies into the locations of the service's anonymous volumes what their nodes have found: a report lasts only as long as a container. */
+export function recordContents(view: View, service: Service, locations: readonly VolumeLocation[]): OperationInit[] {
+  const tasks = latestTasksOf(view, service);
+  return locations.flatMap((location): OperationInit | [] => {
+    const [task, volume, { ID, Contents: recorded }] = [tasks.get(location.Slot), volumeAt(view, location), location];
+    if (recorded && isDisposable(view, location.Volume))
+      return updateIfUnchanged('VolumeLocation', { ...location, Contents: undefined });
+    if (!volume || task?.CreatedIndex !== location.TaskIndex || task.NodeID !== location.NodeID) return [];
+    const Kind = contentsOfVolume(view, task, engineNameOf(volume));
+    if (!Kind || (Kind === 'unknown' && recorded)) return [];
+    // It was kept only in doubt, and the engine removes it with its first container.
+    if (recorded?.Kind === 'unknown' && Kind === 'image' && !isHandedOn(view, service, volume))
+      return { Action: 'remove', Kind: 'VolumeLocation', ID, ExpectedVersion: location.Version?.Index };
+    if (!location.IsKept && ['image', 'scratch'].includes(Kind)) return [];
+    const Contents = { Kind, Images: imageIdentitiesOf(task.Spec) };
+    if (location.IsKept && Kind === recorded?.Kind && Contents.Images.join() === recorded.Images.join()) return [];
+    return updateIfUnchanged('VolumeLocation', { ...location, IsKept: true, Contents });
+  });
+}
+
+const isHandedOn = (view: View, { ID }: Service, volume: Volume) =>
+  [...view.tasksOfService(ID)].some((task) =>
+    task.KeptVolumes?.Mounts.some(({ Source }) => Source === engineNameOf(volume)),
+  );

@@ -1,0 +1,173 @@
+import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
+import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
+import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
+import { dataOfTask, hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
+import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
+import { isEnabled } from '../../../model/feature-level.js';
+import { isSchedulable } from '../../../model/node/availability.js';
+import { nodesSatisfying } from '../../../model/node/constraints.js';
+import { volumePlacementOf } from '../../../model/service/local-volumes.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type {
+  OperationInit,
+  RetiredVolumeInit,
+  Service,
+  Task,
+  Volume,
+  VolumeCopy,
+  VolumeLocation,
+} from '../../../model/types.js';
+import { parseAnonymousName, slotTemplate } from '../../../model/volume/aliases.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { mountedKeptVolumes } from '../../../model/volume/kept-volumes.js';
+import { nameOfVolume } from '../../../model/volume/storage.js';
+import type { View } from '../../../store/view.js';
+import { mayRun, replicaName } from '../changes/group.js';
+import { engineNameOf, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
+import { contentsOfVolume, latestTasksOf, writableMountsOf } from './writable-mounts.js';
+
+// Shoal deletes the data of an anonymous volume only as an old copy that has expired.
+
+export const retired_days = 7;
+/** For each service and node, of volumes that are new in each task: a crash loop must not fill the disk. */
+const leftovers_max = 3;
+
+/** The next changes that turn the kept volumes which no task gets any more into old copies. */
+export function retireVolumes(planning: MountPlan): OperationInit[] {
+  const { view } = planning;
+  if (!isEnabled('data-guard', view.cluster())) return [];
+  const changing = new Set([...view.list('VolumeChange')].filter(isUnderWay).flatMap(volumeNamesOf));
+  const held = [...view.list('VolumeCopy')].filter(({ Retired }) => Retired?.IsHeld);
+  const ended = held.flatMap((copy) => endHold(view, copy, changing));
+  if (ended.length > 0) return ended;
+  const copies = [...view.list('VolumeCopy')].filter(({ Retired, IsInPlace }) => Retired && IsInPlace);
+  return implicitLocations(view).flatMap((location) => {
+    const { ServiceName, IsKept, Contents, NodeID } = location;
+    const [volume, service] = [IsKept && volumeAt(view, location), view.byName('Service', ServiceName)];
+    if (!volume || volume.IsMissing || !view.get('Node', NodeID) || changing.has(nameOfVolume(volume))) return [];
+    if (copies.some((copy) => volumeOfCopy(view, copy) === volume)) return [];
+    const isOver = service
+      ? Contents && isReplaced(view, service, location, volume)
+      : isDeletedWithService(location, volume);
+    if (!isOver && !(service && holdsUpInVain(view, service, location))) return [];
+    if (isMountedByName(view, engineNameOf(volume))) return releaseLocation(view, location);
+    const copy = newCopy(planning, volume, { ServiceName, IsHeld: !service });
+    return service ? [copy, releaseLocation(view, location), giveUp(volume)] : copy;
+  });
+}
+
+/** With older defaults, the real volume that a move or restore has filled stays like a named one. */
+export const isDeletedWithService = ({ IsKept, Contents }: VolumeLocation, volume: Volume): boolean =>
+  Boolean(IsKept && (Contents || volume.Description?.Alias?.Volume));
+
+/** Whether the replica has run without the volume, and no rollback is to get it back. */
+function isReplaced(view: View, service: Service, location: VolumeLocation, volume: Volume): boolean {
+  const { ID, Spec, PreviousSpec, UpdateStatus } = service;
+  if (isUpdating(UpdateStatus) || isPaused(UpdateStatus)) return false;
+  const { target } = parseAnonymousName(location.Volume)!;
+  const isCovered = hasOtherMountAt(Spec?.TaskTemplate, target);
+  if (isCovered && PreviousSpec && !hasOtherMountAt(PreviousSpec.TaskTemplate, target)) return false;
+  const tasks = [...view.tasksOfService(ID)].filter(({ Slot }) => Slot === location.Slot || Slot === 0);
+  const hasIt = (task: Task) =>
+    task.CreatedIndex <= location.TaskIndex || mountedKeptVolumes(task).some(({ Target }) => Target === target);
+  if (volume.IsGivenUp || tasks.some((task) => mayRun(task) && hasIt(task))) return false;
+  const latest = tasks.filter(hasRun).sort((a, b) => b.CreatedIndex - a.CreatedIndex)[0];
+  return latest !== undefined && !hasIt(latest);
+}
+
+/** Whether only volumes without data keep the replica from leaving a node that is down or drained. */
+function holdsUpInVain(view: View, { ID, Spec }: Service, location: VolumeLocation): boolean {
+  const node = view.get('Node', location.NodeID)!;
+  const isDown = node.Status?.State === 'down';
+  if (!isDown && node.Spec?.Availability !== 'drain') return false;
+  const own = [...view.list('VolumeLocation')].filter(
+    (one) => one.NodeID === node.ID && replicaName(one) === replicaName(location),
+  );
+  if (!own.every(({ Contents }) => ['empty', 'image', 'scratch'].includes(Contents?.Kind ?? ''))) return false;
+  const tasks = [...view.tasksOfService(ID)].filter(({ Slot, NodeID }) => Slot === location.Slot && NodeID === node.ID);
+  if (tasks.some((task) => (!isDown && mayRun(task)) || dataOfTask(view, task).some(({ isLocal }) => isLocal)))
+    return false;
+  return nodesSatisfying(view.list('Node'), Spec?.TaskTemplate).some(isSchedulable);
+}
+
+/** A volume that is used again stops being a copy. One that is discarded is handed to its node for removal. */
+function endHold(view: View, copy: VolumeCopy, changing: ReadonlySet<string>): OperationInit[] {
+  const [Retired, volume, [name = '']] = [copy.Retired!, volumeOfCopy(view, copy), volumeNamesOf(copy)];
+  const isBack = !Retired.TaskIndex && !copy.IsDiscarded && view.byName('Service', Retired.ServiceName);
+  if (isBack || changing.has(name) || isMountedByName(view, volume ? engineNameOf(volume) : name))
+    return [{ Action: 'remove', Kind: 'VolumeCopy', ID: copy.ID, ExpectedVersion: copy.Version?.Index }];
+  if (!copy.IsDiscarded) return [];
+  const released = updateIfUnchanged('VolumeCopy', { ...copy, Retired: { ...Retired, IsHeld: false } });
+  const location = volume && implicitLocations(view).find((one) => volumeAt(view, one) === volume);
+  if (!volume || !location) return [released];
+  // If its service is deployed again, it waits for a restore.
+  if (backupsOfVolume(view, copy.NodeID, name).length > 0 && mustNotStartEmpty(view, volume))
+    return [released, updateIfUnchanged('Volume', { ...volume, IsMissing: true })];
+  return [released, releaseLocation(view, location), giveUp(volume)];
+}
+
+/** Holds the data that an ended task has left in a volume that was not kept: that of a global service, or one that was written too late to notice. */
+export function retireLeftovers(planning: MountPlan): OperationInit[] {
+  const { view } = planning;
+  const volumes = [...view.list('Volume')];
+  const aliased = new Set(volumes.map(({ Description }) => Description?.Alias?.Volume));
+  for (const volume of volumes) {
+    const [name, mount] = [nameOfVolume(volume), volume.Description?.Anonymous];
+    const task = mount && !aliased.has(name) && view.get('Task', mount.TaskID);
+    if (!task || isDesiredUp(task) || task.JobIteration !== null) continue;
+    if (!['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') || isMountedByName(view, name)) continue;
+    const { ServiceName, CreatedIndex: TaskIndex } = task;
+    const service = view.get('Service', task.ServiceID);
+    if (volumePlacementOf(service?.Spec?.Labels ?? task.ServiceLabels) === 'ignore') continue;
+    if (service && tracksData(service) && latestTasksOf(view, service).get(task.Slot) === task) continue; // it may yet be kept
+    if (!writableMountsOf(view, task).some(({ kind, source }) => kind === 'anonymous' && source === name)) continue;
+    const copies = [...view.list('VolumeCopy')].filter(
+      ({ Retired, NodeID }) => Retired?.ServiceName === ServiceName && NodeID === volume.NodeID,
+    );
+    const isKnown = ({ Retired, Volumes: [one] }: VolumeCopy) =>
+      Retired!.TaskIndex > TaskIndex || (one?.Alias?.Volume || one?.Name) === name;
+    if (copies.some(isKnown)) continue;
+    // The oldest stays: it has the data from before the crashes.
+    const surplus = copies
+      .filter(({ IsDiscarded, Volumes }) => !IsDiscarded && Volumes[0]?.Anonymous?.Target === mount.Target)
+      .slice(1, 2 - leftovers_max);
+    return [
+      newCopy(planning, volume, { ServiceName, TaskIndex, IsHeld: true }),
+      ...surplus.map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),
+    ];
+  }
+  return [];
+}
+
+function newCopy(
+  { now, newID }: MountPlan,
+  { NodeID, Owner, Description }: Volume,
+  Retired: RetiredVolumeInit,
+): OperationInit {
+  const [StateAt, ExpiresAt] = [now, now + retired_days * 86_400_000].map((ms) => new Date(ms).toISOString());
+  const copy = { ID: newID(), NodeID, Stack: Owner?.Stack, Volumes: [Description!], StateAt, ExpiresAt, Retired };
+  return { Action: 'create', VolumeCopy: { ...copy, Purpose: 'replaced', IsInPlace: true } };
+}
+
+const volumeOfCopy = (view: View, copy: VolumeCopy) => view.volumeOn(copy.NodeID, volumeNamesOf(copy)[0]!);
+
+const giveUp = (volume: Volume) => updateIfUnchanged('Volume', { ...volume, IsGivenUp: true });
+
+/** It stays on record, so that the tasks which had the volume do not bring it back. */
+const releaseLocation = (view: View, location: VolumeLocation) =>
+  writeLocation(view, {
+    replica: replicaOf(location),
+    source: location.Volume,
+    nodeID: '',
+    isLocal: true,
+    index: location.TaskIndex,
+  });
+
+function isMountedByName(view: View, name: string): boolean {
+  const names = [name, name.replace(/\.\d+\./, `.${slotTemplate}.`)];
+  return [...view.list('Service')].some(({ Spec }) =>
+    namedMountsOf(Spec?.TaskTemplate).some(({ Source }) => names.includes(Source)),
+  );
+}

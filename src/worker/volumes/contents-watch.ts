@@ -1,0 +1,91 @@
+import { SerialQueue } from '../../model/async/serial-queue.js';
+import { groupBy } from '../../model/collections.js';
+import { messageOf } from '../../model/errors.js';
+import type { Runtime } from '../../model/runtime.js';
+import type { VolumeContents } from '../../model/types.js';
+import { parseAnonymousName } from '../../model/volume/aliases.js';
+import { cleanPath } from '../../model/volume/directories.js';
+import { isGeneratedName } from '../../model/volume/storage.js';
+import type { EngineVolumes, MountedVolume, MountingContainer } from '../engine/engine.js';
+
+/** Most applications write soon after their start, or never. So the interval grows with the age of the container. */
+const interval_ms = { least: 1_000, most: 60_000 };
+/** The engine spends at most one part in this many of its time on a volume. */
+const restFactor = 50;
+
+/** Temporary files, logs, caches and installed dependencies. */
+const isScratchPath = (path: string) =>
+  /^(?:\/var)?\/(?:tmp|run)$|^\/var\/(?:cache|log)(?:\/|$)|\/(?:node_modules|__pycache__|\.cache|\.?venv|\.next)$/.test(
+    path,
+  );
+
+interface Watched {
+  container: MountingContainer;
+  target: string;
+  contents: VolumeContents;
+  since_ms: number;
+  cancel(): void;
+}
+
+/** Finds out what the anonymous volumes of tasks contain, and looks again until the application has written to them. */
+export class ContentsWatch {
+  readonly #options: Runtime & { engine: EngineVolumes };
+  readonly #onChange: () => void;
+  readonly #watched = new Map<string, Watched>();
+  readonly #queue = new SerialQueue();
+
+  constructor(options: Runtime & { engine: EngineVolumes }, onChange: () => void) {
+    this.#options = options;
+    this.#onChange = onChange;
+  }
+
+  of(name: string): VolumeContents | undefined {
+    return this.#watched.get(name)?.contents;
+  }
+
+  /** `mounts`: those of all tasks, the newest container first. */
+  follow(mounts: readonly MountedVolume[]): void {
+    const anonymous = mounts.filter(
+      ({ name, container, isReadOnly }) =>
+        container && !isReadOnly && (isGeneratedName(name) || parseAnonymousName(name)),
+    );
+    const users = groupBy(anonymous, ({ name }) => name);
+    for (const [name, { cancel }] of this.#watched) {
+      if (users.has(name)) continue;
+      cancel();
+      this.#watched.delete(name);
+    }
+    for (const [name, [newest]] of users) this.#watch(name, newest!.container!, cleanPath(newest!.target));
+  }
+
+  #watch(name: string, container: MountingContainer, target: string): void {
+    const known = this.#watched.get(name);
+    if (known?.container.id === container.id) {
+      known.container = container;
+      return;
+    }
+    known?.cancel();
+    const contents = isScratchPath(target) ? 'scratch' : (known?.contents ?? 'unknown');
+    const watched = { container, target, contents, since_ms: this.#options.clock.monotonic(), cancel() {} };
+    this.#watched.set(name, watched);
+    if (contents !== 'scratch') void this.#queue.run(() => this.#inspect(name, watched));
+  }
+
+  async #inspect(name: string, watched: Watched): Promise<void> {
+    const { engine, clock, log } = this.#options;
+    if (this.#watched.get(name) !== watched) return;
+    const [{ container, target, contents: former }, start_ms] = [watched, clock.monotonic()];
+    watched.contents = await engine.contentsOf(container, target).catch((error) => {
+      log.debug('cannot read an anonymous volume', { volume: name, reason: messageOf(error) });
+      return former; // `unknown` is kept, like data
+    });
+    if (this.#watched.get(name) !== watched) return;
+    if (watched.contents !== former) this.#onChange();
+    if (container.phase === 'exited' || ['data', 'mixed'].includes(watched.contents)) return;
+    const now_ms = clock.monotonic();
+    const byAge_ms = Math.min(interval_ms.most, (now_ms - watched.since_ms) / 10);
+    watched.cancel = clock.after(Math.max(interval_ms.least, byAge_ms, (now_ms - start_ms) * restFactor), () =>
+      this.#queue.run(() => this.#inspect(name, watched)),
+    );
+  }
+}
