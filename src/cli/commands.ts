@@ -1,5 +1,6 @@
 import { withMessageFlag } from './base/change-message.js';
 import { type CommandEntry, entry, shoalEntry } from './base/command-line/command.js';
+import { withDataGuard } from './base/data-loss.js';
 
 // The commands that use the API, by group, as listed in help. The module of a command is loaded when it runs and exports a `CommandSpec`: its flags, operands and action.
 
@@ -30,9 +31,11 @@ export const nodeCommands: readonly CommandEntry[] = [
     import('./node/ps.js').then((m) => m.nodePs),
   ),
   entry(['rm', 'remove'], 'Remove one or more nodes from the swarm', () =>
-    import('./node/rm.js').then((m) => m.nodeRm),
+    import('./node/rm.js').then((m) => withDataGuard(m.nodeRm)),
   ),
-  entry('update', 'Update a node', () => import('./node/update.js').then((m) => withMessageFlag(m.nodeUpdate))),
+  entry('update', 'Update a node', () =>
+    import('./node/update.js').then((m) => withMessageFlag(withDataGuard(m.nodeUpdate))),
+  ),
 ];
 
 export const swarmCommands: readonly CommandEntry[] = [
@@ -43,7 +46,7 @@ export const swarmCommands: readonly CommandEntry[] = [
   entry('leave', 'Leave the swarm', () => import('./swarm/leave.js').then((m) => m.swarmLeave)),
   entry('unlock', 'Unlock swarm', () => import('./swarm/unlock.js').then((m) => m.swarmUnlock)),
   entry('unlock-key', 'Manage the unlock key', () => import('./swarm/unlock.js').then((m) => m.swarmUnlockKey)),
-  entry('update', 'Update the swarm', () => import('./swarm/update.js').then((m) => m.swarmUpdate)),
+  entry('update', 'Update the swarm', () => import('./swarm/update.js').then((m) => withDataGuard(m.swarmUpdate))),
 ];
 
 export const networkCommands: readonly CommandEntry[] = [
@@ -73,19 +76,19 @@ export const serviceCommands: readonly CommandEntry[] = [
   entry(['ls', 'list'], 'List services', () => import('./service/ls.js').then((m) => m.serviceLs)),
   entry('ps', 'List the tasks of one or more services', () => import('./service/ps.js').then((m) => m.servicePs)),
   shoalEntry('restart', 'Restart one or more services with a rolling update', () =>
-    import('./service/restart.js').then((m) => withMessageFlag(m.serviceRestart)),
+    import('./service/restart.js').then((m) => withMessageFlag(withDataGuard(m.serviceRestart))),
   ),
   entry(['rm', 'remove'], 'Remove one or more services', () =>
-    import('./service/rm.js').then((m) => withMessageFlag(m.serviceRm)),
+    import('./service/rm.js').then((m) => withMessageFlag(withDataGuard(m.serviceRm))),
   ),
   entry('rollback', "Revert changes to a service's configuration", () =>
-    import('./service/rollback.js').then((m) => withMessageFlag(m.serviceRollback)),
+    import('./service/rollback.js').then((m) => withMessageFlag(withDataGuard(m.serviceRollback))),
   ),
   entry('scale', 'Scale one or multiple replicated services', () =>
     import('./service/scale.js').then((m) => withMessageFlag(m.serviceScale)),
   ),
   entry('update', 'Update a service', () =>
-    import('./service/update.js').then((m) => withMessageFlag(m.serviceUpdate)),
+    import('./service/update.js').then((m) => withMessageFlag(withDataGuard(m.serviceUpdate))),
   ),
 ];
 

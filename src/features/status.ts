@@ -2,6 +2,7 @@
 export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
 export { clusterUpgradeStatus } from './cluster-upgrade/status.js';
+export { dataGuardStatus } from './data-guard/status.js';
 export { defaultsStatus } from './defaults/status.js';
 export { diskStatus } from './disk-usage/status.js';
 export { hostPathsStatus } from './host-paths/status.js';

@@ -41,6 +41,7 @@ const layerOfList: Record<string, string> = {
   'routes.ts': 'api',
   'rights.ts': 'api',
   'change-checks.ts': 'api',
+  'change-reviews.ts': 'api',
   'service-writes.ts': 'manager',
   'cluster-writes.ts': 'api',
   'daemon.ts': 'daemon',

@@ -1,8 +1,4 @@
-import { anonymousDataOfNode } from '../../manager/volumes/anonymous-data.js';
 import { waitsOnLoss } from '../../manager/volumes/lost-data.js';
-import { dataOnlyOn, outlastsNode } from '../../manager/volumes/rejoined-nodes.js';
-import { currentData } from '../../manager/volumes/replica-data.js';
-import { stayingDataOfNode } from '../../manager/volumes/staying-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { valuesOf } from '../../model/generated/unions.js';
@@ -26,6 +22,7 @@ import { copyWarningsOfDrain, copyWarningsOfRemoval, requireNoStandbyToPromote }
 import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
 import { outOfSequenceError, propose } from './propose.js';
 import { resolveReference } from './resolve-reference.js';
+import { reviewChange } from './review-change.js';
 
 export const nodeRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/nodes', access: 'viewers', handle: list },
@@ -102,17 +99,13 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   manager.checkRoleChange(node, spec.Role);
   const after = complete('Node', { ...node, Spec: spec });
   const operation: OperationInit = { Action: 'update', ID: node.ID, ExpectedVersion: version, Node: after };
-  const warnings = labelWarnings('node', spec.Labels);
+  const { operations, ...review } = reviewChange(api, context, view, [operation]);
+  const warnings = [...labelWarnings('node', spec.Labels), ...review.warnings];
   if (isDryRun(context)) {
-    if (spec.Availability === 'drain')
-      warnings.push(
-        ...anonymousDataOfNode(view, node.ID),
-        ...stayingDataOfNode(view, node),
-        ...copyWarningsOfDrain(view, node),
-      );
+    if (spec.Availability === 'drain') warnings.push(...copyWarningsOfDrain(view, node));
     return sendDryRun(api, context, manager, [operation], specChanges('NodeSpec', node.Spec, spec), warnings);
   }
-  await propose(api, manager, [operation]);
+  await propose(api, manager, operations);
   sendWarnings(context, warnings);
 }
 
@@ -120,17 +113,15 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const view = await manager.read();
   const node = resolveReference(view, 'Node', context.params.id!);
-  const name = node.Description?.Hostname || node.ID;
-  const awaited = [...currentData(view).values()].filter((data) => data.nodeID === node.ID && outlastsNode(view, data));
-  const Warnings = [...dataOnlyOn(view, node.ID)].map(([volume, services]) => {
-    const effect = awaited.some(({ source }) => source === volume)
-      ? 'tasks wait until you recover it from a copy or a backup, as shoal status shows'
-      : 'tasks on other nodes start with an empty volume, or with an older one on their node';
-    return `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: ${effect}`;
-  });
-  Warnings.push(...copyWarningsOfRemoval(view, node));
   const isForced = booleanParameter(context, 'force');
   if (!isForced && node.Status?.State !== 'ready' && !waitsOnLoss(view)) requireNoStandbyToPromote(view, node);
+  const { operations, warnings } = reviewChange(api, context, view, [{ Action: 'remove', Kind: 'Node', ID: node.ID }]);
+  const Warnings = [...warnings, ...copyWarningsOfRemoval(view, node)];
   await manager.removeNode(node, isForced);
+  // The removal is a transaction of its own, and has succeeded whatever becomes of this one.
+  if (operations.length > 1)
+    await propose(api, manager, operations.slice(1)).catch((error) =>
+      api.log.warn('the data of a removed node was not recorded as lost', { node: node.ID, error }),
+    );
   sendWarnings(context, Warnings);
 }

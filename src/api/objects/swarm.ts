@@ -25,6 +25,7 @@ import { sendEmpty, sendJSON, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { ClusterEffects } from './cluster-effects.js';
 import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
+import { reviewChange } from './review-change.js';
 
 export const swarmRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/swarm', access: 'admins', handle: inspect },
@@ -213,12 +214,14 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const fields = Object.assign({}, ...writes.map((write) => write.fields));
   const operations = writes.flatMap((write) => write.operations ?? []);
   const warnings = [...labelWarnings('cluster', spec.Labels), ...effects.flatMap((one) => one.warnings)];
+  const Cluster = { ...view.cluster(), ...fields, Spec: spec };
+  const operation = { Action: 'update', ID: Cluster.ID, ExpectedVersion: version, Cluster };
+  const review = reviewChange(api, context, view, [operation]);
+  operations.push(...review.operations.slice(1));
+  warnings.push(...review.warnings);
   if (isDryRun(context)) {
     if (Object.values(rotate).includes(true))
       throw new ShoalError('invalid-argument', 'dryRun: the rotation of tokens and keys cannot be previewed');
-    const cluster = view.cluster()!;
-    const Cluster = { ...cluster, ...fields, Spec: spec };
-    const operation = { Action: 'update', ID: cluster.ID, ExpectedVersion: version, Cluster };
     const changes = [...specChanges('SwarmSpec', current, spec), ...effects.flatMap((one) => one.changes)];
     return sendDryRun(api, context, manager, [operation, ...operations], changes, warnings);
   }

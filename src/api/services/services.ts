@@ -7,7 +7,6 @@ import {
   updatedService,
   validateSpecAndTemplates,
 } from '../../manager/services/write-service.js';
-import { anonymousDataOfUpdate } from '../../manager/volumes/anonymous-data.js';
 import { giveUpVolumes } from '../../manager/volumes/give-up.js';
 import { overlapWarnings } from '../../manager/volumes/overlap.js';
 import { timestamp } from '../../model/async/clock.js';
@@ -38,6 +37,7 @@ import type { Route } from '../http/router.js';
 import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
+import { dataLossChoice, reviewChange } from '../objects/review-change.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
 import { imagePinChanges, keepsMixedImages, pinServiceImage } from './image-pins.js';
@@ -140,6 +140,10 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const view = await manager.read();
     const current = resolveReference(view, 'Service', context.params.id!);
     if (!isUpToDate(current, version)) throw outOfSequenceError();
+    if (rollback === '' && !startsEmpty && onlyAcceptsLosses(context, current, body)) {
+      await propose(api, manager, [updateIfUnchanged('Service', { ...current, DataLosses: undefined })]);
+      break;
+    }
     const change = {
       view,
       now: api.clock.now(),
@@ -163,11 +167,13 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = updateInProgress(timestamp(api.clock));
     }
     const givingUp = startsEmpty ? giveUpVolumes(withAllVolumes(view), current, api.clock.now()) : [];
-    const operations = [updateIfUnchanged('Service', service), ...givingUp];
     warnings.push(...copyWarningsOfGivingUp(view, givingUp));
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
-    warnings.push(...serviceRules.flatMap((one) => one.lossWarnings?.(service, current, view) ?? []));
-    warnings.push(...anonymousDataOfUpdate(view, current, service.Spec!));
+    const { operations, ...review } = reviewChange(api, context, view, [
+      updateIfUnchanged('Service', service),
+      ...givingUp,
+    ]);
+    warnings.push(...review.warnings);
     if (isDryRun(context)) {
       return sendDryRun(api, context, manager, operations, specDiff(current.Spec, service.Spec), warnings);
     }
@@ -180,6 +186,12 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     }
   }
   sendJSON(context, 200, { Warnings });
+}
+
+/** Such a request dismisses a problem, and is no update: a rollback still leads where it did, and no job runs again. */
+function onlyAcceptsLosses(context: RequestContext, { DataLosses, Spec }: Service, given: ServiceSpec): boolean {
+  if (!DataLosses || isDryRun(context) || booleanParameter(context, 'resolveImage')) return false;
+  return dataLossChoice(context) === 'accept' && specChanges('ServiceSpec', Spec, given).length === 0;
 }
 
 function warningsOf(view: View, spec: ServiceSpec): string[] {
@@ -215,6 +227,7 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
     ...(version !== undefined && { ExpectedVersion: version }),
   };
   const warnings = serviceRules.flatMap((one) => one.removalWarnings?.(service, view) ?? []);
+  warnings.push(...reviewChange(api, context, view, [operation]).warnings);
   if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
   await propose(api, manager, [operation]);
   sendWarnings(context, warnings);

@@ -27,7 +27,7 @@ export const serviceTopics: HelpTopics = {
   'Images and automatic image updates': 'with-registry-auth no-resolve-image pull image-*',
   Backups: 'volume-backup*',
   'Volumes and failover':
-    'volume-directories volume-copies volume-interval volume-failover volume-max-* at-most-one* volume-* start-empty volumes-from tmpfs',
+    'volume-directories volume-copies volume-interval volume-failover volume-max-* at-most-one* volume-* start-empty accept-data-loss volumes-from tmpfs',
   'Jobs and schedules': 'schedule* max-concurrent',
   'Autoscaling and metrics': 'scale-* count-requests',
   'Canary deployments': 'canary-*',
@@ -44,7 +44,7 @@ export const swarmTopics: HelpTopics = {
   "HTTPS certificates (Let's Encrypt, ACME)": 'acme-email acme-* http-orders-per-token',
   'HTTP proxy': 'http-access-log http-trusted-proxies http-* http-labels http-traefik-*',
   Deployments: 'connection-hold rebalance task-history-limit',
-  Volumes: 'volume-*',
+  Volumes: 'volume-* accept-data-loss',
   Networking: 'data-path-* default-addr-pool* tunnel-subnet',
   Security: 'autolock cert-expiry ca-* external-ca',
   'Node failures': 'dispatcher-heartbeat mass-silence-period confirm-outage',

@@ -1,6 +1,7 @@
 import type { Service, ServiceSpec } from '../../model/api-types.js';
 import { cloneExact } from '../../model/encoding/int64.js';
 import { isMovableName, normaliseImageName } from '../../model/service/image-name.js';
+import { acceptLossFlagName } from '../../model/volume/data-loss.js';
 import { messageFlag } from '../base/change-message.js';
 import type { Query } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -48,7 +49,11 @@ export const serviceUpdate: CommandSpec = {
   ],
   async run(context, values, [reference = '']) {
     const service = await getService(context, reference);
-    const { spec, query, auth } = await buildUpdate(context, values, service, [dryRunFlag.name, messageFlag.name]);
+    const { spec, query, auth } = await buildUpdate(context, values, service, [
+      dryRunFlag.name,
+      messageFlag.name,
+      acceptLossFlagName,
+    ]);
     const dryRun = values.get(dryRunFlag);
     if (dryRun !== undefined) return printPreview(context, await previewUpdate(context, service, spec, query), dryRun);
     await postUpdate(context, service, spec, query, auth);

@@ -1,13 +1,8 @@
 import { isPaused, isUpdating, updatePolicyOf } from '../../manager/reconcile/policy.js';
 import { isTaskRunning } from '../../manager/reconcile/slots/task-state.js';
 import { judgeService } from '../../manager/status/judge-service.js';
-import { tracksData } from '../../manager/volumes/implicit-mounts.js';
-import { volumeLocationID } from '../../manager/volumes/replica-data.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
-import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { isSchedulable } from '../../model/node/availability.js';
-import { parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { holdTime_ms } from '../../model/service/connection-hold.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
@@ -16,14 +11,11 @@ import { dependenciesOf } from '../../model/service/depends-on.js';
 import { isMovableName } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
 import { isIngressPort } from '../../model/service/published-ports.js';
-import { isGlobal, isJob } from '../../model/service/service-mode.js';
+import { isJob } from '../../model/service/service-mode.js';
 import type { Cluster, Service, Task } from '../../model/types.js';
-import { anonymousVolumeName, slotTemplate } from '../../model/volume/aliases.js';
-import { hostPathOf, isSystemPath, labelledDirectoriesOf } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
+import { lossOfRestart } from '../data-guard/unattended-losses.js';
 import { timeToListen_ms } from '../readiness/status.js';
-import { volumeDataLabels } from '../volume-data/labels.js';
-import { hasBackupsOrCopies } from '../volume-data/mounts/track-mounts.js';
 import { writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
 
 // Nobody has asked for a restart of this service in particular, so it must cost no request and no data, and change no image.
@@ -32,8 +24,6 @@ interface Restart {
   view: View;
   /** With the settings under which it happens. */
   cluster: Cluster;
-  /** Those settings are not in effect yet. */
-  isPreview: boolean;
   now_ms: number;
 }
 
@@ -51,7 +41,7 @@ export function restartObstacle(restart: Restart, service: Service): string | un
   if (isJob(service.Spec?.Mode) || isCronjob(service.Spec)) return 'it is a job, whose next run gets the new settings';
   for (const one of restartedWith(restart.view, service)) {
     const tasks = runningTasksOf(restart.view, one);
-    for (const check of [lostVolume, otherFiles, otherImage, lostRequests, unsettled]) {
+    for (const check of [lostData, otherImage, lostRequests, unsettled]) {
       const obstacle = check(restart, one, tasks);
       if (obstacle) return one === service ? obstacle : `${one.Spec!.Name} would restart with it, and ${obstacle}`;
     }
@@ -85,43 +75,7 @@ const unsettled: Check = ({ view, now_ms }, service, tasks) => {
   return closed && `its node ${nodeDisplayName(closed)} accepts no new tasks`;
 };
 
-const lostVolume: Check = ({ view, cluster, isPreview }, service, tasks) => {
-  const serviceName = service.Spec!.Name;
-  const isKept = (slot: number, target: string) => {
-    if (clusterSetting(volumeDataLabels.anonymous, cluster, serviceName) === 'discard') return false;
-    if (isPreview && tracksData(service) && hasBackupsOrCopies(view, service)) return true;
-    const id = volumeLocationID(anonymousVolumeName(serviceName, slotTemplate, target), { serviceName, slot });
-    return view.get('VolumeLocation', id)?.IsKept;
-  };
-  for (const task of tasks) {
-    const limitations = view.get('Node', task.NodeID)?.Description?.Limitations ?? [];
-    if (limitations.some(({ Code }) => Code === 'volumes-unlisted' || Code === 'too-many-volumes'))
-      return 'its node does not report all volumes, so anonymous ones could be lost';
-    const lost = writableMountsOf(view, task).find(({ kind, source, target }) =>
-      kind === 'anonymous' ? !isKept(task.Slot, target) : view.volumeOn(task.NodeID, source)?.Description?.Anonymous,
-    );
-    if (lost)
-      return `it would lose the data in its anonymous volume at ${lost.target}. Shoal keeps that volume if the service has --volume-backup or --volume-copies`;
-  }
-  return undefined;
-};
-
-const otherFiles: Check = ({ view, cluster }, service, tasks) => {
-  const { Mode, Labels, TaskTemplate } = service.Spec!;
-  const constraints = parseConstraints(TaskTemplate?.Placement?.Constraints ?? []);
-  if (isGlobal(Mode) || [...view.list('Node')].filter((node) => satisfies(node, constraints)).length <= 1)
-    return undefined;
-  const paths = (TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap((mount) => hostPathOf(mount) ?? []);
-  const volumes = tracksData(service) ? [] : tasks.flatMap((task) => writableMountsOf(view, task));
-  const isPinned = tracksData(service) && settingOf('bind-mount-placement', cluster, service.Spec!.Name) === 'pinned';
-  const loose =
-    paths.find((path) => !isPinned && !isSystemPath(path) && !labelledDirectoriesOf(Labels).includes(path)) ??
-    volumes.find(({ kind }) => kind === 'named')?.source;
-  const [nodeID, other] = new Set(tasks.map(({ NodeID }) => NodeID));
-  const remedy =
-    nodeID && !other ? `. To keep it on its node, give it the placement constraint node.id==${nodeID}` : '';
-  return loose && `it could start on another node without the files in ${loose}${remedy}`;
-};
+const lostData: Check = ({ view, cluster }, service, tasks) => lossOfRestart(view, cluster, service, tasks);
 
 const otherImage: Check = (_, { Spec }) =>
   isMovableName(imageNameOf(Spec)) && !Spec?.TaskTemplate?.ImagePin

@@ -21,7 +21,7 @@ export function planRestarts(view: View, cluster: Cluster, now_ms: number): Defa
   const others = [...outdatedServices(view, cluster)].flatMap((ServiceID) => {
     const service = view.get('Service', ServiceID);
     if (service === undefined || ServiceID === begun[0]?.ServiceID) return [];
-    const Message = restartObstacle({ view, cluster, isPreview: true, now_ms }, service);
+    const Message = restartObstacle({ view, cluster, now_ms }, service);
     const State = Message ? 'skipped' : 'pending';
     return complete('DefaultsRestart', { ServiceID, Service: service.Spec!.Name, State, Message });
   });
@@ -40,7 +40,7 @@ export function nextRestartStep(view: View, restart: DefaultsRestart, now_ms: nu
   if (service === undefined) return { fields: { State: 'done', Message: 'it was removed' } };
   if (restart.State === 'restarting') return outcomeOf(view, service, restart, now_ms);
 
-  const Message = restartObstacle({ view, cluster, isPreview: false, now_ms }, service);
+  const Message = restartObstacle({ view, cluster, now_ms }, service);
   if (Message) return isOverdue ? { fields: { State: 'skipped', Message } } : undefined;
   if (!outdatedServices(view, cluster).has(service.ID))
     return { fields: { State: 'done', Message: 'no longer needed' } };

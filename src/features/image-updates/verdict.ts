@@ -1,6 +1,7 @@
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import type { ImageUpdateState, OperationInit, Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { lossOfImageUpdate } from '../data-guard/unattended-losses.js';
 import { backupsBeforeChange } from '../volume-data/backups/before-change.js';
 import { whyBusy } from './busy.js';
 import type { ImageCandidate, ImageFindings } from './checks/findings.js';
@@ -51,6 +52,8 @@ export function imageVerdictOf(
       since_ms,
     };
   }
+  const loss = lossOfImageUpdate(view, service, choice.candidate!.image);
+  if (loss) return { ...choice, code: 'reported', message: loss, since_ms: choice.candidate!.firstSeen_ms };
   const hold = holdOf(view.all ?? view, service, policy, now_ms);
   return { ...choice, ...hold, changesAt_ms: hold?.changesAt_ms ?? choice.changesAt_ms };
 }

@@ -1,5 +1,6 @@
 import { withMessageFlag } from '../../cli/base/change-message.js';
 import { entry, type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
+import { withDataGuard } from '../../cli/base/data-loss.js';
 
 export const stackCommands: FeatureCommands = {
   group: 'stack',
@@ -8,7 +9,7 @@ export const stackCommands: FeatureCommands = {
       import('./cli/config.js').then((m) => m.stackConfig),
     ),
     entry(['deploy', 'up'], 'Deploy a new stack or update an existing stack', () =>
-      import('./cli/deploy.js').then((m) => withMessageFlag(m.stackDeploy)),
+      import('./cli/deploy.js').then((m) => withMessageFlag(withDataGuard(m.stackDeploy))),
     ),
     shoalEntry('diff', 'Show what deploying a stack would change, or compare two deployments', () =>
       import('./cli/diff.js').then((m) => m.stackDiff),
@@ -25,10 +26,10 @@ export const stackCommands: FeatureCommands = {
     entry(['ls', 'list'], 'List stacks', () => import('./cli/ls.js').then((m) => m.stackLs)),
     entry('ps', 'List the tasks in the stack', () => import('./cli/ps.js').then((m) => m.stackPs)),
     entry(['rm', 'remove', 'down'], 'Remove one or more stacks', () =>
-      import('./cli/rm.js').then((m) => withMessageFlag(m.stackRm)),
+      import('./cli/rm.js').then((m) => withMessageFlag(withDataGuard(m.stackRm))),
     ),
     shoalEntry('rollback', 'Roll back a stack to an earlier deployment', () =>
-      import('./cli/rollback.js').then((m) => withMessageFlag(m.stackRollback)),
+      import('./cli/rollback.js').then((m) => withMessageFlag(withDataGuard(m.stackRollback))),
     ),
     entry('services', 'List the services in the stack', () => import('./cli/services.js').then((m) => m.stackServices)),
   ],

@@ -1,4 +1,5 @@
 import { entry, type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
+import { withDataGuard } from '../../cli/base/data-loss.js';
 
 export const volumeDataCommands: FeatureCommands = {
   group: 'volume',
@@ -19,7 +20,7 @@ export const drainCommands: FeatureCommands = {
   group: 'node',
   commands: [
     shoalEntry('drain', 'Move all tasks and their volumes off one or more nodes, and wait for completion', () =>
-      import('./cli/drain-command.js').then((m) => m.nodeDrain),
+      import('./cli/drain-command.js').then((m) => withDataGuard(m.nodeDrain)),
     ),
   ],
 };

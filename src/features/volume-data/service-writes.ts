@@ -9,7 +9,6 @@ import { backupLabels } from './backups/labels.js';
 import { backupLabelsOf } from './backups/settings.js';
 import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
-import { endedProtectionWarnings, removalWarnings } from './ended-protection.js';
 import { dumpWarnings, leftOutOfSpec } from './mounts/left-out.js';
 import { requireSeparateDirectories } from './mounts/separate-directories.js';
 import { wordsOf } from './move-words.js';
@@ -26,8 +25,6 @@ export const volumeDataRules: ServiceRules = {
       ...shellWarnings(command),
     ];
   },
-  lossWarnings: endedProtectionWarnings,
-  removalWarnings,
   shownTask(task, view) {
     if (task.Status === null || isFinal(task.Status.State)) return task;
     for (const change of view.list('VolumeChange')) {

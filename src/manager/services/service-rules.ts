@@ -26,8 +26,6 @@ export interface ServiceRules {
   specWarnings?(spec: ServiceSpec, view: View): string[];
   /** For the answer to an update that is no rollback. */
   warnings?(after: Service, before: Service, given: ServiceSpec, isRestored?: boolean): string[];
-  /** What the service loses by an update or rollback, for the response. */
-  lossWarnings?(after: Service, before: Service, view: View): string[];
   /** What ends with the service, for the response to its removal. */
   removalWarnings?(service: Service, view: View): string[];
   /** Docker refuses to change the mode of a service. */

@@ -82,6 +82,10 @@ const rows = {
     effect:
       "Tasks keep the data in their anonymous volumes even without backups, and stay on its node; a new image's files replace those of the old image",
   },
+  'data-loss': {
+    values: { '0.1': 'warn', '0.5': 'refuse' },
+    effect: 'A shoal command that would lose data, or end its backups, stops unless you add --accept-data-loss',
+  },
   'volume-missing-external': {
     values: { '0.1': 'wait', '0.4': 'fail' },
     effect: 'A deployment fails if an external volume does not exist',

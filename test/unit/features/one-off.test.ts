@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { verboseNetworkJSON } from '../../../src/api/networks/network-json.js';
+import { leftOutOfDrain } from '../../../src/features/data-guard/node-losses.js';
 import { planOneOffTask } from '../../../src/features/one-off/plan-task.js';
-import { leftOutOfDrain } from '../../../src/features/volume-data/mounts/left-out.js';
 import { AssignmentLedger } from '../../../src/manager/dispatcher/publishing/assignments.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { toJSON } from '../../../src/model/encoding/message-json.js';

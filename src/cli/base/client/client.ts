@@ -36,6 +36,8 @@ export interface Client {
   readonly authorization?: Readonly<Record<string, string>>;
   /** Sends these with all further requests. */
   claim?(claims: Partial<ClientClaims>): void;
+  /** For all further requests. */
+  setHeader?(name: string, value: string): void;
   get<T>(path: string, call?: RequestOptions): Promise<T>;
   post<T>(path: string, call?: RequestOptions): Promise<T>;
   delete<T>(path: string, call?: RequestOptions): Promise<T>;
@@ -116,6 +118,7 @@ export function createClient(
     tls,
     authorization,
     claim,
+    setHeader: (name, value) => void Object.assign(authorization, { [name]: value }),
     get: (path, call) => requestJSON('GET', path, call),
     post: (path, call) => requestJSON('POST', path, call),
     delete: (path, call) => requestJSON('DELETE', path, call),

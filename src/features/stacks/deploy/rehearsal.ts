@@ -85,6 +85,7 @@ export class Rehearsal {
     });
     this.api = {
       ...this.#real,
+      isRehearsal: true,
       stackRollback: restored && { restoredImages },
       // Only the whole deployment is checked: what one step breaks, a later one may fix.
       backend: restrictBackend(backend, this.context.caller, silentLog, () => {}),

@@ -5,6 +5,7 @@ import { awaitAttachable } from '../../../api/networks/networks.js';
 import { checkChange } from '../../../api/objects/check-change.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
+import { reviewChange } from '../../../api/objects/review-change.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../../../model/types.js';
@@ -16,7 +17,7 @@ import { deploymentsOf } from '../history/entries.js';
 import { sizeRefusal } from '../limits.js';
 import { decideSteps, type WantedStack } from './decide.js';
 import { previewSteps } from './preview.js';
-import { asOneTransaction, Rehearsal } from './rehearsal.js';
+import { asOneTransaction, Rehearsal, type Rehearsed } from './rehearsal.js';
 
 // A deployment is rehearsed in a copy of the cluster, and what it wrote there is proposed as one entry of Raft's log. The entry has the version of each
 // object that was looked at, so the store rejects it if another writer came first. It has only operations that single requests have too: managers of
@@ -52,7 +53,7 @@ export async function transact(
     const wanted = wantedIn(view);
     rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted.restoredImages);
     const asFound = recordAsFound(rehearsal, stack);
-    const decided = await decideSteps(rehearsal, stack, wanted);
+    const decided = reviewed(api, context, view, await decideSteps(rehearsal, stack, wanted));
     const Fingerprint = fingerprintOf(decided.steps);
     if (agreed !== '' && agreed !== Fingerprint)
       throw new ShoalError('conflict', `stack ${stack} was not deployed: it has changed since the dry run`);
@@ -86,6 +87,16 @@ export async function transact(
     for (const { Network } of operations) if (Network?.Spec?.Attachable) await awaitAttachable(api, Network.ID!);
     return complete('DeployResult', result);
   }
+}
+
+/** One step may take over the data that another drops, so they are reviewed together. */
+function reviewed(api: Api, context: RequestContext, view: View, decided: Rehearsed): Rehearsed {
+  const { operations, findings } = reviewChange(api, context, view, decided.operations);
+  const steps = decided.steps.map((step) => {
+    const own = findings.filter(({ services }) => step.Kind === 'service' && services.includes(step.Name));
+    return { ...step, Warnings: [...step.Warnings, ...own.map(({ message }) => message)] };
+  });
+  return { operations, steps };
 }
 
 /** Without IDs, which each rehearsal draws anew for what it creates. */

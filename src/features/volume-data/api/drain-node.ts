@@ -4,10 +4,10 @@ import { sendJSON } from '../../../api/http/response.js';
 import { isDryRun, specChanges } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
+import { reviewChange } from '../../../api/objects/review-change.js';
 import { copyWarningsOfDrain } from '../../../api/volumes/copy-warnings.js';
 import { previewChange, previewNodesOf } from '../../../manager/dry-run/preview.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { anonymousDataOfNode } from '../../../manager/volumes/anonymous-data.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
@@ -18,7 +18,6 @@ import type { View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
 import { planDrain } from '../changes/plan-move.js';
 import { creationOfChange } from '../changes/steps.js';
-import { leftOutOfDrain } from '../mounts/left-out.js';
 import { projectHostPaths } from '../mounts/project-directories.js';
 import { wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
@@ -42,27 +41,19 @@ export async function drainWithVolumes(api: Api, context: RequestContext): Promi
     const node = resolveReference(view, 'Node', context.params.id!);
     const Spec = { ...node.Spec!, Availability: 'drain' as const };
     const drain = updateIfUnchanged('Node', { ...node, Spec });
-    return {
-      view,
-      node,
-      Spec,
-      drain,
-      ...(keepsData ? planKeeping(view, node) : planMoving(api, view, node, rate, avoid)),
-    };
+    const found = keepsData ? planKeeping(view, node) : planMoving(api, view, node, rate, avoid);
+    const review = reviewChange(api, context, view, [drain, ...found.operations], { movesVolumes: !keepsData });
+    return { view, node, Spec, drain, review, ...found };
   };
   let planned = await plan();
   const { view, node, Spec, drain, operations } = planned;
-  const Warnings = [
-    ...anonymousDataOfNode(view, node.ID, planned.changes.flatMap(volumeNamesOf)),
-    ...(keepsData ? [] : leftOutOfDrain(view, node.ID)),
-    ...copyWarningsOfDrain(view, node),
-  ];
+  const Warnings = [...planned.review.warnings, ...copyWarningsOfDrain(view, node)];
   // Without the moves: no node of the simulation would do their work.
   const found = await previewChange(view, [drain, ...(keepsData ? operations : [])], api.clock.now(), api.random);
   if (!isDryRun(context)) {
     await retryOnConflict(async () => {
       planned = await plan();
-      await propose(api, manager, [planned.drain, ...planned.operations]);
+      await propose(api, manager, planned.review.operations);
     });
   }
   const Tasks = found.Tasks.map((task) => withMove(view, task, planned.changes));

@@ -18,7 +18,6 @@ import {
 } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels } from '../backups/labels.js';
-import { groupsOn, replicaName } from '../changes/group.js';
 import { heirOfVolume } from './inherit-volumes.js';
 import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
@@ -49,7 +48,7 @@ export function leftOutWarnings(
     const service = view.byName('Service', ServiceName);
     if (!service?.Spec) return [];
     const task = latestTasksOf(view, service).get(Slot) ?? futureTask(service.Spec, Slot);
-    return leftOutMounts(view, task, included).map((mount) => warningOf(operation, service.Spec!, mount));
+    return leftOutMounts(view, task, included).map((mount) => leftOutWarning(operation, service.Spec!, mount));
   });
   return [...new Set(warnings)];
 }
@@ -65,7 +64,7 @@ export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] 
 }
 
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
-  unmanagedMounts(view, spec).map((mount) => warningOf(operation, spec, mount));
+  unmanagedMounts(view, spec).map((mount) => leftOutWarning(operation, spec, mount));
 
 /** What the spec does not show: backups lack the volumes of other stacks, and on older nodes all but named volumes. */
 export function leftOutOfTasks(view: View, service: Service): string[] {
@@ -82,7 +81,7 @@ export function leftOutOfTasks(view: View, service: Service): string[] {
   const warnings = [...latestTasksOf(view, service).values()].filter(isDesiredUp).flatMap((task) =>
     writableMountsOf(view, task).flatMap((mount) => {
       const why = whyLeftOut(task, mount);
-      return why ? `${warningOf('the backup', spec, mount)} (${why})` : [];
+      return why ? `${leftOutWarning('the backup', spec, mount)} (${why})` : [];
     }),
   );
   return [...new Set(warnings)];
@@ -104,25 +103,11 @@ export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(sp
   ];
 }
 
-/** For the tasks that leave the node without a move. Anonymous volumes have a warning of their own, and shared storage is not left behind. */
-export function leftOutOfDrain(view: View, nodeID: string): string[] {
-  const grouped = new Set(groupsOn(view, nodeID).flatMap(({ uses }) => uses.map(replicaName)));
-  const tasks = [...view.tasksOfNode(nodeID)].filter(
-    (task) => isDesiredUp(task) && !task.OneOff && !grouped.has(replicaName(task)),
-  );
-  const warnings = tasks.flatMap((task) =>
-    writableMountsOf(view, task)
-      .filter(({ kind }) => kind === 'named' || kind === 'directory')
-      .map((mount) => warningOf('the drain', { Name: task.ServiceName, Labels: task.ServiceLabels }, mount)),
-  );
-  return [...new Set(warnings)];
-}
-
 export function futureTask({ Name, Labels, TaskTemplate }: ServiceSpec, Slot: number): Task {
   return complete('Task', { ServiceName: Name, ServiceLabels: Labels, Spec: TaskTemplate, Slot });
 }
 
-function warningOf(
+export function leftOutWarning(
   operation: string,
   { Name, Labels, Mode }: Pick<ServiceSpec, 'Name' | 'Labels'> & Partial<ServiceSpec>,
   { kind, source, target }: WritableMount,

@@ -118,6 +118,7 @@ function trackMount(planning: MountPlan, service: Service, task: Task, mount: Tr
   const previous = view.volumeOn(recorded?.NodeID ?? '', Name);
   const unused = [known, previous].find((one) => one && !one.Description?.Alias && !one.IsGivenUp);
   if (Alias?.Volume && recorded && unused) return setAside(planning, unused, NodeID);
+  if (mount.contents && known?.IsGivenUp && known.Description?.Alias) return []; // it is about to be forgotten
   if (Alias && known && !known.Description?.Alias) return []; // the name is not free yet
   const location = writeLocation(view, { replica, source, nodeID: NodeID, isLocal: true, index });
   const Stack = stackOf(service);

@@ -1,0 +1,34 @@
+import * as reviews from '../../features/change-reviews.js';
+import { ShoalError } from '../../model/errors.js';
+import type { OperationInit } from '../../model/types.js';
+import { dataLossHeader } from '../../model/volume/data-loss.js';
+import type { View } from '../../store/view.js';
+import type { Api, RequestContext } from '../http/request-context.js';
+import type { ReviewedChange, ReviewRequest } from './change-review.js';
+import { isDryRun } from './dry-run.js';
+
+export function dataLossChoice({ request }: RequestContext): ReviewRequest['onDataLoss'] {
+  const choice = request.headers[dataLossHeader.toLowerCase()];
+  if (choice === undefined || choice === 'refuse' || choice === 'accept') return choice;
+  throw new ShoalError('invalid-argument', `the header ${dataLossHeader} must be refuse or accept`);
+}
+
+/** The operations to propose, and the warnings for the response. Throws if a feature stops the change. `view`: the caller's. */
+export function reviewChange(
+  api: Api,
+  context: RequestContext,
+  view: View,
+  operations: OperationInit[],
+  { movesVolumes }: Pick<ReviewRequest, 'movesVolumes'> = {},
+): ReviewedChange & { warnings: string[] } {
+  const request = {
+    view,
+    now_ms: api.clock.now(),
+    isPreview: isDryRun(context),
+    onDataLoss: dataLossChoice(context),
+    movesVolumes,
+  };
+  let change: ReviewedChange = { operations, findings: [] };
+  if (!api.isRehearsal) for (const review of Object.values(reviews)) change = review(change, request);
+  return { ...change, warnings: change.findings.map(({ message }) => message) };
+}

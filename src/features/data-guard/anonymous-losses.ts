@@ -1,0 +1,177 @@
+import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
+import {
+  anonymousLocationOf,
+  hasOtherMountAt,
+  supportsAliases,
+  tracksData,
+} from '../../manager/volumes/implicit-mounts.js';
+import { hasNamedSuccessor } from '../../manager/volumes/named-successors.js';
+import { groupBy } from '../../model/collections.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { nodeNameByID } from '../../model/node/node-names.js';
+import { imageNameOf } from '../../model/service/image-pin.js';
+import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
+import { isJob } from '../../model/service/service-mode.js';
+import { quoteShellWord } from '../../model/shell-words.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
+import { joinedNames } from '../../model/text.js';
+import type { Service, Task, VolumeContents, VolumeLocation } from '../../model/types.js';
+import { anonymousVolumeName, parseAnonymousName, slotTemplate } from '../../model/volume/aliases.js';
+import { unpinnedLabel } from '../../model/volume/host-mounts.js';
+import { imageIdentitiesOf, isUnpinnedTarget, namedMountAt, suitsImage } from '../../model/volume/kept-volumes.js';
+import { isGeneratedName, nameOfVolume } from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import { backupLabels, optedOut } from '../volume-data/backups/labels.js';
+import { isDeletedWithService, retired_days } from '../volume-data/mounts/retire-volumes.js';
+import { hasBackupsOrCopies, isTrackable, volumeAt } from '../volume-data/mounts/track-mounts.js';
+import {
+  contentsOfVolume,
+  isDisposable,
+  keepsByContents,
+  type WritableMount,
+  writableMountsOf,
+} from '../volume-data/mounts/writable-mounts.js';
+import type { DataChange, DataLoss } from './data-change.js';
+
+interface LostVolume {
+  target: string;
+  /** Undefined with older defaults or nodes. */
+  contents: VolumeContents | undefined;
+}
+
+const mayHaveData = ({ contents }: LostVolume) => !['empty', 'image', 'scratch'].includes(contents ?? '');
+
+const isServing = (task: Task) => task.Status?.State === 'running' && isDesiredUp(task);
+
+/** The anonymous volumes of the task that its successor will not get. `view` and `service`: with the change. */
+export function lostAnonymousVolumes(view: View, service: Service, task: Task): LostVolume[] {
+  return writableMountsOf(view, task)
+    .filter(
+      (mount) => mount.kind === 'anonymous' || (mount.kind === 'driver' && !namedMountAt(task.Spec, mount.target)),
+    )
+    .filter((mount) => !isHandedOn(view, service, task, mount))
+    .map(({ source, target }) => ({ target, contents: contentsOfVolume(view, task, source) }))
+    .filter(mayHaveData);
+}
+
+/** Foresees what volume-data/mounts/ records before the successor is planned. */
+function isHandedOn(view: View, service: Service, task: Task, mount: WritableMount): boolean {
+  const { Name, Labels, TaskTemplate } = service.Spec!;
+  if (namedMountAt(TaskTemplate, mount.target)?.Source === mount.source) return true;
+  if (!tracksData(service) || !isTrackable(task, mount) || !supportsAliases(view.get('Node', task.NodeID)))
+    return false;
+  const location = anonymousLocationOf(view, task, mount.target);
+  if (hasOtherMountAt(TaskTemplate, mount.target)) return hasNamedSuccessor(view, TaskTemplate, location);
+  const Kind = location?.Contents?.Kind ?? contentsOfVolume(view, task, mount.source);
+  if (isDisposable(view, anonymousVolumeName(Name, task.Slot, mount.target))) return false;
+  if (Kind) return suitsImage({ Kind, Images: imageIdentitiesOf(task.Spec) }, TaskTemplate);
+  if (hasBackupsOrCopies(view, service) || !isGeneratedName(mount.source)) return true;
+  return Boolean(location?.IsKept) && backupLabels.times.read(Labels) !== optedOut;
+}
+
+export function anonymousOfUpdate({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
+  const tasks = [...before.tasksOfService(old.ID)].filter(isServing);
+  const isOfStoppedReplica = ({ Slot }: VolumeLocation) => !tasks.some((task) => task.Slot === Slot);
+  const ofStopped = keptLocationsOf(before, old)
+    .filter(isOfStoppedReplica)
+    .flatMap((location) => {
+      const [{ target }, { Contents }] = [parseAnonymousName(location.Volume)!, location];
+      const getsIt = ({ Spec }: Service) =>
+        hasOtherMountAt(Spec!.TaskTemplate, target)
+          ? hasNamedSuccessor(after, Spec!.TaskTemplate, location)
+          : !Contents || suitsImage(Contents, Spec!.TaskTemplate);
+      return getsIt(old) && !getsIt(next) ? { target, contents: Contents?.Kind } : [];
+    });
+  const lost = [...tasks.flatMap((task) => lostAnonymousVolumes(after, next, task)), ...ofStopped.filter(mayHaveData)];
+  return lost.length > 0 && replacesTasks(old, next.Spec!) ? describeLost(after, next, lost) : [];
+}
+
+/** `moving`: the volumes that go along. */
+export function anonymousOfDrain(view: View, nodeID: string, moving: readonly string[]): DataLoss[] {
+  const tasks = [...view.tasksOfNode(nodeID)].filter(isServing);
+  return [...groupBy(tasks, ({ ServiceID }) => view.get('Service', ServiceID))].flatMap(([service, own]) => {
+    if (!service) return [];
+    const lost = own.flatMap((task) =>
+      lostAnonymousVolumes(view, service, task).filter(
+        ({ target }) => !moving.includes(anonymousVolumeName(task.ServiceName, task.Slot, target)),
+      ),
+    );
+    return describeLost(view, service, lost);
+  });
+}
+
+/** Its kept volumes wait for a service of its name, so one that is renamed starts empty. */
+export function anonymousOfRemoved({ before, after }: DataChange, service: Service): DataLoss[] {
+  const { Name, Labels } = service.Spec!;
+  if (!isEnabled('data-guard', before.cluster()) || volumePlacementOf(Labels) === 'ignore') return [];
+  const renamed = [...after.list('Service')].find(
+    ({ ID, Spec }) => !before.get('Service', ID) && imageNameOf(Spec) === imageNameOf(service.Spec),
+  );
+  const ofKept = keptLocationsOf(before, service).flatMap((location): DataLoss | [] => {
+    const [{ target }, volume] = [parseAnonymousName(location.Volume)!, volumeAt(before, location)];
+    if (
+      !volume ||
+      !isDeletedWithService(location, volume) ||
+      !mayHaveData({ target, contents: location.Contents?.Kind })
+    )
+      return [];
+    return {
+      services: [Name],
+      message: `the data in ${target} of ${Name} stays on ${nodeNameByID(before, location.NodeID)} for ${retired_days} days, for a new service of that name, and is then deleted. To delete it now: shoal volume discard ${nameOfVolume(volume)}`,
+      remedy:
+        renamed && `deploy ${Name} with a named volume at ${target} before you rename it to ${renamed.Spec!.Name}`,
+    };
+  });
+  const deleted = [...before.tasksOfService(service.ID)]
+    .filter((task) => isServing(task) && task.JobIteration === null)
+    .flatMap((task) => lostAnonymousVolumes(before, service, task))
+    .filter(({ contents }) => contents === 'data' || contents === 'mixed');
+  const message = `this deletes the data in ${pathsOf(deleted)}, where the tasks of ${Name} have anonymous volumes`;
+  return deleted.length > 0 ? [...ofKept, { services: [Name], message, remedy: copyAdvice(Name, deleted) }] : ofKept;
+}
+
+const keptLocationsOf = (view: View, { Spec }: Service) =>
+  [...view.list('VolumeLocation')].filter(
+    ({ IsKept, ServiceName, Volume }) => IsKept && ServiceName === Spec?.Name && parseAnonymousName(Volume),
+  );
+
+const pathsOf = (lost: readonly LostVolume[]) =>
+  joinedNames([...new Set(lost.map(({ target }) => target))].sort(), 'and');
+
+const copyAdvice = (name: string, lost: readonly LostVolume[]) =>
+  `copy it out of each task first: shoal cp ${quoteShellWord(`${name}:${lost[0]!.target}`)} ${name}-data`;
+
+function describeLost(view: View, service: Service, all: readonly LostVolume[]): DataLoss[] {
+  const { Name, Labels, Mode, TaskTemplate } = service.Spec!;
+  const lost = all.filter(({ target }) => !isUnpinnedTarget(service.Spec, target));
+  if (lost.length === 0 || volumePlacementOf(Labels) === 'ignore') return [];
+  const [services, start] = [[Name], `new tasks of ${Name} start without the data in`];
+  if (!tracksData(service) || isJob(Mode) || lost.some(({ contents }) => !contents)) {
+    const message =
+      `${start} ${pathsOf(lost)}, where the current tasks have anonymous volumes: ` +
+      `mount a named volume there to keep data from now on, or set the label ${volumePlacementLabel}=ignore if it does not matter`;
+    const isGrave = keepsByContents(view, Name) && !isJob(Mode) && lost.some(({ contents }) => contents !== 'unknown');
+    return [{ services, message, remedy: isGrave ? copyAdvice(Name, lost) : undefined }];
+  }
+  return [...groupBy(lost, ({ target }) => target)].map(([Target, volumes]) => {
+    const loss = (why: string, remedy: string) => ({
+      services,
+      message: `${start} ${Target}: ${why}`,
+      remedy,
+      subject: { Target },
+    });
+    if (hasOtherMountAt(TaskTemplate, Target))
+      return loss(
+        'another mount replaces its anonymous volume',
+        'leave that mount out, or make it a new named volume that only one replica uses: Shoal copies the data into such a volume',
+      );
+    if (!volumes.some(({ contents }) => contents === 'mixed'))
+      return loss('Shoal cannot keep this anonymous volume', copyAdvice(Name, volumes));
+    const slot = (Mode?.Replicated?.Replicas ?? 1) > 1 ? `-${slotTemplate}` : '';
+    const mount = quoteShellWord(`source=${Name}${Target.replace(/\W+/g, '-')}${slot},target=${Target}`);
+    return loss(
+      `the application has changed the old image's files there, and the new image brings its own. If such changes never matter, set the label ${unpinnedLabel}=${Target}`,
+      `mount a new named volume there, also in a stack file. It gets the present files, and hides those of new images: shoal service update --mount-add ${mount} ${Name}`,
+    );
+  });
+}

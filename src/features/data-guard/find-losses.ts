@@ -1,0 +1,37 @@
+import type { OperationInit, Service } from '../../model/types.js';
+import { type View, wholeView } from '../../store/view.js';
+import { anonymousOfRemoved, anonymousOfUpdate } from './anonymous-losses.js';
+import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
+import { mountLosses } from './mount-losses.js';
+import { lossesOfNode } from './node-losses.js';
+import { protectionAtRisk, protectionLosses, protectionOfRemoved } from './protection-losses.js';
+
+/**
+ * The one check: compares the data that tasks have with what they will have after the operations. `movesVolumes`: of a drain that has been asked
+ * to move them, or not to.
+ */
+export function findDataLosses(view: View, operations: readonly OperationInit[], movesVolumes?: boolean): DataLoss[] {
+  const before = wholeView(view);
+  const change = { before, after: viewAfter(before, operations) };
+  const ids = [...new Set(operations.map(({ ID, Service, Node }) => Service?.ID || Node?.ID || ID || ''))];
+  const isOfSettings = change.after.cluster() !== before.cluster();
+  const services = isOfSettings ? [...before.list('Service')] : ids.flatMap((id) => before.get('Service', id) ?? []);
+  const nodes = ids.flatMap((id) => before.get('Node', id) ?? []);
+  return [
+    ...services.flatMap((service) => lossesOfService(change, service)),
+    ...nodes.flatMap((node) => lossesOfNode(change, node, movesVolumes)),
+  ];
+}
+
+function lossesOfService(change: DataChange, old: Service): DataLoss[] {
+  const next = change.after.byName('Service', old.Spec!.Name);
+  if (next === undefined) return [...protectionOfRemoved(change, old), ...anonymousOfRemoved(change, old)];
+  // The cluster's settings have one warning for all services.
+  if (next === old) return protectionLosses(change, old, next).filter(({ remedy }) => remedy);
+  return [
+    ...protectionLosses(change, old, next),
+    ...protectionAtRisk(change, old, next),
+    ...mountLosses(change, old, next),
+    ...anonymousOfUpdate(change, old, next),
+  ];
+}

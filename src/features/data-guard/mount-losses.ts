@@ -1,0 +1,67 @@
+import { replicaOf } from '../../manager/volumes/changes.js';
+import { dataDirectoriesOf } from '../../manager/volumes/host-directories.js';
+import { hasRun, volumeOfData } from '../../manager/volumes/replica-data.js';
+import { abbreviatedList, nodeNameByID } from '../../model/node/node-names.js';
+import { volumePlacementOf } from '../../model/service/local-volumes.js';
+import type { Mount, Service, Task, VolumeLocation } from '../../model/types.js';
+import { directoryVolumeName } from '../../model/volume/aliases.js';
+import { cleanPath, hostPathOf, isPathWithin } from '../../model/volume/directories.js';
+import { isUnpinnedTarget } from '../../model/volume/kept-volumes.js';
+import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
+import type { View } from '../../store/view.js';
+import type { DataChange, DataLoss } from './data-change.js';
+
+/** The name of a volume, or a host path. */
+export const sourceOfMount = (mount: Mount): string => hostPathOf(mount) ?? mount.Source;
+
+export const mountsOfService = ({ Spec }: Service): readonly Mount[] => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
+
+/** The named volumes and host directories that tasks have written to, and that their successors will not have. */
+export function mountLosses({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
+  const { Name, Labels } = next.Spec!;
+  if (volumePlacementOf(Labels) === 'ignore') return [];
+  return mountsOfService(old).flatMap((mount) => {
+    const [Source, Target] = [sourceOfMount(mount), cleanPath(mount.Target)];
+    if (mount.ReadOnly || Source === '' || isUnpinnedTarget(next.Spec, Target)) return [];
+    const isSame = (one: Mount) => sourceOfMount(one) === Source && subpathOf(one) === subpathOf(mount);
+    if (mountsOfService(next).some(isSame)) return [];
+    const successor = mountsOfService(next).find((one) => cleanPath(one.Target) === Target);
+    const reachesIt = (one: Mount) =>
+      isSame(one) || (!one.ReadOnly && hostPathOf(mount) && isPathWithin(Source, hostPathOf(one) ?? '-'));
+    if (!successor && [...after.list('Service')].flatMap(mountsOfService).some(reachesIt)) return [];
+    const nodeIDs = nodesWithData(before, old, mount);
+    if (nodeIDs.length === 0) return [];
+    const nodes = abbreviatedList([...new Set(nodeIDs)].map((id) => nodeNameByID(before, id)));
+    const instead = successor && sourceOfMount(successor);
+    const message = `new tasks of ${Name} start without the data in ${Target}: it stays in ${Source} on ${nodes}${instead ? `, and they get ${instead}` : ''}`;
+    const isRepair = old.DataLosses?.Losses.some((loss) => loss.Source === instead && loss.Target === Target);
+    const hint = hostPathOf(mount) ? '' : `; in a stack file, give the volume "name: ${Source}"`;
+    const remedy = isRepair ? undefined : `keep ${Source} mounted at ${Target}${hint}`;
+    return { services: [Name], message, remedy, subject: { Source, Target } };
+  });
+}
+
+const subpathOf = ({ VolumeOptions }: Mount) => VolumeOptions?.Subpath ?? '';
+
+/** Where tasks of the service have run with the mount, if it has data of their node. */
+function nodesWithData(view: View, { ID, Spec }: Service, mount: Mount): string[] {
+  const path = hostPathOf(mount);
+  const directory =
+    path && dataDirectoriesOf(view, { ...Spec!, Mode: null }).find((one) => isPathWithin(path, one.path));
+  if (path ? !directory : !isNamedVolume(mount)) return [];
+  const source = directory ? directoryVolumeName(directory.path) : mount.Source;
+  const users = [
+    ...[...view.tasksOfService(ID)].filter(
+      (task) =>
+        hasRun(task) && task.Spec?.ContainerSpec?.Mounts.some((one) => sourceOfMount(one) === sourceOfMount(mount)),
+    ),
+    ...[...view.list('VolumeLocation')].filter((one) => one.ServiceName === Spec!.Name && one.Volume === source),
+  ];
+  const hasData = (user: Task | VolumeLocation) => {
+    const volume = volumeOfData(view, { replica: replicaOf(user), source, nodeID: user.NodeID });
+    return volume && !volume.IsMissing && !volume.IsGivenUp && storageOf(volume.Description!) === 'local';
+  };
+  return users
+    .filter((user) => view.get('Node', user.NodeID) && (directory || hasData(user)))
+    .map(({ NodeID }) => NodeID);
+}

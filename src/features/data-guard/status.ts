@@ -1,0 +1,72 @@
+import { type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
+import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
+import { isPromotable } from '../../manager/volumes/standby.js';
+import { quoteShellWord } from '../../model/shell-words.js';
+import type { RecordedLoss, Service } from '../../model/types.js';
+import { parseAnonymousName } from '../../model/volume/aliases.js';
+import { acceptLossFlagName } from '../../model/volume/data-loss.js';
+import type { View } from '../../store/view.js';
+import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
+import { endedBackups } from '../volume-data/backups/ended-backups.js';
+import { backupLabels } from '../volume-data/backups/labels.js';
+import type {} from './problem-codes.js';
+import { openLosses } from './recorded-losses.js';
+
+export const dataGuardStatus: FeatureStatus = {
+  problems: (view, now_ms) =>
+    [...view.list('Service')].flatMap((service) => {
+      if (!service.DataLosses) return [];
+      const { Name } = service.Spec!;
+      // That problem also covers automatic rollbacks.
+      const hasEnded = endedBackups(view, now_ms).some(({ ServiceName }) => ServiceName === Name);
+      const backupSettings = [backupLabels.times.name, clusterBackupLabels.times.name];
+      const losses = openLosses(view, service, now_ms).filter(
+        ({ Label }) => !(hasEnded && backupSettings.includes(Label)),
+      );
+      if (losses.length === 0) return [];
+      const isOfLabels = losses.every(({ Label }) => Label);
+      const problem = serviceProblem('data-loss', service, {
+        Severity: 'warning',
+        Message: isOfLabels
+          ? `A change has disabled backups or copies of ${Name}`
+          : `A change has left data of ${Name} behind`,
+        Details: losses.map(({ Message }) => Message).join('; '),
+        ...repairOf(view, service, losses.find(({ Label }) => !Label) ?? losses[0]!),
+      });
+      const dismissal = { Remedy: 'If that was intended:', Command: `shoal service update --${acceptLossFlagName} ${Name}` };
+      return { ...problem, Alternatives: [dismissal] };
+    }),
+};
+
+function repairOf(
+  view: View,
+  { Spec }: Service,
+  { At, Source, Target, Label }: RecordedLoss,
+): { Remedy: string; Command?: string } {
+  const { Name, TaskTemplate } = Spec!;
+  const where = 'also in the stack file or tool that deploys the service';
+  if (Label) return { Remedy: `Set the label ${Label} and its settings again, ${where}.` };
+  if (Source) {
+    const mount = quoteShellWord(
+      `type=${Source.startsWith('/') ? 'bind' : 'volume'},source=${Source},target=${Target}`,
+    );
+    return { Remedy: `Mount ${Source} again, ${where}:`, Command: `shoal service update --mount-add ${mount} ${Name}` };
+  }
+  const copy = [...view.list('VolumeCopy')].find(
+    (one) =>
+      one.Retired?.ServiceName === Name &&
+      isPromotable(one) &&
+      Date.parse(one.StateAt) >= Date.parse(At) &&
+      parseAnonymousName(one.Volumes[0]!.Name)?.target === Target,
+  );
+  if (copy) {
+    const Remedy = `To get the former files back, promote their copy, and then restart the service without another mount at ${Target}:`;
+    return { Remedy, Command: `shoal volume promote --copy ${copy.ID} ${copy.Volumes[0]!.Name}` };
+  }
+  if (hasOtherMountAt(TaskTemplate, Target))
+    return {
+      Remedy: `Roll back, which leaves behind what was written to ${Target} since:`,
+      Command: `shoal service rollback --${acceptLossFlagName} ${Name}`,
+    };
+  return { Remedy: 'Restore the data from a backup, or look for an old copy:', Command: 'shoal volume ls' };
+}

@@ -1,0 +1,200 @@
+import { mountsOfService, sourceOfMount } from '../../../../src/features/data-guard/mount-losses.js';
+import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
+import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
+import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
+import { lossOfImageUpdate } from '../../../../src/features/data-guard/unattended-losses.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { keptVolumesOf, implicitMounts } from '../../../../src/manager/volumes/implicit-mounts.js';
+import { mounting } from '../../../helpers/manager/volume-harness.js';
+import { dataGuardStatus } from '../../../../src/features/data-guard/status.js';
+import { type VolumeContents } from '../../../../src/model/types.js';
+import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import { type View } from '../../../../src/store/view.js';
+import { BackupCluster } from '../../../helpers/backup-cluster.js';
+import assert from 'node:assert/strict';
+
+const [hex, stable] = ['a'.repeat(64), 'shop_db.1.anon.tables'];
+
+describe('the check of data before a change', () => {
+  let api: BackupCluster;
+  let view: View;
+  const random = seededRandom(2);
+  beforeEach(async () => {
+    api = await new BackupCluster().start();
+    ({ view } = api.backend);
+  });
+  afterEach(() => api.stop());
+
+  function lead(): void {
+    const controller = new MountController();
+    for (let plans = 0; plans < 10; plans++) {
+      const [transaction] = controller.plan(view, api.now, random).transactions;
+      if (transaction === undefined) return void api.lead();
+      api.backend.commit(transaction);
+    }
+    assert.fail('the controller does not come to rest');
+  }
+
+  function report(Contents: VolumeContents, name = hex, TaskID = 'task1shop_db'): void {
+    const Owner = { Stack: 'shop', ServiceName: view.get('Task', TaskID)!.ServiceName, Slot: 1 };
+    api.addVolume('node2', name, { Anonymous: { TaskID, Target: '/tables' }, Contents }, { Owner });
+    lead();
+  }
+
+  async function run(line: string, expected = 0): Promise<string> {
+    const { code, out, err } = await api.shoal(line.replace(/^shoal /, '').replaceAll("'", '').replace(/^service (update|restart|rollback)/, '$& -d'));
+    assert.equal(code, expected, err);
+    lead();
+    return out + err;
+  }
+
+  const service = () => view.byName('Service', 'shop_db')!;
+  const copies = () => [...view.list('VolumeCopy')].filter(({ IsDiscarded }) => !IsDiscarded);
+  const problems = (days = 0) => dataGuardStatus.problems!(view, Date.now() + days * 86_400_000);
+  const renamed = mounting('shop_db', 'shop', { Source: 'shop_new' });
+
+  /** What the next task would get. */
+  function kept(): string[] {
+    const task = { ...view.get('Task', 'task1shop_db')!, ServiceID: service().ID, Spec: service().Spec!.TaskTemplate };
+    return keptVolumesOf(view, task, implicitMounts(view).get('shop_db') ?? []).map(({ Source }) => Source);
+  }
+
+  function replaceTask(oldID: string, ID: string): void {
+    const task = view.get('Task', oldID)!;
+    api.commit(
+      updateIfUnchanged('Task', { ...task, DesiredState: 'shutdown' }),
+      { Action: 'observe', Task: { ID: oldID, Status: { ...task.Status, State: 'shutdown' } } },
+      { Action: 'create', Task: { ...task, ID, Spec: view.get('Service', task.ServiceID)!.Spec!.TaskTemplate } },
+    );
+    lead();
+  }
+
+  for (const [contents, isKept] of Object.entries({ data: true, empty: true, unknown: true, image: false, scratch: false }))
+    it(`lets a release ${isKept ? 'keep' : 'renew'} an anonymous volume with ${contents} contents, with or without backups`, async () => {
+      report(contents as VolumeContents);
+      for (const image of ['two', 'three']) {
+        assert.doesNotMatch(await run(`service update --no-resolve-image --image ${image} shop_db`), /data/);
+        assert.deepEqual(kept(), isKept ? [hex] : []);
+        await api.label();
+      }
+    });
+
+  it('stops a new image over files that the application has changed, and keeps them as an old copy', async () => {
+    report('mixed');
+    await run('service restart shop_db');
+    assert.deepEqual(kept(), [hex]);
+    assert.match(lossOfImageUpdate(view, service(), 'two')!, /by hand/);
+    assert.match(await run('service update --no-resolve-image --image two shop_db', 1), /without the data in \/tables/);
+    await run('service update --no-resolve-image --image two --accept-data-loss shop_db');
+    assert.deepEqual([kept(), problems()], [[], []]);
+    replaceTask('task1shop_db', 'next');
+    report('mixed', 'b'.repeat(64), 'next');
+    assert.deepEqual([copies().map(volumeNamesOf), view.volumeOn('n2', stable)?.Description?.Alias?.Volume], [[[stable]], hex]);
+  });
+
+  it('fills a new named volume from the anonymous one, and stops for any other mount in its place', async () => {
+    report('data');
+    for (const mount of ['type=bind,src=/srv/a', 'src=shop_data', 'type=tmpfs'])
+      assert.match(await run(`service update --mount-add ${mount},dst=/tables shop_db`, 1), /another mount replaces/);
+    await run('service update --mount-add src=shop_tables,dst=/tables shop_db');
+    assert.deepEqual(kept(), [hex]);
+  });
+
+  it('protects the anonymous volume of a removed stack, until it is deployed again or the copy expires', async () => {
+    report('data');
+    assert.match(await run('stack rm shop'), /stays on node2 for 7 days/);
+    assert.ok(protectedVolumes(view).get('n2')!.Names.includes(hex));
+    const spec = mounting('shop_db', 'shop', { Source: 'shop_data' });
+    await api.deploy(spec);
+    lead();
+    assert.deepEqual([kept(), copies()], [[hex], []]);
+    await run('service rm shop_db');
+    const tend = (days: number) => tendCopy(view, copies()[0]!, (at_ms) => at_ms <= api.now + days * 86_400_000);
+    assert.deepEqual(tend(6.9), []);
+    api.commit(...tend(7));
+    lead();
+    await api.deploy(spec);
+    assert.deepEqual(kept(), []);
+  });
+
+  it('keeps the first and the last two volumes of a crash loop whose tasks get new ones', async () => {
+    await api.addService('shop_all', 'shop', 'shop_all', [], { Mode: { Global: {} } });
+    for (let [at, id] = [1, 'task1shop_all']; at <= 6; id = `task${at++}`) {
+      report('data', String(at).repeat(64), id);
+      replaceTask(id, `task${at}`);
+    }
+    assert.deepEqual(copies().map((copy) => volumeNamesOf(copy)[0]![0]), ['1', '5', '6']);
+  });
+
+  it('lets a replica leave a node that is down only if its anonymous volume is empty', async () => {
+    for (const contents of ['empty', 'data'] as const) {
+      await api.deploy(mounting(`shop_${contents}`, 'shop', { Target: '/tables' }));
+      api.addTask(`shop_${contents}`, 'node2');
+      report(contents, contents[0]!.repeat(64), `task1shop_${contents}`);
+    }
+    api.observeNode('node2', { Status: { State: 'down' } });
+    lead();
+    assert.deepEqual([...implicitMounts(view).keys()], ['shop_data']);
+  });
+
+  it('stops for a dropped volume, a changed directory, erased labels and a removed node, but not with older defaults', async () => {
+    await api.deploy(mounting('shop_app', 'shop', { Type: 'bind', Source: '/srv/a' }));
+    api.addTask('shop_app', 'node2');
+    await run('service update --volume-copies 1 shop_db');
+    const lines = [
+      'service update --mount-add type=bind,src=/srv/b,dst=/data shop_app',
+      'service update --label-rm shoal.volume.copies shop_db',
+      'service update --mount-rm /data shop_db',
+      'node rm --force node2',
+    ];
+    for (const line of lines) assert.match(await run(line, 1), /To keep it, .*add --accept-data-loss/s);
+    assert.match(await run(`${lines[0]} --dry-run`), /it stays in \/srv\/a on node2.*the command stops/s);
+    assert.match(await run('node drain --dry-run node2'), /shop_app stops, and waits for node2/);
+    api.backend.useDefaults('0.4');
+    for (const line of lines) await run(line);
+  });
+
+  it('judges a deployment as a whole', async () => {
+    const deploy = (...specs: object[]) =>
+      api.call('POST', '/shoal/stacks/shop/deploy', { Prune: true, Services: specs.map((Spec) => ({ Spec })) }, { 'Shoal-Data-Loss': 'refuse' });
+    report('data');
+    assert.match((await deploy(renamed)).body.message, /name: shop_data/);
+    const heir = mounting('shop_heir', 'shop', { Source: 'shop_data' });
+    assert.match((await deploy(heir)).body.message, /before you rename it to shop_heir/);
+    assert.equal((await deploy(mounting('shop_db', 'shop', { Target: '/other' }), heir)).status, 200);
+  });
+
+  it("warns Docker's clients, with a problem that is repaired, dismissed or expires", async () => {
+    assert.match((await api.deploy(renamed, await api.tokenOf('ci', 'operate', 'shop'))).text, /it stays in shop_data on node2/);
+    assert.deepEqual([problems(6).length, problems(8).length], [1, 0]);
+    replaceTask('task1shop_db', 'next');
+    api.addVolume('node2', 'shop_new');
+    await run(problems()[0]!.Command);
+    assert.deepEqual([problems(), mountsOfService(service()).map(sourceOfMount)], [[], ['shop_data']]);
+    await api.deploy(renamed);
+    const { PreviousSpec } = service();
+    await run(problems()[0]!.Alternatives![0]!.Command);
+    assert.deepEqual([problems(), service().PreviousSpec], [[], PreviousSpec]);
+  });
+
+  it('reports backup labels that a whole specification has erased, also before the first backup', async () => {
+    await api.label();
+    await api.label({});
+    assert.match((await api.shoal('status')).out, /A change has disabled/);
+    await api.label();
+    assert.doesNotMatch((await api.shoal('status')).out, /A change has disabled/);
+  });
+
+  it("backs up the volume of a renamed stack, and stops before the cluster's backups end", async () => {
+    await api.addSecret('word');
+    await run('swarm update --backup @daily --backup-repository /mnt/b --backup-password word');
+    await api.addService('store_db', 'store', 'shop_data');
+    const backedUp = () => api.records.find(({ ServiceName }) => ServiceName === 'store_db')?.Volumes;
+    lead();
+    assert.equal(backedUp(), undefined);
+    await run('stack rm shop');
+    assert.deepEqual(backedUp(), ['shop_data']);
+    assert.match(await run('swarm update --backup off', 1), /disables the backups of store_db/);
+  });
+});
