@@ -106,15 +106,14 @@ function defaultsFrom(release: Release): void {
   });
 
   it('adopts the defaults with one command, which fails no request, changes no image and loses no data', async () => {
-    await changeSafely(hasOpenPorts ? ['db', 'files', 'single', 'unresolved', 'web'] : [], async () => {
+    await changeSafely(hasOpenPorts ? ['cache', 'db', 'files', 'single', 'unresolved', 'web'] : [], async () => {
       output = await type(`${adopt} --yes`);
     });
   });
 
   if (hasOpenPorts) {
-    it('has closed the task ports, except those of a service that would lose data, which it names', async () => {
-      assert.deepEqual(await openServices(), ['cache']);
-      assert.match(output, /cache: it would lose the data in its anonymous volume at \/anonymous/);
+    it('has closed the task ports, also those of a service with data in an anonymous volume', async () => {
+      assert.deepEqual(await openServices(), []);
     });
 
     it('adopts the settings that need preparation with the printed command', async () => {
@@ -124,9 +123,9 @@ function defaultsFrom(release: Release): void {
       await changeSafely([], () => type(`${command} --yes`));
     });
 
-    it('finishes a service that was left, and one that kept a value, once the owner has removed the causes', async () => {
+    it('finishes a service that kept a value, once the owner has removed the cause', async () => {
       assert.match(output, /http-default-port stays "fixed" for site\./);
-      await changeSafely(['cache'], async () => {
+      await changeSafely([], async () => {
         await type(`service update -d ${backupFlags('cache')} cache`);
         await type('service update -d --http-port 80 site');
         await type(`${adopt} --yes`);

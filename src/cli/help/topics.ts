@@ -78,6 +78,12 @@ export const flagTopics: Readonly<Record<string, HelpTopics>> = {
   'shoal service create': serviceTopics,
   'shoal service diff': serviceTopics,
   'shoal service update': serviceTopics,
+  'shoal stack deploy': {
+    'Common options': 'compose-file env-file profile prune run-jobs dry-run message',
+    Images: 'build no-build resolve-image with-registry-auth',
+    Confirmations: 'accept-*',
+    Progress: 'detach quiet wait-timeout',
+  },
   'shoal swarm init': swarmTopics,
   'shoal swarm restore': {
     'Backup source': 'repository snapshot password-file credentials-file passphrase-file volume-backup-*',

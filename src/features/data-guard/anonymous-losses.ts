@@ -7,6 +7,7 @@ import {
 } from '../../manager/volumes/implicit-mounts.js';
 import { hasNamedSuccessor } from '../../manager/volumes/named-successors.js';
 import { groupBy } from '../../model/collections.js';
+import { adoptCommand } from '../../model/defaults/versions.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -19,11 +20,11 @@ import type { Service, Task, VolumeContents, VolumeLocation } from '../../model/
 import { anonymousVolumeName, parseAnonymousName, slotTemplate } from '../../model/volume/aliases.js';
 import { unpinnedLabel } from '../../model/volume/host-mounts.js';
 import { imageIdentitiesOf, isUnpinnedTarget, namedMountAt, suitsImage } from '../../model/volume/kept-volumes.js';
-import { isGeneratedName, nameOfVolume } from '../../model/volume/storage.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { backupLabels, optedOut } from '../volume-data/backups/labels.js';
 import { isDeletedWithService, retired_days } from '../volume-data/mounts/retire-volumes.js';
-import { hasBackupsOrCopies, isTrackable, volumeAt } from '../volume-data/mounts/track-mounts.js';
+import { engineNameOf, hasBackupsOrCopies, isTrackable, volumeAt } from '../volume-data/mounts/track-mounts.js';
 import {
   contentsOfVolume,
   isDisposable,
@@ -65,7 +66,7 @@ function isHandedOn(view: View, service: Service, task: Task, mount: WritableMou
   const Kind = location?.Contents?.Kind ?? contentsOfVolume(view, task, mount.source);
   if (isDisposable(view, anonymousVolumeName(Name, task.Slot, mount.target))) return false;
   if (Kind) return suitsImage({ Kind, Images: imageIdentitiesOf(task.Spec) }, TaskTemplate);
-  if (hasBackupsOrCopies(view, service) || !isGeneratedName(mount.source)) return true;
+  if (hasBackupsOrCopies(view, service) || parseAnonymousName(mount.source)) return true;
   return Boolean(location?.IsKept) && backupLabels.times.read(Labels) !== optedOut;
 }
 
@@ -84,6 +85,22 @@ export function anonymousOfUpdate({ before, after }: DataChange, old: Service, n
     });
   const lost = [...tasks.flatMap((task) => lostAnonymousVolumes(after, next, task)), ...ofStopped.filter(mayHaveData)];
   return lost.length > 0 && replacesTasks(old, next.Spec!) ? describeLost(after, next, lost) : [];
+}
+
+/** With older defaults, backups and copies keep a volume whatever it contains. */
+export function hiddenRelease({ after }: DataChange, old: Service, next: Service): DataLoss[] {
+  const { Name, TaskTemplate } = next.Spec!;
+  if (keepsByContents(after, Name)) return [];
+  const Images = imageIdentitiesOf(old.Spec!.TaskTemplate);
+  if (suitsImage({ Kind: 'image', Images }, TaskTemplate)) return [];
+  const hiding = keptLocationsOf(after, next).flatMap((location) => {
+    const [{ target }, volume] = [parseAnonymousName(location.Volume)!, volumeAt(after, location)];
+    const contents = volume && after.volumeOn(volume.NodeID, engineNameOf(volume))?.Description?.Contents;
+    const isHiding = contents && !location.Contents && !suitsImage({ Kind: contents, Images }, TaskTemplate);
+    return isHiding && !hasOtherMountAt(TaskTemplate, target) ? { target, contents } : [];
+  });
+  const message = `${Name} keeps its anonymous volumes, which hide the new image's files in ${pathsOf(hiding)}. To renew such volumes with each image: ${adoptCommand}`;
+  return hiding.length > 0 ? [{ services: [Name], message }] : [];
 }
 
 /** `moving`: the volumes that go along. */

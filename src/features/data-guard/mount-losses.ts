@@ -36,7 +36,7 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const message = `new tasks of ${Name} start without the data in ${Target}: it stays in ${Source} on ${nodes}${instead ? `, and they get ${instead}` : ''}`;
     const isRepair = old.DataLosses?.Losses.some((loss) => loss.Source === instead && loss.Target === Target);
     const hint = hostPathOf(mount) ? '' : `; in a stack file, give the volume "name: ${Source}"`;
-    const remedy = isRepair ? undefined : `keep ${Source} mounted at ${Target}${hint}`;
+    const remedy = isRepair ? undefined : `leave ${Source} mounted at ${Target}${hint}`;
     return { services: [Name], message, remedy, subject: { Source, Target } };
   });
 }

@@ -58,7 +58,10 @@ const backupsOf = (view: View, { Spec }: Service) =>
 function ifErased(old: Service, next: Service, { name }: { name: string }): Omit<Ended, 'what'> {
   if (!(name in old.Spec!.Labels) || name in next.Spec!.Labels) return {};
   const labels = name === times.name ? `labels ${name}*` : `label ${name}`;
-  return { remedy: `keep the service's ${labels}; in a stack file, below deploy.labels`, subject: { Label: name } };
+  return {
+    remedy: `leave the ${labels} on the service; in a stack file, below deploy.labels`,
+    subject: { Label: name },
+  };
 }
 
 function endedSettings({ before, after }: DataChange, old: Service, next: Service): Ended[] {
@@ -68,7 +71,7 @@ function endedSettings({ before, after }: DataChange, old: Service, next: Servic
   if (had && repository.read(had) !== repository.read(has)) {
     const instead = has ? `; they go to ${repository.read(has)} instead` : '';
     const what = `the backups of ${name} to ${repository.read(had)} (label ${times})${instead}`;
-    const remedy = "keep the cluster's backups, or give the service its own --volume-backup first";
+    const remedy = "leave the cluster's backups on, or give the service its own --volume-backup first";
     const isByCluster = old === next && !has && backupsOf(before, old).length > 0;
     ended.push({
       what,
@@ -102,7 +105,10 @@ function droppedData({ before, after }: DataChange, old: Service, next: Service)
         ...(isInUse && ifErased(old, next, volumeDirectoriesLabel)),
       };
     const remedy = `deploy the project with shoal stack deploy, or list ${path} in the label ${volumeDirectoriesLabel}`;
-    return { ...ending(path), ...(isInUse && { remedy, subject: { Label: volumeDirectoriesLabel.name, Source: path } }) };
+    return {
+      ...ending(path),
+      ...(isInUse && { remedy, subject: { Label: volumeDirectoriesLabel.name, Source: path } }),
+    };
   };
   // Without replicas, all of their volumes are backed up.
   const replicas = Mode?.Replicated?.Replicas || Number.POSITIVE_INFINITY;

@@ -84,7 +84,7 @@ const rows = {
   },
   'data-loss': {
     values: { '0.1': 'warn', '0.5': 'refuse' },
-    effect: 'A shoal command that would lose data, or end its backups, stops unless you add --accept-data-loss',
+    effect: 'A command that would lose data, or end its backups, stops unless you add --accept-data-loss',
   },
   'volume-missing-external': {
     values: { '0.1': 'wait', '0.4': 'fail' },

@@ -6,6 +6,7 @@ import type { VolumeContents } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { cleanPath } from '../../model/volume/directories.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
+import { labelNames } from '../container/labels.js';
 import type { EngineVolumes, MountedVolume, MountingContainer } from '../engine/engine.js';
 
 /** Most applications write soon after their start, or never. So the interval grows with the age of the container. */
@@ -19,7 +20,10 @@ const isScratchPath = (path: string) =>
     path,
   );
 
+const serviceOf = ({ labels }: MountedVolume) => labels[labelNames.serviceName] ?? '';
+
 interface Watched {
+  owner: string;
   container: MountingContainer;
   target: string;
   contents: VolumeContents;
@@ -55,18 +59,28 @@ export class ContentsWatch {
       cancel();
       this.#watched.delete(name);
     }
-    for (const [name, [newest]] of users) this.#watch(name, newest!.container!, cleanPath(newest!.target));
+    for (const [name, all] of users) {
+      // Other services borrow it, with `volumes_from`.
+      const owner = this.#watched.get(name)?.owner ?? serviceOf(all.at(-1)!);
+      const newest = all.find((one) => serviceOf(one) === owner);
+      if (newest) this.#watch(name, owner, newest.container!, cleanPath(newest.target));
+    }
   }
 
-  #watch(name: string, container: MountingContainer, target: string): void {
+  /** Whether it is not looked at until it has another container. */
+  isIdle(name: string): boolean {
+    return this.#watched.get(name)?.container.phase === 'exited';
+  }
+
+  #watch(name: string, owner: string, container: MountingContainer, target: string): void {
     const known = this.#watched.get(name);
-    if (known?.container.id === container.id) {
+    if (known?.container.id === container.id && (!this.isIdle(name) || container.phase === 'exited')) {
       known.container = container;
       return;
     }
     known?.cancel();
     const contents = isScratchPath(target) ? 'scratch' : (known?.contents ?? 'unknown');
-    const watched = { container, target, contents, since_ms: this.#options.clock.monotonic(), cancel() {} };
+    const watched = { owner, container, target, contents, since_ms: this.#options.clock.monotonic(), cancel() {} };
     this.#watched.set(name, watched);
     if (contents !== 'scratch') void this.#queue.run(() => this.#inspect(name, watched));
   }
@@ -77,6 +91,7 @@ export class ContentsWatch {
     const [{ container, target, contents: former }, start_ms] = [watched, clock.monotonic()];
     watched.contents = await engine.contentsOf(container, target).catch((error) => {
       log.debug('cannot read an anonymous volume', { volume: name, reason: messageOf(error) });
+      this.#onChange(); // it may have another container by now
       return former; // `unknown` is kept, like data
     });
     if (this.#watched.get(name) !== watched) return;

@@ -145,7 +145,7 @@ export class NodeVolumes {
     else this.#removed.delete(name);
     // A volume is created before its container can be listed: whose it is may be known only when it is mounted.
     const isKnown = kind === 'mount' && this.report?.Volumes.some(({ Name }) => Name === name);
-    if (!isKnown) this.#markStale();
+    if (!isKnown || this.#contents.isIdle(name)) this.#markStale();
   }
 
   #recordRemoval(name: string): void {

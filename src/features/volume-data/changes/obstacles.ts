@@ -19,7 +19,7 @@ import { volumeDataLabels } from '../labels.js';
 import { strandedDirectories, unpinCommand } from '../lost/stranded-directories.js';
 import { directoryObstacle, unmanagedDirectoriesOf } from '../mounts/aliased-volumes.js';
 import { repositoryObstacle } from '../mounts/separate-directories.js';
-import { writableMountsOf } from '../mounts/writable-mounts.js';
+import { isDisposable, writableMountsOf } from '../mounts/writable-mounts.js';
 import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
 // Why a change cannot be made: each function returns a sentence for users, or undefined.
@@ -47,7 +47,13 @@ export function anonymousObstacle(view: View, from: Node, to: Node, group: Movin
     .filter(({ JobIteration }) => JobIteration === null)
     .filter(({ ServiceName }) => clusterSetting(volumeDataLabels.anonymous, view.cluster(), ServiceName) === 'keep')
     .flatMap((task) => writableMountsOf(view, task).filter(({ kind }) => kind === 'anonymous'));
-  const target = (mounted ?? group.names.map(parseAnonymousName).find(Boolean))?.target;
+  const target = (
+    mounted ??
+    group.names
+      .filter((name) => !isDisposable(view, name))
+      .map(parseAnonymousName)
+      .find(Boolean)
+  )?.target;
   return target && `its task has an anonymous volume at ${target}, ${aliasNeed(older)}`;
 }
 

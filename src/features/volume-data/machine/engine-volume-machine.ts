@@ -83,7 +83,7 @@ export class EngineVolumeMachine implements VolumeMachine {
 
   async copyVolume(from: string, to: string): Promise<void> {
     await this.#requireVolumes([from]);
-    await this.#directories.mirror({ name: to, path: to }, from, to);
+    await this.#directories.mirror({ name: to, path: to, excluded: [], isInStackDirectory: false }, from, to);
   }
 
   async users(volumes: readonly string[]): Promise<VolumeUser[]> {

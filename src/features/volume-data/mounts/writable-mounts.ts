@@ -57,8 +57,9 @@ export function writableMountsOf(view: View, task: Task): WritableMount[] {
   }
   for (const { Source, Target } of mountedKeptVolumes(task))
     mounts.push({ kind: 'anonymous', source: Source, target: Target });
-  for (const { Description } of view.volumesOfNode(task.NodeID)) {
+  for (const { Description, Owner } of view.volumesOfNode(task.NodeID)) {
     if (Description?.Anonymous?.TaskID !== task.ID || Description.Anonymous.ReadOnly) continue;
+    if ((Owner?.ServiceName || task.ServiceName) !== task.ServiceName) continue; // borrowed with `volumes_from`
     const target = cleanPath(Description.Anonymous.Target);
     if (['image', 'scratch'].includes(contentsOfVolume(view, task, Description.Name) ?? '')) continue;
     if (isUnpinnedTarget(view.get('Service', task.ServiceID)?.Spec, target)) continue;

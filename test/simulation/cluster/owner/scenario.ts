@@ -36,7 +36,7 @@ class OwnerScenario extends Owner {
     [1, () => this.attempt(`shoal volume backup ${this.volume}`)],
     [1, () => this.change(`shoal volume restore --detach --force ${this.volume}`)],
     [1, () => this.change(`shoal volume move --detach ${this.volume}`)],
-    [1, () => this.attempt('shoal service rollback --detach db')],
+    [1, () => this.attempt('shoal service rollback --accept-data-loss --detach db')],
     [1, () => this.type(this.protection)],
   ];
 
@@ -170,7 +170,7 @@ class OwnerScenario extends Owner {
       ({ host, state }) =>
         there.some((one) => one.host === host && one.state === state) && !contains(this.database.newest, state),
     );
-    await this.type(`shoal node rm --force ${node.ID}`);
+    await this.type(`shoal node rm --force --accept-data-loss ${node.ID}`);
   }
 
   private removeVolume(): void {

@@ -47,7 +47,7 @@ describe("the cluster's backup setting", () => {
     }
     assert.match((await api.shoal('swarm update --backup manual')).err, /disables the cluster's scheduled/);
     assert.match((await api.shoal(`swarm update --backup-repository ${bucket}`)).err, /disables the backups to/);
-    assert.match((await api.shoal('swarm update --backup=')).err, /disables the backups/);
+    assert.match((await api.shoal('swarm update --accept-data-loss --backup=')).err, /disables the backups/);
   });
 
   it('lets no operator change it, mount or redirect its secrets, or set retention', async () => {
@@ -110,7 +110,7 @@ describe("the cluster's backup setting", () => {
     assert.match(await status(), /files is not backed up.*\/srv\/files/s);
     await api.label({ 'shoal.volume.backup': 'off' }, 'files');
     assert.doesNotMatch(await status(), /is not backed up/);
-    await api.shoal('swarm update --backup=');
+    await api.shoal('swarm update --accept-data-loss --backup=');
     assert.match(await status(), /shop_db is not backed up.*no backup setting/s);
   });
 

@@ -1,18 +1,18 @@
-import { mountsOfService, sourceOfMount } from '../../../../src/features/data-guard/mount-losses.js';
-import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
-import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
-import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
-import { lossOfImageUpdate } from '../../../../src/features/data-guard/unattended-losses.js';
-import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { keptVolumesOf, implicitMounts } from '../../../../src/manager/volumes/implicit-mounts.js';
-import { mounting } from '../../../helpers/manager/volume-harness.js';
-import { dataGuardStatus } from '../../../../src/features/data-guard/status.js';
-import { type VolumeContents } from '../../../../src/model/types.js';
-import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
-import { seededRandom } from '../../../../src/model/random.js';
-import { type View } from '../../../../src/store/view.js';
-import { BackupCluster } from '../../../helpers/backup-cluster.js';
 import assert from 'node:assert/strict';
+import { mountsOfService, sourceOfMount } from '../../../../src/features/data-guard/mount-losses.js';
+import { dataGuardStatus } from '../../../../src/features/data-guard/status.js';
+import { lossOfImageUpdate } from '../../../../src/features/data-guard/unattended-losses.js';
+import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
+import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
+import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { implicitMounts, keptVolumesOf } from '../../../../src/manager/volumes/implicit-mounts.js';
+import { seededRandom } from '../../../../src/model/random.js';
+import type { VolumeContents } from '../../../../src/model/types.js';
+import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
+import type { View } from '../../../../src/store/view.js';
+import { BackupCluster } from '../../../helpers/backup-cluster.js';
+import { mounting } from '../../../helpers/reported-volumes.js';
 
 const [hex, stable] = ['a'.repeat(64), 'shop_db.1.anon.tables'];
 
@@ -43,7 +43,12 @@ describe('the check of data before a change', () => {
   }
 
   async function run(line: string, expected = 0): Promise<string> {
-    const { code, out, err } = await api.shoal(line.replace(/^shoal /, '').replaceAll("'", '').replace(/^service (update|restart|rollback)/, '$& -d'));
+    const { code, out, err } = await api.shoal(
+      line
+        .replace(/^shoal /, '')
+        .replaceAll("'", '')
+        .replace(/^service (update|restart|rollback)/, '$& -d'),
+    );
     assert.equal(code, expected, err);
     lead();
     return out + err;
@@ -70,7 +75,13 @@ describe('the check of data before a change', () => {
     lead();
   }
 
-  for (const [contents, isKept] of Object.entries({ data: true, empty: true, unknown: true, image: false, scratch: false }))
+  for (const [contents, isKept] of Object.entries({
+    data: true,
+    empty: true,
+    unknown: true,
+    image: false,
+    scratch: false,
+  }))
     it(`lets a release ${isKept ? 'keep' : 'renew'} an anonymous volume with ${contents} contents, with or without backups`, async () => {
       report(contents as VolumeContents);
       for (const image of ['two', 'three']) {
@@ -90,7 +101,24 @@ describe('the check of data before a change', () => {
     assert.deepEqual([kept(), problems()], [[], []]);
     replaceTask('task1shop_db', 'next');
     report('mixed', 'b'.repeat(64), 'next');
-    assert.deepEqual([copies().map(volumeNamesOf), view.volumeOn('n2', stable)?.Description?.Alias?.Volume], [[[stable]], hex]);
+    assert.deepEqual(
+      [copies().map(volumeNamesOf), view.volumeOn('n2', stable)?.Description?.Alias?.Volume],
+      [[[stable]], hex],
+    );
+  });
+
+  it("names the volume that hides a new image's files with the 0.4 defaults, and renews it with the newest", async () => {
+    api.backend.useDefaults('0.4');
+    await api.label();
+    report('image');
+    assert.match(
+      await run('service update --no-resolve-image --image two shop_db'),
+      /hide the new image's files in \/tables/,
+    );
+    assert.deepEqual(kept(), [hex]);
+    api.backend.useDefaults('0.5');
+    lead();
+    assert.deepEqual(kept(), []);
   });
 
   it('fills a new named volume from the anonymous one, and stops for any other mount in its place', async () => {
@@ -124,7 +152,10 @@ describe('the check of data before a change', () => {
       report('data', String(at).repeat(64), id);
       replaceTask(id, `task${at}`);
     }
-    assert.deepEqual(copies().map((copy) => volumeNamesOf(copy)[0]![0]), ['1', '5', '6']);
+    assert.deepEqual(
+      copies().map((copy) => volumeNamesOf(copy)[0]![0]),
+      ['1', '5', '6'],
+    );
   });
 
   it('lets a replica leave a node that is down only if its anonymous volume is empty', async () => {
@@ -157,7 +188,12 @@ describe('the check of data before a change', () => {
 
   it('judges a deployment as a whole', async () => {
     const deploy = (...specs: object[]) =>
-      api.call('POST', '/shoal/stacks/shop/deploy', { Prune: true, Services: specs.map((Spec) => ({ Spec })) }, { 'Shoal-Data-Loss': 'refuse' });
+      api.call(
+        'POST',
+        '/shoal/stacks/shop/deploy',
+        { Prune: true, Services: specs.map((Spec) => ({ Spec })) },
+        { 'Shoal-Data-Loss': 'refuse' },
+      );
     report('data');
     assert.match((await deploy(renamed)).body.message, /name: shop_data/);
     const heir = mounting('shop_heir', 'shop', { Source: 'shop_data' });
@@ -166,7 +202,10 @@ describe('the check of data before a change', () => {
   });
 
   it("warns Docker's clients, with a problem that is repaired, dismissed or expires", async () => {
-    assert.match((await api.deploy(renamed, await api.tokenOf('ci', 'operate', 'shop'))).text, /it stays in shop_data on node2/);
+    assert.match(
+      (await api.deploy(renamed, await api.tokenOf('ci', 'operate', 'shop'))).text,
+      /it stays in shop_data on node2/,
+    );
     assert.deepEqual([problems(6).length, problems(8).length], [1, 0]);
     replaceTask('task1shop_db', 'next');
     api.addVolume('node2', 'shop_new');
@@ -195,6 +234,6 @@ describe('the check of data before a change', () => {
     assert.equal(backedUp(), undefined);
     await run('stack rm shop');
     assert.deepEqual(backedUp(), ['shop_data']);
-    assert.match(await run('swarm update --backup off', 1), /disables the backups of store_db/);
+    assert.match(await run('swarm update --backup=', 1), /disables the backups of store_db/);
   });
 });

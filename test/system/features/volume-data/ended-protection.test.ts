@@ -15,7 +15,7 @@ describe('a change that ends backups or copies', () => {
   afterEach(() => api.stop());
 
   async function warningsOf(command: string) {
-    const { code, out, err } = await api.shoal(`service ${command} --detach shop_db`);
+    const { code, out, err } = await api.shoal(`service ${command} --accept-data-loss --detach shop_db`);
     assert.equal(code, 0, err);
     api.lead();
     return `${out}${err}`

@@ -227,7 +227,8 @@ describe('a lost volume', () => {
     await cluster.deploy('');
     cluster.crash();
     assert.deepEqual(await cluster.advice(), ['shoal service update --start-empty db']);
-    await remove();
+    await assert.rejects(remove(), /bring node1 back, and move it/);
+    await cluster.run('shoal node rm --force --accept-data-loss node1');
     assert.deepEqual(cluster.served(), ['empty']);
   });
 
@@ -292,7 +293,7 @@ describe('a lost volume', () => {
 
   itInFull('that its service no longer mounts holds up neither the task nor its backups', async () => {
     await deployWithBackup(`${backups()} --mount source=cache,target=/cache`);
-    await cluster.run('shoal service update -d --mount-rm /cache db');
+    await cluster.run('shoal service update -d --accept-data-loss --mount-rm /cache db');
     await cluster.prune('cache');
     await cluster.run('shoal volume backup data');
     assert.deepEqual([cluster.served(), await cluster.advice()], [['current'], []]);

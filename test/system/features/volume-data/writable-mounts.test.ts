@@ -113,6 +113,7 @@ describe('writable mounts without a plain named volume', () => {
 
   for (const older of ['node2', 'node3']) {
     itInFull(`that are disposable are left out of a move if ${older} is older, with a warning`, async () => {
+      api.backend.useDefaults('0.3');
       api.setLevel(older, 4);
       addAnonymous();
       const { code, err } = await api.shoal('volume move -d shop_data node3');
@@ -131,6 +132,7 @@ describe('writable mounts without a plain named volume', () => {
   }
 
   itInFull("are kept by the cluster's backups, also for a rollback, until the service opts out", async () => {
+    api.backend.useDefaults('0.4');
     await api.shoal('swarm update --volume-anonymous keep');
     addAnonymous();
     assert.match(await backUpCluster(), /shop_db will keep its anonymous volumes/);
@@ -147,6 +149,7 @@ describe('writable mounts without a plain named volume', () => {
 
   itInFull('are in the status if their node is too old to back them up, like a volume of another stack', async () => {
     api.setLevel('node2', 4);
+    await api.deploy(mounting('old_db', 'old', { Source: 'old_data' }));
     api.addVolume('node2', 'old_data', {}, { Owner: { Stack: 'old', ServiceName: 'old_db', Slot: 1 } });
     await deployApp([bind, { Type: 'volume', Source: 'old_data', Target: '/data' }], managed);
     api.addTask('shop_app', 'node2');
@@ -183,7 +186,7 @@ describe('writable mounts without a plain named volume', () => {
 
   it('include a directory only if an admin names the source of a writable mount', async () => {
     await runApp([bind]);
-    assert.match((await api.shoal('node drain -d node2')).err, /the drain leaves out \/files of shop_app/);
+    assert.match((await api.shoal('node drain -d node2')).err, /shop_app stops, and waits for node2/);
     assert.equal((await deployApp([bind], managed, await api.tokenOf('ci', 'operate', 'shop'))).status, 403);
     for (const path of ['/srv', '/srv/app/inner', '/', '/srv/../srv/app', 'app'])
       assert.equal((await deployApp([bind], { 'shoal.volume.directories': path })).status, 400, path);
@@ -226,6 +229,7 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   itInFull("do not get a directory back by an operator's rollback, or by a volume of its name", async () => {
+    api.backend.useDefaults('0.4');
     const mounts = [bind, { Type: 'volume', Source: directory, Target: '/named' }];
     await runApp([bind], managed);
     await deployApp(mounts, {});
@@ -301,6 +305,7 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   itInFull('that are disposable block neither the restore of an older snapshot nor a downgraded node', async () => {
+    api.backend.useDefaults('0.3');
     await api.label();
     addAnonymous();
     api.setSnapshots({});
@@ -324,6 +329,7 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   itInFull('are named as left out of a dump that stands for several volumes', async () => {
+    api.backend.useDefaults('0.3');
     const mounts = [bind, { Type: 'volume', Source: 'shop_data', Target: '/data' }];
     const { text } = await runApp(mounts, { ...managed, ...backupLabelsOf({ command: 'dump' }) });
     for (const output of [text, (await api.shoal('volume backup -d shop_app')).err])
@@ -349,6 +355,7 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   itInFull('are named by an update that ends their backups by mounting something else there', async () => {
+    api.backend.useDefaults('0.4');
     await api.label();
     addAnonymous();
     const { err } = await api.shoal('service update -d --mount-add src=more,dst=/data/tables shop_db');
