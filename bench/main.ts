@@ -21,6 +21,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   memory: () => import('./memory.js'),
   move: () => import('./move.js'),
   place: () => import('./placement.js'),
+  'project-files': () => import('./project-files.js'),
   rebalance: () => import('./rebalance.js'),
   raft: () => import('./raft/run.js'),
   'raft-snapshot': () => import('./raft/snapshot.js'),

@@ -20,6 +20,7 @@ const { metafile, outputFiles } = await build({
     'lease-watchdog': 'dist/src/features/leases/watchdog/watchdog-program.js', // kills tasks whose leases have run out
     'acme-lego': 'dist/src/features/https/acme/lego/lego-program.js', // runs lego in its container
     'port-relay': 'dist/src/features/task-access/port-forward/relay-program.js', // connects to a task's ports
+    'project-files': 'dist/src/features/project-files/installer/program.js', // installs uploaded files
     'read-compose': 'dist/src/features/stacks/pasted/reader-program.js', // reads pasted text for a daemon
     'remount-socket': 'dist/src/daemon/sockets/remount-program.js', // mounts a new API socket in a running container
     'volume-copier': 'dist/src/features/volume-data/copier/copier-program.js', // both ends of a move of volumes

@@ -1345,6 +1345,77 @@ paths:
           $ref: "#/components/responses/Forbidden"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/project:
+    post:
+      operationId: planProject
+      tags:
+        - Stacks
+      summary: Find out where a project's relative bind mounts lie on the nodes
+      description: "Changes nothing. Send the result as `Project` with the deployment. Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ProjectRequestInput"
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ProjectPlan"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/files:
+    post:
+      operationId: uploadProjectFiles
+      tags:
+        - Stacks
+      summary: Upload a project's files
+      description: "The body is a series of blobs of up to 1 MiB, each after its length as four big-endian bytes. Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+        - name: uploads
+          in: query
+          description: SHA-256 digests of uploads, separated by commas
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/octet-stream: {}
+      responses:
+        "200":
+          description: The blobs that the uploads still lack
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/MissingBlobs"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/stacks/{name}/rollback:
     post:
       operationId: rollBackStack
@@ -4099,6 +4170,19 @@ components:
         - ID
         - Name
         - ImageUpdate
+    CheckoutInput:
+      type: object
+      properties:
+        Directory:
+          type: string
+        Hostname:
+          type: string
+        Machine:
+          type: string
+          description: boot ID and network namespace
+        Inode:
+          type: string
+          description: DEVICE:INODE; empty for a pipeline's checkout, which does not last
     ClusterEvent:
       type: object
       properties:
@@ -4524,6 +4608,9 @@ components:
           description: each service must come after its dependencies
           items:
             $ref: "#/components/schemas/StackServiceInput"
+        Project:
+          $ref: "#/components/schemas/ProjectPlanInput"
+          description: "from POST /shoal/stacks/{name}/project: replaces the sources of relative bind mounts"
         Prune:
           type: boolean
           description: remove the stack's services that are not in the request
@@ -5568,6 +5655,19 @@ components:
         - NetworkDifferences
         - TrackedConnections
         - TrackedConnectionsMax
+    MissingBlobs:
+      type: object
+      properties:
+        Lists:
+          type: array
+          description: digests of file lists, which may name further blobs
+          items:
+            type: string
+        Chunks:
+          type: array
+          description: digests of file contents
+          items:
+            type: string
     MountInput:
       type: object
       properties:
@@ -6376,6 +6476,140 @@ components:
       required:
         - Version
         - Build
+    ProjectContentInput:
+      type: object
+      properties:
+        Path:
+          type: string
+        Upload:
+          type: string
+          description: file:DIGEST or directory:DIGEST
+        HasNoFiles:
+          type: boolean
+          description: the upload is only an empty file or directory
+        IsAbsent:
+          type: boolean
+          description: "the path is missing, or declared as data: the stack keeps its files"
+        IsChosen:
+          type: boolean
+          description: listed in x-shoal.files
+        HasData:
+          type: boolean
+          description: something was left out as data
+        Refusal:
+          type: string
+          description: why it cannot be uploaded
+    ProjectMount:
+      type: object
+      properties:
+        Service:
+          type: string
+          description: name in the cluster
+        Target:
+          type: string
+        Source:
+          type: string
+          description: "absolute. In a plan: on the nodes, or empty for a read-only upload"
+        Path:
+          type: string
+          description: relative to the project, such as ./data; empty if the file has an absolute path
+        ReadOnly:
+          type: boolean
+        Upload:
+          type: string
+          description: "in a plan: file:DIGEST or directory:DIGEST"
+    ProjectMountInput:
+      type: object
+      properties:
+        Service:
+          type: string
+          description: name in the cluster
+        Target:
+          type: string
+        Source:
+          type: string
+          description: "absolute. In a plan: on the nodes, or empty for a read-only upload"
+        Path:
+          type: string
+          description: relative to the project, such as ./data; empty if the file has an absolute path
+        ReadOnly:
+          type: boolean
+        Upload:
+          type: string
+          description: "in a plan: file:DIGEST or directory:DIGEST"
+    ProjectPlan:
+      type: object
+      properties:
+        Scans:
+          type: array
+          description: Path and ReadOnly; if there are any, repeat the request with their Contents
+          items:
+            $ref: "#/components/schemas/ProjectMount"
+        Mounts:
+          type: array
+          description: none if the cluster uses the client's paths
+          items:
+            $ref: "#/components/schemas/ProjectMount"
+        Directory:
+          type: string
+          description: of a project that lives on a node
+        Version:
+          type: integer
+          format: int64
+          description: the deployment fails if the stack's paths have changed since
+        Warnings:
+          type: array
+          items:
+            type: string
+    ProjectPlanInput:
+      type: object
+      properties:
+        Scans:
+          type: array
+          description: Path and ReadOnly; if there are any, repeat the request with their Contents
+          items:
+            $ref: "#/components/schemas/ProjectMountInput"
+        Mounts:
+          type: array
+          description: none if the cluster uses the client's paths
+          items:
+            $ref: "#/components/schemas/ProjectMountInput"
+        Directory:
+          type: string
+          description: of a project that lives on a node
+        Version:
+          type: integer
+          format: int64
+          description: the deployment fails if the stack's paths have changed since
+        Warnings:
+          type: array
+          items:
+            type: string
+    ProjectRequestInput:
+      type: object
+      properties:
+        Checkout:
+          $ref: "#/components/schemas/CheckoutInput"
+        Mounts:
+          type: array
+          description: all bind mounts, with the client's paths as sources
+          items:
+            $ref: "#/components/schemas/ProjectMountInput"
+        RunningMounts:
+          type: array
+          description: "bind mounts of containers that the stack takes over: Service, Target and Source"
+          items:
+            $ref: "#/components/schemas/ProjectMountInput"
+        DataPaths:
+          type: array
+          description: x-shoal.data
+          items:
+            type: string
+        Contents:
+          type: array
+          description: one for each of ProjectPlan.Scans
+          items:
+            $ref: "#/components/schemas/ProjectContentInput"
     PrunedImage:
       type: object
       properties:

@@ -4,6 +4,7 @@ import type { OutsideAccess } from '../manager/controllers/controller.js';
 import type { EventHistory } from '../manager/event-store/event-history.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { NodeConnections } from '../manager/runtime/node-connections.js';
+import type { ClusterUploads } from '../manager/uploads/cluster-uploads.js';
 import type { DefaultsVersion } from '../model/defaults/versions.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { DiskReserve } from '../model/node/disks.js';
@@ -141,6 +142,8 @@ export interface ManagerBackend extends Proposer {
   readonly nodes: Pick<NodeConnections, 'connectEngineOf' | 'endpointOf' | 'watchUsage'>;
   /** Undefined: nodes are not asked about images, and services are not pinned to them. */
   readonly images?: NodeImageNames | undefined;
+  /** Of all stacks: handlers check the caller's. Undefined without a disk. */
+  readonly uploads?: ClusterUploads | undefined;
   /** How this manager reaches servers outside the cluster. */
   readonly outside?: OutsideAccess | undefined;
   /** Throws when giving the node this role must be refused (the last manager, quorum). Called before a node's spec is written. */

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { type ComposeDocument, type Place, placeOf } from './document.js';
 import type { extendService } from './merge.js';
-import { resolveProjectPath } from './project.js';
+import { isRelativePath, resolveProjectPath } from './project.js';
 import { isRemoteContext } from './schema-build.js';
 import type { WrittenService } from './schema-service.js';
 import type { Folders } from './surroundings.js';
@@ -67,7 +67,13 @@ export function withAbsolutePaths(service: WrittenService, folders: Folders): Wr
     ...(labelFiles && { label_file: labelFiles.map((path) => resolveProjectPath(path, folders)) }),
     ...(volumes && {
       volumes: volumes.map((mount) =>
-        mount.type === 'bind' && mount.source ? { ...mount, source: resolveProjectPath(mount.source, folders) } : mount,
+        mount.type === 'bind' && mount.source
+          ? {
+              ...mount,
+              source: resolveProjectPath(mount.source, folders),
+              ...(isRelativePath(mount.source) && { wasRelative: true }),
+            }
+          : mount,
       ),
     }),
   };

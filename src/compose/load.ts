@@ -88,7 +88,12 @@ export async function loadProject(
     documents: loader.documents,
     extensions: Object.assign({}, ...loader.documents.map(({ root }) => plainExtensions(root))),
     notes: loader.notes,
+    workingDirectory: loader.workingDirectory,
   };
+  if (projectName !== undefined && (variables.COMPOSE_PROJECT_NAME || projectName) !== projectName)
+    context.err.write(
+      `Ignoring COMPOSE_PROJECT_NAME=${variables.COMPOSE_PROJECT_NAME}: the stack is named ${projectName}, and the names of its volumes begin with that\n`,
+    );
   restrictions?.checkMerged(project, services);
   project.volumes = withAbsoluteDevices(project.volumes, project, (key) =>
     noteDifference(project, ['volumes', key, 'driver_opts', 'device'], differences.relativeDevice),
@@ -110,6 +115,7 @@ export async function loadProject(
 
 class ProjectLoader implements ServiceFileContext {
   readonly notes = new Notes();
+  workingDirectory: string | undefined;
   /** Those that were read, each behind those that it includes. */
   readonly documents: ComposeDocument[] = [];
   /** Numbers and times that Docker's client writes in another way than the file. */
@@ -278,6 +284,7 @@ class ProjectLoader implements ServiceFileContext {
     const lookUp = (name: string, at: readonly string[]) => {
       const found = variableOf(environment, name);
       if (name === 'COMPOSE_PROJECT_NAME' && (this.env[name] ?? found) !== found) note(differences.projectName, at);
+      if (name === 'PWD' && at[2] === 'volumes') this.workingDirectory = found;
       return found;
     };
     const missing = (name: string, at: readonly string[]) => {

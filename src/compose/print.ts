@@ -123,7 +123,7 @@ function toComposeService(service: Service, project: Project): unknown {
       ulimits: new Map([...ulimits].map(([name, limit]) => [name, limit.soft === limit.hard ? limit.soft : limit])),
     }),
     ...(volumes && {
-      volumes: volumes.map((mount) =>
+      volumes: volumes.map(({ wasRelative: _, ...mount }) =>
         mount.type === 'bind' ? { ...mount, source: resolveProjectPath(mount.source ?? '', project) } : mount,
       ),
     }),

@@ -23,7 +23,11 @@ export interface Project extends Folders {
   /** The variables of the client and, behind them, of `.env` or `--env-file`. */
   environment: Environment;
   notes: Notes;
+  /** The value of PWD, if a mount uses that variable. */
+  workingDirectory?: string | undefined;
 }
+
+export const isRelativePath = (path: string): boolean => !/^[/~]/.test(path);
 
 /** Resolves a path relative to the project; `~` is the home directory of the user. */
 export function resolveProjectPath(path: string, { directory, home }: Folders): string {

@@ -69,6 +69,8 @@ export const ports: Validator<PortConfig[]> = (value, fieldPath) =>
 export interface ComposeMount {
   type?: string | undefined;
   source?: string | undefined;
+  /** The source was relative to an included or extended file. */
+  wasRelative?: boolean;
   target?: string | undefined;
   read_only?: boolean | undefined;
   consistency?: string | undefined;

@@ -169,7 +169,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     machine: {
       hostname: options.hostname || hostname(),
       engine: engine.access,
-images: engine.images,
+      images: engine.images,
       diskReserve: options.diskReserve,
       diagnose: startedFeatures.find((one) => one.diagnose)?.diagnose,
     },
@@ -183,7 +183,7 @@ images: engine.images,
           daemon
             .manager()
             ?.read()
-            .then((view) => createBackup(view, passphrase, clock)),
+            .then((view) => createBackup(view, passphrase, clock, daemon.manager()?.uploads)),
         usageFromEngine: (id) => engine.usage(id),
         images: {
           store: engine.images,

@@ -93,7 +93,7 @@ export class ScheduledBackups {
       if (this.last_ms !== undefined && now_ms - this.last_ms < settings.interval_ms) return await this.#runCommand();
       const stamp = new Date(now_ms).toISOString().replace(/[-:]|\.\d+/g, '');
       const file = join(settings.directory, `swarm-${clusterID}-${stamp}.backup`);
-      await this.#write(createBackup(view, await this.#passphrase(), clock), file);
+      await this.#write(createBackup(view, await this.#passphrase(), clock, current.uploads), file);
       this.last_ms = timeOf(file);
       for (const name of (await this.#backupsOf(clusterID, now_ms)).slice(0, -settings.keep))
         await rm(join(settings.directory, name), { force: true });
@@ -145,7 +145,7 @@ export class ScheduledBackups {
     const draft = `${file}.part`;
     try {
       await pipeline(content, createWriteStream(draft, { mode: 0o600, flush: true }));
-      await openBackup(createReadStream(draft), await this.#passphrase());
+      await openBackup(createReadStream(draft), await this.#passphrase(), { keepsUploads: false });
       await rename(draft, file);
     } finally {
       await rm(draft, { force: true });

@@ -4,5 +4,6 @@ export { startDiskService } from './disk-usage/node.js';
 export { startPathReporter } from './host-paths/node.js';
 export { startLeaseKeeper } from './leases/node.js';
 export { startOverlapGuard } from './overlap-guard/node.js';
+export { startProjectFiles } from './project-files/node.js';
 export { startPortRelays } from './task-access/port-forward/node.js';
 export { startVolumeWorker } from './volume-data/node.js';

@@ -11,6 +11,7 @@ export { imageUpdateRoutes } from './image-updates/routes.js';
 export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
 export { oneOffRoutes } from './one-off/routes.js';
+export { projectRoutes } from './project-files/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { copyRoutes } from './task-access/copy/routes.js';
 export { portForwardRoutes } from './task-access/port-forward/routes.js';

@@ -99,6 +99,8 @@ const features = {
   'http-proxy-options': 5,
   /** The store has the cluster's defaults version, and the progress of a change to it. */
   'defaults-versions': 6,
+  /** Managers store the files of projects, and nodes install them. */
+  'project-files': 6,
   /** Nodes report what they have at the sources of bind mounts. */
   'host-paths': 6,
   /** Backups of the cluster state include images. */

@@ -12,6 +12,7 @@ import {
 } from '../model/service/container-options/node-requirements.js';
 import { engineMajor, requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { Node, Reason, TaskSpec } from '../model/types.js';
+import { uploadDigestsOf } from '../model/volume/project-mounts.js';
 import { demandOf } from './demand.js';
 import type { Candidate, NodePool } from './nodes.js';
 import type { NodeExclusion } from './placement.js';
@@ -117,6 +118,7 @@ export function requiredLevel(spec: TaskSpec, perNodeNetworks: ReadonlySet<strin
     requiredLevelOfSpec(spec),
     requirementsOfOptions(spec).nodeLevel,
     spec.ContainerSpec?.Mounts.some(({ Type }) => Type === 'image') ? levelOf('image-mounts') : 0,
+    uploadDigestsOf(spec).length > 0 ? levelOf('project-files') : 0,
     isOnPerNodeNetwork ? levelOf('per-node-networks') : 0,
   );
 }

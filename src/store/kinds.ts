@@ -79,6 +79,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   ImageCheck: { word: 'image check', onlyByAdmins: 'seen' },
   Recovery: { word: 'recovery', onlyByAdmins: 'seen' },
   ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
+  StackProject: { word: 'project', stackOf: ({ ID }) => ID, onlyByAdmins: false },
   NodePaths: { word: 'report of host paths', onlyByAdmins: 'seen' },
 };
 

@@ -131,7 +131,8 @@ function filesOfList(list: string): string[] {
 
 /** The layer of a file that a list leads to. */
 function layerIn(list: string, file: string): string {
-  if (inFeatures(file) === 'cluster-upgrade/transfer/upgrade-peer.ts') return 'manager'; // an RPC client, which routes use
+  const rpcClients = ['cluster-upgrade/transfer/upgrade-peer.ts', 'project-files/plan/project-nodes.ts'];
+  if (rpcClients.includes(inFeatures(file))) return 'manager'; // routes use them
   if (list !== 'daemon.ts' || basename(file) === list) return layerOfList[list]!;
   // Like the daemon itself, its entries only compose parts of managers and workers.
   return importsFromAbove(file, 'manager').length === 0 ? 'manager' : 'worker';
@@ -318,6 +319,7 @@ describe('the structure of the sources', () => {
       'lab/http-client',
       'lab/delay-program',
       'daemon/sockets/remount-program',
+      'features/project-files/installer/program',
       'features/stacks/pasted/reader-program',
       'features/host-paths/program',
       'features/https/process/entrance-program',

@@ -10,19 +10,21 @@ import { namespaceService } from '../../model/service/container-options/shared-n
 import { dependenciesOf } from '../../model/service/depends-on.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
-import type { Network, Node, OperationInit, Secret, Service, ServiceSpec } from '../../model/types.js';
+import type { Network, Node, OperationInit, Secret, Service, ServiceSpec, StackProject } from '../../model/types.js';
 import { kinds, type ObjectKind, type ObjectTypes, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { addedHostAccess } from './host-access.js';
 import { requireRole } from './permissions.js';
+import { authorizeProject, withoutOwnMounts } from './project-rules.js';
 import { authorizeMounts, authorizeVolumeChange, limitedError, whyNotOwnName } from './volume-rules.js';
 
 /** Throws `forbidden` if the caller may not make a change to the replicated state. `view`: the state before, as it is. */
 export function authorizeChange(caller: Caller, view: View, operations: readonly OperationInit[]): void {
   if (caller.role === 'admin') return;
   requireRole(caller, 'operate', 'changing the swarm');
-  for (const operation of operations) if (operation.Action !== 'check') authorizeOperation(caller, view, operation);
+  for (const operation of operations)
+    if (operation.Action !== 'check') authorizeOperation(caller, view, operation, operations);
   for (const { Service: given } of operations) {
     const { ID, Spec } = complete('Service', given ?? {});
     const before = view.get('Service', ID)?.Spec;
@@ -30,7 +32,7 @@ export function authorizeChange(caller: Caller, view: View, operations: readonly
   }
 }
 
-function authorizeOperation(caller: Caller, view: View, operation: OperationInit): void {
+function authorizeOperation(caller: Caller, view: View, operation: OperationInit, all: readonly OperationInit[]): void {
   if (operation.Node && operation.Action === 'update') {
     authorizeNodeUpdate(caller, view, complete('Node', operation.Node));
     return;
@@ -72,7 +74,8 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
       `creating a network with the driver ${driverOf(after as Network)}, which uses network interfaces of the nodes,`,
     );
   if (operation.Secret) authorizeSecretUpdate(caller, view, (before as Secret | undefined)?.Spec?.Name);
-  if (operation.Service) authorizeService(caller, view, (before as Service | undefined)?.Spec, after as Service);
+  if (operation.Service) authorizeService(caller, view, (before as Service | undefined)?.Spec, after as Service, all);
+  if (operation.StackProject) authorizeProject(caller, view, after as StackProject);
 }
 
 function requireStack<K extends ObjectKind>(caller: Caller, view: View, kind: K, object: ObjectTypes[K]): void {
@@ -97,10 +100,17 @@ function authorizeNodeUpdate(caller: Caller, view: View, after: Node): void {
   requireRole(caller, 'admin', 'changing node settings other than availability');
 }
 
-function authorizeService(caller: Caller, view: View, before: ServiceSpec | null | undefined, { Spec }: Service): void {
+function authorizeService(
+  caller: Caller,
+  view: View,
+  before: ServiceSpec | null | undefined,
+  { Spec }: Service,
+  operations: readonly OperationInit[],
+): void {
   if (Spec === null) return;
-  authorizeLabels(caller, before?.Labels ?? {}, Spec.Labels);
-  const added = addedHostAccess(before, Spec) ?? addedLink(view, before, Spec);
+  const beyondStack = withoutOwnMounts(view, operations, Spec);
+  authorizeLabels(caller, before?.Labels ?? {}, beyondStack.Labels);
+  const added = addedHostAccess(before, beyondStack) ?? addedLink(view, before, Spec);
   if (added !== undefined)
     requireRole(caller, 'admin', `adding ${added} to a service, which gives access to its node,`);
   if (caller.stack === '') return;

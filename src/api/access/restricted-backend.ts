@@ -81,6 +81,7 @@ function restrictManager(
     },
     managers: () => manager.managers(),
     images: manager.images,
+    uploads: manager.uploads,
     outside: manager.outside,
     nodes: {
       connectEngineOf: (node) => manager.nodes.connectEngineOf(node),

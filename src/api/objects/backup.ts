@@ -18,14 +18,15 @@ export const backupRoutes: readonly Route[] = [
 async function create(api: Api, context: RequestContext): Promise<void> {
   const passphrase = new JSONBody(await readRequiredJSON(api, context)).string('Passphrase');
   checkPassphrase(passphrase);
-  const file = createBackup(await requireManager(api).read(), passphrase, api.clock);
+  const manager = requireManager(api);
+  const file = createBackup(await manager.read(), passphrase, api.clock, manager.uploads);
   context.response.writeHead(200, { 'Content-Type': 'application/octet-stream' });
   await streamBody(context.response, file);
 }
 
 /** Opens a backup completely, and responds with what is in it. */
 async function check(_api: Api, context: RequestContext): Promise<void> {
-  const { header, store } = await openBackup(context.request, passphraseOf(context));
+  const { header, store } = await openBackup(context.request, passphraseOf(context), { keepsUploads: false });
   sendJSON(context, 200, {
     Version: header.version,
     ClusterID: header.clusterID,

@@ -97,6 +97,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   const node = resolveReference(view, 'Node', context.params.id!);
   if (node.Version?.Index !== version) throw outOfSequenceError();
   manager.checkRoleChange(node, spec.Role);
+  if (spec.Role === 'worker' && !isDryRun(context)) await manager.uploads?.prepareDemotion(node);
   const after = complete('Node', { ...node, Spec: spec });
   const operation: OperationInit = { Action: 'update', ID: node.ID, ExpectedVersion: version, Node: after };
   const { operations, ...review } = reviewChange(api, context, view, [operation]);

@@ -19,6 +19,7 @@ import { convertExpose } from './expose.js';
 import { convertMounts } from './mounts.js';
 import { convertAttachments } from './networks.js';
 import { convertOptions } from './options.js';
+import { withAbsoluteDirectories } from './project-paths.js';
 
 type Deploy = NonNullable<ComposeService['deploy']>;
 /** The error for a service; `keys` lead to its line. */
@@ -69,7 +70,7 @@ export function convertService(
   const dependencies = convertDependencies(stack, project, name, service);
   const canaries = deploy.update_config?.canaries;
   const links = (service.external_links ?? []).filter((link) => link.includes(':'));
-  const given = stackLabels(stack, deploy.labels);
+  const given = withAbsoluteDirectories(project, stackLabels(stack, deploy.labels));
   const labels = {
     ...(links.length > 0 && { [externalLinksLabel.name]: links.join(',') }),
     ...(canaries !== undefined && { [canaryLabels.replicas.name]: String(canaries) }),

@@ -80,6 +80,7 @@ export class ClusterMember {
       parts,
       state: () => this.state,
       raftDirectory: directory.raft,
+      uploadsDirectory: directory.uploads,
       dialAddress: this.#addresses.dialAddress,
       vault,
       credentials,

@@ -267,7 +267,7 @@ export function startLocalWorker(
     engine,
     images,
     imageReporter: images?.reporter,
-    host: { ...parts, diskReserve, tmpfsDirectory, clusterPort, dialer: credentials },
+    host: { ...parts, diskReserve, tmpfsDirectory, clusterPort, dialer: credentials, callManager },
     dataPlane:
       hasTunnel && kernel
         ? new KernelDataPlane({ userSpace, kernel, ownRoutes, isReceiveOnly: !isInKernel })

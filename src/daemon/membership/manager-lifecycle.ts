@@ -1,5 +1,6 @@
 import type { Logger } from 'winston';
 import { ManagerRuntime } from '../../manager/runtime/manager-runtime.js';
+import { UploadStore } from '../../manager/uploads/upload-store.js';
 import { serviceClient } from '../../model/encoding/rpc.js';
 import { featureLevelOf } from '../../model/feature-level.js';
 import type { RaftStatus } from '../../raft/node.js';
@@ -15,6 +16,7 @@ export interface ManagerLifecycleOptions {
   state: () => NodeState;
   /** Where the Raft log is. */
   raftDirectory: string;
+  uploadsDirectory: string;
   /** See ManagerOptions. */
   dialAddress: (address: string) => string;
   credentials: Credentials;
@@ -89,6 +91,8 @@ export class ManagerLifecycle {
       dialer: credentials,
       dialAddress: this.place.dialAddress,
       outside: parts.outside,
+      uploadStore: await UploadStore.open(this.place.uploadsDirectory, sealer, parts.machine?.diskReserve),
+      limitations: parts.limitations,
       clientCertificate: () => credentials.keyPair,
       connectPeer: ({ nodeID: peer, address }) =>
         serviceClient(

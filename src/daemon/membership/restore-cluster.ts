@@ -2,6 +2,7 @@ import type { RestoreRequest } from '../../api/backend.js';
 import { openBackup, replaceManagers } from '../../manager/backup/open-backup.js';
 import { issueCertificate, nodeCertificateLifetime_ms } from '../../manager/ca/signer.js';
 import { initialisedCluster, trustOf } from '../../manager/ca/trust.js';
+import { UploadStore } from '../../manager/uploads/upload-store.js';
 import { ShoalError } from '../../model/errors.js';
 import { featureLevelOf } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
@@ -63,6 +64,8 @@ export async function restoreCluster(
     const keys = await NodeKeyStore.open(directory.certificates);
     const chunks = backup.store.snapshot();
     await prepareRestoredRaft(directory.raft, await keys.sealer(), { id: raftID, nodeID, address }, { index, chunks });
+    const uploads = await UploadStore.open(directory.uploads, await keys.sealer(), options.diskReserve);
+    for (const batch of backup.uploads.splice(0)) await uploads.add(batch);
     await directory.save(state); // after a restart the node is this manager from now on
     member = await ClusterMember.start(parts, directory, state);
     await member.manager?.waitUntilReady(leaderTimeout_ms);

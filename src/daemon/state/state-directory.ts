@@ -57,6 +57,9 @@ export class StateDirectory {
   get certificates() {
     return join(this.path, 'certificates');
   }
+  get uploads() {
+    return join(this.path, 'uploads');
+  }
   get raft() {
     return join(this.path, 'raft');
   }
@@ -108,6 +111,7 @@ export class StateDirectory {
 
   async clearRaft(): Promise<void> {
     await rm(this.raft, { recursive: true, force: true });
+    await rm(this.uploads, { recursive: true, force: true });
     if (existsSync(this.path)) await syncDirectory(this.path); // or a power cut would undo a leave
   }
 }

@@ -1,6 +1,9 @@
 import fs from 'node:fs';
 import { posix } from 'node:path';
 import type { HostPath } from '../../model/types.js';
+import { contentKey } from '../../model/volume/upload-format.js';
+import { contentAt } from './file-contents.js';
+import { readInstallRecord, recordBeside } from './install-record.js';
 
 const sharedTypes =
   /^(?:fuse\.)?(?:nfs4?|ceph(?:-fuse)?|glusterfs|cifs|smb3|lustre|gfs2|ocfs2|gpfs|beegfs|sshfs|juicefs|seaweedfs|mfs|rclone|s3fs)$/;
@@ -22,26 +25,33 @@ export function sharedMountPoints(mountInfo: string): Set<string> {
   return points;
 }
 
-/** What the host has at `path`. `root`: where the host's root directory is mounted. It never enters a network file system, which may hang. */
-export function inspectPath(root: string, path: string, shared: ReadonlySet<string>): HostPath['Kind'] {
+/** Follows symbolic links as the host would. `root`: where its root directory is mounted. Undefined at one of the mount points in `shared`. */
+export function resolveOnHost(root: string, path: string, shared: ReadonlySet<string> = new Set()): string | undefined {
   const rest = path.split('/');
   let [resolved, links] = ['/', 0];
-  try {
-    for (let part = rest.shift(); part !== undefined; part = rest.shift()) {
-      const next = posix.join(resolved, part);
-      if (shared.has(root + next)) return 'shared';
-      if (!fs.lstatSync(root + next).isSymbolicLink()) resolved = next;
-      else if (++links > links_max) return 'unknown';
-      else {
-        const target = fs.readlinkSync(root + next);
-        rest.unshift(...target.split('/'));
-        if (target.startsWith('/')) resolved = '/';
-      }
+  for (let part = rest.shift(); part !== undefined; part = rest.shift()) {
+    const next = posix.join(resolved, part);
+    if (shared.has(root + next)) return undefined;
+    if (!fs.lstatSync(root + next).isSymbolicLink()) resolved = next;
+    else if (++links > links_max) throw new Error(`${path}: too many symbolic links`);
+    else {
+      const target = fs.readlinkSync(root + next);
+      rest.unshift(...target.split('/'));
+      if (target.startsWith('/')) resolved = '/';
     }
-    const stats = fs.lstatSync(root + resolved);
-    if (stats.isDirectory()) return hasEntries(root + resolved) ? 'directory' : 'empty';
+  }
+  return root + resolved;
+}
+
+/** What the host has at `path`. It never enters a network file system, which may hang. */
+export function inspectPath(root: string, path: string, shared: ReadonlySet<string>): HostPath['Kind'] {
+  try {
+    const resolved = resolveOnHost(root, path, shared);
+    if (resolved === undefined) return 'shared';
+    const stats = fs.lstatSync(resolved);
+    if (stats.isDirectory()) return hasEntries(resolved) ? 'directory' : 'empty';
     if (!stats.isFile()) return 'special';
-    return looksLikeData(root + resolved, stats) ? 'data-file' : 'file';
+    return (differsFromUpload(resolved) ?? looksLikeData(resolved, stats)) ? 'data-file' : 'file';
   } catch (error) {
     return ['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '') ? 'missing' : 'unknown';
   }
@@ -74,4 +84,10 @@ export function isLinked(root: string, path: string): boolean {
   const isLink = (end: number) =>
     fs.lstatSync(root + parts.slice(0, end + 1).join('/'), { throwIfNoEntry: false })?.isSymbolicLink();
   return parts.some((_, at) => at > 1 && isLink(at));
+}
+
+/** Undefined for a file that was not uploaded. An empty upload is there for the application to fill. */
+function differsFromUpload(path: string): boolean | undefined {
+  const [entry] = readInstallRecord(recordBeside(path))?.entries ?? [];
+  return entry && (entry.size === 0 || contentAt(path, [entry.size]) !== contentKey(entry));
 }

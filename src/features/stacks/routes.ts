@@ -6,11 +6,14 @@ import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
 import { fail } from '../../model/validate/check.js';
+import { wholeView } from '../../store/view.js';
+import { withChangedFiles } from '../project-files/deploy/deployed-uploads.js';
 import { deployStack } from './deploy/deploy-stack.js';
 import { checkDeploymentSize } from './deploy/transaction.js';
 import { composeFileOf } from './export/compose-file.js';
 import { compareDeployments } from './history/compare.js';
 import { shownHistory } from './history/deployments.js';
+import { deploymentsOf } from './history/entries.js';
 import { rollBackStack } from './history/roll-back.js';
 import { deployment_bytes_max } from './limits.js';
 import { deployText } from './pasted/deploy-text.js';
@@ -45,7 +48,11 @@ async function sendComparison(api: Api, context: RequestContext): Promise<void> 
     parseUnsignedInteger(query.get(name) ?? '') ?? fail(name, 'must be the number of a deployment');
   const view = await requireManager(api).read();
   const result = compareDeployments(view, params.name!, number('from'), query.has('to') ? number('to') : undefined);
-  sendJSON(context, 200, toJSON('DeployResult', result));
+  const history = deploymentsOf(wholeView(view), params.name!);
+  const contents = [number('from'), result.Number].map((at) => history.find((one) => one.Number === at)?.Content);
+  const specsOf = (name: string) => contents.map((one) => one?.Services.find(({ Spec }) => Spec?.Name === name)?.Spec);
+  const Steps = await withChangedFiles(requireManager(api), params.name!, result.Steps, specsOf);
+  sendJSON(context, 200, toJSON('DeployResult', { ...result, Steps }));
 }
 
 async function deploy(api: Api, context: RequestContext): Promise<void> {

@@ -1,12 +1,14 @@
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
 import { deflateRaw, inflateRaw } from 'node:zlib';
+import { framed, StreamReader } from '../../model/async/stream-reader.js';
 import { ShoalError } from '../../model/errors.js';
 import { tryParseJSON } from '../../model/text.js';
 
 // A backup: one line of JSON that anybody can read, then the cluster's state as a snapshot of the store, in encrypted frames. Each frame is its length
 // (four bytes) and the compressed data, encrypted with AES-256-GCM. The key follows from the passphrase and the header's salt, the nonce from the
 // frame's number; the header and whether a frame is the last one are authenticated with it. So a file that was changed, cut off or put together from others does not open.
+// If stacks have uploaded files, an empty frame follows the snapshot, and then a frame for each batch of blobs.
 
 export interface BackupHeader {
   /** Version of Shoal that wrote it. */
@@ -63,60 +65,13 @@ export async function* writeBackup(
   let frame = 0;
   const encrypt = async (chunk: Uint8Array, isLast: boolean) => {
     const cipher = createCipheriv('aes-256-gcm', key, nonceOf(frame++)).setAAD(additional(line, isLast));
-    const data = Buffer.concat([cipher.update(await compress(chunk)), cipher.final(), cipher.getAuthTag()]);
-    const length = Buffer.alloc(4);
-    length.writeUInt32BE(data.length);
-    return Buffer.concat([length, data]);
+    return framed(Buffer.concat([cipher.update(await compress(chunk)), cipher.final(), cipher.getAuthTag()]));
   };
   for await (const chunk of snapshot) yield encrypt(chunk, false);
   yield encrypt(Buffer.alloc(0), true);
 }
 
 const damaged = (how: string) => new ShoalError('invalid-argument', `the backup is damaged: ${how}`);
-
-/** Gives out bytes of a stream in the lengths that are asked for. */
-class StreamReader {
-  private rest = Buffer.alloc(0);
-  private readonly chunks: AsyncIterator<Uint8Array>;
-
-  constructor(stream: AsyncIterable<Uint8Array>) {
-    this.chunks = stream[Symbol.asyncIterator]();
-  }
-
-  private async more(): Promise<boolean> {
-    const { done, value } = await this.chunks.next();
-    if (done === true) return false;
-    this.rest = Buffer.concat([this.rest, value]);
-    return true;
-  }
-
-  /** Undefined at the end of the stream. */
-  async take(length: number): Promise<Buffer | undefined> {
-    const parts: Buffer[] = [this.rest];
-    let size = this.rest.length;
-    while (size < length) {
-      const { done, value } = await this.chunks.next();
-      if (done === true) return undefined;
-      parts.push(Buffer.from(value));
-      size += value.length;
-    }
-    const all = Buffer.concat(parts, size);
-    this.rest = all.subarray(length);
-    return all.subarray(0, length);
-  }
-
-  async line(): Promise<Buffer | undefined> {
-    for (;;) {
-      const end = this.rest.indexOf(0x0a);
-      if (end >= 0) return this.take(end + 1);
-      if (this.rest.length > header_bytes_max || !(await this.more())) return undefined;
-    }
-  }
-
-  async isAtEnd(): Promise<boolean> {
-    return this.rest.length === 0 && !(await this.more());
-  }
-}
 
 function parseHeader(line: Buffer | undefined): BackupHeader & { salt: string } {
   const notOurs = new ShoalError('invalid-argument', 'this file is not a backup of a Shoal cluster');
@@ -139,7 +94,7 @@ export async function readBackup(
   passphrase: string,
 ): Promise<{ header: BackupHeader; snapshot: AsyncIterable<Uint8Array> }> {
   const reader = new StreamReader(stream);
-  const line = await reader.line();
+  const line = await reader.line(header_bytes_max);
   const { salt, ...header } = parseHeader(line);
   const key = await deriveKey(passphrase, Buffer.from(salt, 'hex'));
   return { header, snapshot: decryptFrames(reader, line!, key) };

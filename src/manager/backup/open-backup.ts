@@ -1,8 +1,9 @@
 import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
+import { decode } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { newestLevel } from '../../model/feature-level.js';
-import type { Cluster, OperationInit } from '../../model/types.js';
+import type { BlobBatch, Cluster, OperationInit } from '../../model/types.js';
 import { Store } from '../../store/store.js';
 import { encodeTransaction } from '../../store/transaction-codec.js';
 import { demotions } from '../membership/demote-lost-managers.js';
@@ -11,24 +12,42 @@ import { forgetMoves } from '../volumes/forget-moves.js';
 import { requestVolumeChecks } from '../volumes/volume-checks.js';
 import { type BackupHeader, readBackup } from './backup-file.js';
 
+/** It keeps the backup's uploads, so that a new backup of it has them too. */
+export class BackedUpStore extends Store {
+  readonly uploads: BlobBatch[] = [];
+}
+
 /** The state in a backup. */
 export interface BackedUpState {
   header: BackupHeader;
   store: Store;
+  uploads: BlobBatch[];
   cluster: Cluster;
 }
 
 /** Reads a whole backup, and so proves that it opens. Throws `invalid-argument` or `failed-precondition` with the cause. */
-export async function openBackup(stream: AsyncIterable<Uint8Array>, passphrase: string): Promise<BackedUpState> {
+export async function openBackup(
+  stream: AsyncIterable<Uint8Array>,
+  passphrase: string,
+  { keepsUploads = true } = {},
+): Promise<BackedUpState> {
   const { header, snapshot } = await readBackup(stream, passphrase);
   if (header.featureLevel > newestLevel) {
     throw new ShoalError('failed-precondition', `the backup needs shoal ${header.neededVersion} or newer`);
   }
-  const store = new Store();
-  await store.restore(header.index, snapshot);
+  const store = new BackedUpStore();
+  async function* stateFrames() {
+    let isState = true;
+    for await (const frame of snapshot) {
+      if (frame.length === 0) isState = false;
+      else if (isState) yield frame;
+      else if (keepsUploads) store.uploads.push(decode('BlobBatch', frame));
+    }
+  }
+  await store.restore(header.index, stateFrames());
   const cluster = store.cluster();
   if (cluster === undefined) throw new ShoalError('invalid-argument', 'the backup contains no cluster');
-  return { header, store, cluster };
+  return { header, store, cluster, uploads: store.uploads };
 }
 
 /**

@@ -35,6 +35,8 @@ import { membershipHandlers } from '../membership/rpc-handlers.js';
 import { waitForRaftStatus } from '../membership/wait-for-raft-status.js';
 import { RaftStore } from '../replicated-store/raft-store.js';
 import { StateCopy, stateCopyHandlers } from '../replicated-store/state-copy.js';
+import { ClusterUploads } from '../uploads/cluster-uploads.js';
+import type { UploadStore } from '../uploads/upload-store.js';
 import { LoadMonitor } from '../usage/load-monitor.js';
 import type { NodeLoadSource } from '../usage/node-usage-client.js';
 import { ClusterClock } from './cluster-clock.js';
@@ -76,6 +78,8 @@ export interface ManagerOptions extends NodeConnectionsOptions {
   isForcedNewCluster: boolean;
   /** The key that managers are locked with ('': none), as of this version of the cluster object. */
   onUnlockKey: (unlockKey: string, asOf: number) => void;
+  /** Undefined in simulations. */
+  uploadStore?: UploadStore;
   /** For simulations; by default the node's cluster port is asked. */
   connectLoad?: (node: Node) => NodeLoadSource;
   /** See ControllerInputs. */
@@ -98,6 +102,7 @@ export class ManagerRuntime {
   readonly raft: RaftNode;
   readonly nodes: NodeConnections;
   readonly images: ImageOffers;
+  readonly uploads: ClusterUploads | undefined;
   readonly #options: ManagerOptions;
   readonly #store: Store;
   readonly #replicated: RaftStore;
@@ -135,6 +140,7 @@ export class ManagerRuntime {
       ...runtimeOf(options, 'images'),
     });
     this.#cleanups.push(() => this.images.close());
+    this.uploads = options.uploadStore && new ClusterUploads(options.uploadStore, this, options);
   }
 
   /** Restores the state from disk and joins the Raft group. Throws `internal`, naming the file, when it is damaged. */
@@ -179,6 +185,15 @@ export class ManagerRuntime {
       identityOf,
     });
     this.#serve('ImageDirectory', images.handlers());
+
+    const { uploads } = this;
+    if (uploads) {
+      this.#serve('Uploads', uploads.handlers(identityOf));
+      this.#cleanups.push(
+        () => uploads.stop(),
+        this.#store.watch((commit) => uploads.recordCommit(commit)),
+      );
+    }
 
     const clusterClock = new ClusterClock(this.#options.clock);
     const clusterRuntime = { ...this.#options, clock: clusterClock };

@@ -38,6 +38,8 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'volume-unconfirmed': 'Start the nodes that may have newer data. The task then uses the newest data.',
   'host-path-missing':
     'Make a node that has the path available, or put the path on another node; Shoal finds it by itself. If an empty directory will do, list the path in the label shoal.volume.unpinned.',
+  'project-files-unavailable':
+    'Fix the cause; the node tries again by itself. If no manager has the files, deploy the stack again from its project.',
   'volume-external': volumeAdvice,
   'volume-unshared': volumeAdvice,
   'volume-different': volumeAdvice,

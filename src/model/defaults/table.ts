@@ -46,6 +46,11 @@ const rows = {
     values: { '0.1': 'newest', '0.5': 'pinned' },
     effect: '"shoal service restart" and the dashboard\'s restart keep the image, even if its tag has moved',
   },
+  'project-paths': {
+    values: { '0.1': 'client', '0.5': 'stack' },
+    effect:
+      'A relative bind mount is the same data from every client, and "shoal stack deploy" uploads the files that nodes lack',
+  },
   rebalance: {
     values: { '0.1': 'off', '0.3': 'on' },
     effect: 'Tasks without local data move to nodes that join or return',

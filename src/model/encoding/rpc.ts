@@ -54,6 +54,12 @@ export interface RPCServices {
     definition: model.ImageSourceDefinition;
   };
   NodeDisk: { client: model.NodeDiskClient; handlers: model.NodeDiskHandlers; definition: model.NodeDiskDefinition };
+  NodeProjects: {
+    client: model.NodeProjectsClient;
+    handlers: model.NodeProjectsHandlers;
+    definition: model.NodeProjectsDefinition;
+  };
+  Uploads: { client: model.UploadsClient; handlers: model.UploadsHandlers; definition: model.UploadsDefinition };
   NodeUsage: {
     client: model.NodeUsageClient;
     handlers: model.NodeUsageHandlers;

@@ -3,6 +3,7 @@ import { adoptCommand, defaultsVersionOf, newestDefaults } from '../defaults/ver
 import { isAutoscaled, scaleLabelNames } from '../service/autoscaling.js';
 import { canaryPolicyOf } from '../service/canary-policy.js';
 import { ingressPortKeys } from '../service/published-ports.js';
+import { stackOf } from '../service/stack-label.js';
 import type { Cluster, Service } from '../types.js';
 import { hostMountsOf } from '../volume/host-mounts.js';
 
@@ -275,6 +276,17 @@ const rows = {
     fix: 'Check that "docker volume ls" works on the node. A volume plugin that hangs can block it.',
     affects: mountsVolumes,
     isLocal: true,
+    isRetried: true,
+  },
+  'project-file-conflict': {
+    effect: 'has kept project files that an application has changed, in place of the deployed versions',
+    fix: "Copy the application's version into the project, and deploy it. To discard that version instead, delete the file on the node, and restart the service.",
+    affects: isNamedService,
+  },
+  'uploads-missing': {
+    effect: 'lacks uploaded project files, so it can neither send them to nodes nor back them up',
+    fix: 'Check that its disk has free space, and that the other managers run. If no manager has the files, deploy the stack again.',
+    affects: (service, stacks) => stacks.includes(stackOf(service)),
     isRetried: true,
   },
   'host-paths-uninspected': {

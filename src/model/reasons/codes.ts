@@ -50,6 +50,8 @@ export interface ReasonFacts {
   'volumes-apart': 'volume';
   /** The volume has disappeared from the nodes. Also reported for rejected tasks. */
   'volume-missing': 'volume';
+  /** The node cannot fetch or install the project files that the task mounts. It tries again. */
+  'project-files-unavailable': never;
   /** Nodes have not reported yet what they have at the sources of the task's bind mounts. */
   'host-paths-awaited': never;
   /** The nodes lack the file, data or shared file system that a node has had at the source of a bind mount. */

@@ -34,3 +34,42 @@ export function uploadOf(spec: TaskSpec, target: string): { isFile: boolean; dig
   const [kind, digest] = projectLabels.files.read(spec.ContainerSpec?.Labels)?.get(target)?.split(':') ?? [];
   return digest === undefined ? undefined : { isFile: kind === 'file', digest };
 }
+
+export const uploadDigestsOf = (spec: TaskSpec | null | undefined): string[] =>
+  Array.from(projectLabels.files.read(spec?.ContainerSpec?.Labels)?.values() ?? [], (upload) => upload.split(':')[1]!);
+
+/** Whether the name is safe as that of a directory. */
+export const hasOwnPlace = (stack: string): boolean => /^[a-z\d][\w.-]{0,127}$/i.test(stack);
+
+/** Whether each part is a plain name: neither `..` nor a template, nor a record of the installer. */
+const hasPlainParts = (parts: readonly string[]) =>
+  !parts.some((part) => /^\.{0,2}$|^\.shoal-files|\{\{|\p{Cc}/u.test(part));
+
+/** How many directories the path leads up from the project, and the names after that. */
+function splitProjectPath(path: string): [up: number, names: string[]] {
+  const parts = path.split('/');
+  const up = [...parts, ''].findIndex((part) => part !== '..');
+  return [up, parts.slice(Math.max(up, 1))];
+}
+
+export const isProjectPath = (path: string): boolean =>
+  /^\.\.?(?:\/|$)/.test(path) && hasPlainParts(splitProjectPath(path)[1]);
+
+/** `..` does not contain `./data`: the name of the project's directory differs between clients. */
+export const isProjectPathWithin = (path: string, outer: string): boolean =>
+  `${path}/`.startsWith(`${outer}/`) && splitProjectPath(path)[0] === splitProjectPath(outer)[0];
+
+/** Where nodes keep a writable path of a project that they cannot see. */
+export function checkoutSource(stack: string, path: string): string {
+  const [up, names] = splitProjectPath(path);
+  return [stacksDirectory, stack, up === 0 ? 'project' : `parent-${up}`, ...names].join('/');
+}
+
+/** Which part of the stack's own place the source is in; undefined for any other path or spelling. */
+export function ownPlaceOf(stack: string, source: string): 'checkout' | 'release' | undefined {
+  const prefix = `${stacksDirectory}/${stack}/`;
+  if (!source.startsWith(prefix) || !hasOwnPlace(stack)) return undefined;
+  const inner = source.slice(prefix.length);
+  if (/^releases\/[\da-f]{64}-[\da-f]{8}$/.test(inner)) return 'release';
+  return /^(?:project|parent-\d+)(?:\/|$)/.test(inner) && hasPlainParts(inner.split('/')) ? 'checkout' : undefined;
+}

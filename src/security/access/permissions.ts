@@ -38,6 +38,8 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.NodeDisk/Measure', managers],
   ['/shoal.NodeDisk/Prune', managers],
   ['/shoal.NodeDisk/RecordBuild', managers],
+  ['/shoal.NodeProjects/Compare', managers],
+  ['/shoal.NodeProjects/Recognise', managers],
   ['/shoal.NodeUsage/Read', managers],
   ['/shoal.NodeUsage/ReadLoad', managers],
   ['/shoal.PeerTasks/Watch', nodes],
@@ -49,6 +51,8 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.UpgradeTransfer/Describe', managers],
   ['/shoal.UpgradeTransfer/Install', managers],
   ['/shoal.UpgradeTransfer/Receive', managers],
+  ['/shoal.Uploads/Read', nodes],
+  ['/shoal.Uploads/Replicate', managers],
   ['/shoal.VolumeTransfer/Fill', nodes],
 ]);
 

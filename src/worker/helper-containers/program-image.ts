@@ -13,7 +13,15 @@ import { createHelperImage } from './helper-image.js';
 
 const repository = 'shoal-copier';
 const home = '/shoal';
-const programs = ['volume-copier', 'volume-swap', 'volume-restic', 'acme-lego', 'port-relay', 'host-paths'] as const;
+const programs = [
+  'volume-copier',
+  'volume-swap',
+  'volume-restic',
+  'acme-lego',
+  'port-relay',
+  'host-paths',
+  'project-files',
+] as const;
 const importTimeout_ms = 300_000;
 
 export type HelperProgram = (typeof programs)[number];

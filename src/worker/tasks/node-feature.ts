@@ -33,6 +33,8 @@ export interface NodeHost extends Runtime {
   /** Takes the RPC services of features. */
   clusterPort: ServiceHost;
   dialer: Dialer;
+  /** Calls managers until one responds. */
+  callManager?<T>(call: (address: string) => Promise<T>): Promise<T>;
 }
 
 /** What a feature does on a node, around its tasks. */

@@ -6,6 +6,8 @@ import { withoutBuildSecrets } from '../../../compose/convert/files.js';
 import { planStack } from '../../../compose/convert/plan.js';
 import { checkStackName } from '../../../compose/names.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
+import { printFileConflicts } from '../../project-files/cli/print-conflicts.js';
+import { sendProject } from '../../project-files/cli/send-project.js';
 import { checkCluster } from './apply/check-cluster.js';
 import { detachFlag, followDeployment, noProgressFlag, timeoutFlag } from './apply/follow.js';
 import { previewStack } from './apply/preview.js';
@@ -65,7 +67,8 @@ export const stackDeploy: CommandSpec = {
     const runsJobs = values.get(runJobsFlag);
     await checkCluster(context, stack, plan, runsJobs);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
-    const options = { ...imageOptions, kept, runsJobs, built: present };
+    const paths = await sendProject(context, stack, plan, { isDryRun: values.get(dryRunFlag) !== undefined });
+    const options = { ...imageOptions, kept, paths, runsJobs, built: present };
     const dryRun = values.get(dryRunFlag);
     if (dryRun !== undefined)
       return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
@@ -74,7 +77,9 @@ export const stackDeploy: CommandSpec = {
     const built = new Map(present);
     for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
     const request = await completeRequest(context, stack, plan, { ...options, built });
-    await followDeployment(context, stack, await sendDeployment(context, stack, 'deploy', request), values);
+    const result = await sendDeployment(context, stack, 'deploy', request);
+    await followDeployment(context, stack, result, values);
+    await printFileConflicts(context, paths, result);
   },
 };
 

@@ -10,6 +10,7 @@ import { planStack } from '../../../compose/convert/plan.js';
 import { checkStackName } from '../../../compose/names.js';
 import type { DeployResult } from '../../../model/api-types.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
+import { sendProject } from '../../project-files/cli/send-project.js';
 import { checkCluster } from './apply/check-cluster.js';
 import { type ObjectPreview, previewStack, previewsOf } from './apply/preview.js';
 import { stackEndpoint } from './apply/send.js';
@@ -46,7 +47,8 @@ export const stackDiff: CommandSpec = {
     const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
     await checkCluster(context, stack, plan);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
-    const options = { ...imageOptionsOf(values), built: present, kept };
+    const paths = await sendProject(context, stack, plan, { isDryRun: true });
+    const options = { ...imageOptionsOf(values), built: present, paths, kept };
     // Remarks on the file and its images are no differences.
     const previews = await previewStack({ ...context, err: new PassThrough().resume() }, stack, plan, options);
     printObjects(context, previews, form, false);

@@ -1,3 +1,5 @@
+import { requireManager } from '../../../api/http/request-context.js';
+import { propose } from '../../../api/objects/propose.js';
 import { silenceWarnings } from '../../../api/services/image-pins.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
@@ -15,6 +17,8 @@ export interface WantedStack {
   networks: readonly NetworkSpec[];
   files: readonly WantedFile[];
   services: readonly StackService[];
+  /** Records where its relative paths lie. */
+  project?: OperationInit[];
   /** The names of the stack's other services that stay; undefined: all do. */
   keptServices: readonly string[] | undefined;
   resolvesImages: boolean;
@@ -33,9 +37,12 @@ export interface WantedStack {
  * An update that changes nothing is left out: it would end the way back of a rollback, and run a job again.
  */
 export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: WantedStack): Promise<Rehearsed> {
+  const { project = [] } = wanted;
+  // First, since the record decides what the services may mount.
+  if (project.length > 0) await propose(rehearsal.api, requireManager(rehearsal.api), project);
   const all = await rehearseAll(rehearsal, stack, wanted);
   const changesAnything = all.some(({ steps }) => steps[0]!.Action !== 'none');
-  const decided: Rehearsed = { steps: [], operations: [] };
+  const decided: Rehearsed = { steps: [], operations: [...project] };
   for (const { steps, operations } of all) {
     const step = steps[0]!;
     const unchanged = step.Action === 'none' ? rehearsal.before.get('Service', step.ID) : undefined;

@@ -13,6 +13,7 @@ import type {
   StackService,
 } from '../../../model/types.js';
 import { fail, quotedValue } from '../../../model/validate/check.js';
+import { recordProject, withProjectMounts } from '../../project-files/deploy/apply-plan.js';
 import type { WantedStack } from './decide.js';
 import { transact } from './transaction.js';
 
@@ -27,7 +28,8 @@ export async function deployStack(
   request: DeployRequest,
 ): Promise<DeployResult> {
   checkRequest(stack, request);
-  const { Secrets, Configs, Services, Prune, Kept, ResolveImages } = request;
+  const { Secrets, Configs, Prune, Kept, ResolveImages, Project } = request;
+  const Services = request.Services.map((one) => withProjectMounts(stack, one, Project));
   const networks = request.Networks.map(networkSpecOf);
   const files: WantedStack['files'] = [
     ...Secrets.map((spec) => ({ kind: 'Secret' as const, spec })),
@@ -36,6 +38,7 @@ export async function deployStack(
   return transact(api, context, stack, request, (view) => ({
     networks,
     files,
+    project: recordProject(view, stack, Project),
     services: Services.map((one) => withKnownImage(one, view.byName('Service', one.Spec!.Name), ResolveImages)),
     keptServices: Prune ? Kept : undefined,
     resolvesImages: ResolveImages,

@@ -12,6 +12,7 @@ import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../
 import { fail } from '../../../model/validate/check.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import type { View } from '../../../store/view.js';
+import { secureUploads, withChangedFiles } from '../../project-files/deploy/deployed-uploads.js';
 import { recordAsFound, recordDeployment } from '../history/deployments.js';
 import { deploymentsOf } from '../history/entries.js';
 import { sizeRefusal } from '../limits.js';
@@ -72,10 +73,14 @@ export async function transact(
       checkChange(view, decided.operations, api.clock.now());
       result.Number = entry.number;
     }
+    const specsOf = (name: string) =>
+      [rehearsal.before, rehearsal.store].map((one) => one.byName('Service', name)?.Spec);
+    if (isDryRun(context)) result.Steps = await withChangedFiles(manager, stack, result.Steps, specsOf);
     if (isDryRun(context) && WithoutPreview) return { ...result, Fingerprint };
     if (isDryRun(context))
       return { ...result, Fingerprint, Steps: await previewSteps(api, rehearsal, operations, result.Steps) };
     if (operations.length === 0) return complete('DeployResult', result);
+    await secureUploads(manager, stack, wanted.services);
     try {
       await propose(api, manager, operations);
     } catch (thrown) {

@@ -1,6 +1,6 @@
 import { volumeModes } from '../../../../src/features/one-off/terms.js';
 import { followModes } from '../../../../src/model/service/image-following.js';
-import { json, nameOrID, type OperationGroups, ok, okWithoutBody, response } from '../operation.js';
+import { binary, json, nameOrID, type OperationGroups, ok, okWithoutBody, response } from '../operation.js';
 import { choice, flag, input, integer, list, object, output, text, typed } from '../schema.js';
 
 const updateControl = {
@@ -110,6 +110,24 @@ export const serviceOperations: OperationGroups = {
       details: 'Secrets and configs are declared as `external`, without their content.',
       path: stack,
       responses: { 200: response('The Compose file', { 'application/yaml': {} }) },
+    },
+    'POST /shoal/stacks/{name}/project': {
+      id: 'planProject',
+      summary: "Find out where a project's relative bind mounts lie on the nodes",
+      details: 'Changes nothing. Send the result as `Project` with the deployment.',
+      path: stack,
+      required: ['body'],
+      body: json(input('ProjectRequest')),
+      responses: ok(output('ProjectPlan')),
+    },
+    'POST /shoal/stacks/{name}/files': {
+      id: 'uploadProjectFiles',
+      summary: "Upload a project's files",
+      details: 'The body is a series of blobs of up to 1 MiB, each after its length as four big-endian bytes.',
+      path: stack,
+      query: { uploads: text('SHA-256 digests of uploads, separated by commas') },
+      body: binary,
+      responses: ok(output('MissingBlobs'), 'The blobs that the uploads still lack'),
     },
     'POST /shoal/stacks/{name}/rollback': {
       id: 'rollBackStack',

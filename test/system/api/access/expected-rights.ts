@@ -17,6 +17,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /shoal/daemon, GET /shoal/networks/verify, GET /shoal/metrics, HEAD /shoal/metrics, GET /shoal/healthz, HEAD /shoal/healthz,
     GET /shoal/readyz, HEAD /shoal/readyz, GET /shoal/status/node`,
   operators: `
+    POST /shoal/stacks/{name}/project, POST /shoal/stacks/{name}/files,
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, GET /shoal/tasks/{id}/exec,
     GET /shoal/tasks/{id}/stat, GET /shoal/tasks/{id}/archive, PUT /shoal/tasks/{id}/archive, GET /shoal/tasks/{id}/port-forward,

@@ -1,4 +1,5 @@
 import { smallSpec } from '../../../helpers/api-fixture.js';
+import { ProjectCluster } from '../../../helpers/deployments/project-cluster.js';
 import { brokenImage, StackCluster } from '../../../helpers/deployments/stack-cluster.js';
 import { buyCertificate } from '../../../helpers/https/bought-certificates.js';
 import { RouteCluster } from '../../../helpers/https/route-cluster.js';
@@ -53,6 +54,15 @@ export const serviceScenarios: Scenarios = {
     await call('GET /shoal/stacks/shop/compose');
     await call('GET /shoal/stacks/shop/history');
     await call('GET /shoal/stacks/shop/history/diff?from=1&to=2');
+  },
+
+  async 'project files'({ connect, defer }) {
+    const cluster = await new ProjectCluster().start();
+    defer(() => cluster.stop());
+    const call = connect({ socketPath: cluster.host.replace('unix://', '') });
+    const Mounts = [{ Service: 'shop_web', Target: '/data', Source: '/shop/data', Path: './data' }];
+    await call('POST /shoal/stacks/shop/project', { Checkout: { Directory: '/shop' }, Mounts });
+    await call(`POST /shoal/stacks/shop/files?uploads=${'a'.repeat(64)}`);
   },
 
   async 'HTTP routes and certificates'({ use }) {

@@ -18,6 +18,8 @@ export interface ImageOptions {
 export interface DeployOptions extends ImageOptions {
   /** With pruning, the names of the services that stay. */
   kept: string[] | undefined;
+  /** From `sendProject`. */
+  paths?: DeployRequest['Project'];
   runsJobs?: boolean | undefined;
 }
 
@@ -26,7 +28,7 @@ export async function completeRequest(
   context: CommandContext,
   stack: string,
   plan: StackPlan,
-  { resolve, withAuth, built, kept, runsJobs }: DeployOptions,
+  { resolve, withAuth, built, kept, paths, runsJobs }: DeployOptions,
 ): Promise<DeployRequest> {
   let deployed: ReturnType<typeof getStackServices> | undefined;
   /** The service's image in the cluster, if the file named it the same way last time. */
@@ -40,6 +42,7 @@ export async function completeRequest(
     ...deployRequestOf(plan),
     Prune: kept !== undefined,
     Kept: kept,
+    Project: paths,
     RunJobs: runsJobs,
     ResolveImages: resolve === 'always',
   };

@@ -1,0 +1,210 @@
+import fs from 'node:fs';
+import { basename, dirname, join, posix } from 'node:path';
+import { CliError } from '../../../cli/base/errors.js';
+import type { PathChoices } from '../../../compose/convert/project-paths.js';
+import { messageOf } from '../../../model/errors.js';
+import type { ProjectContent } from '../../../model/types.js';
+import { isProjectPathWithin } from '../../../model/volume/project-mounts.js';
+import {
+  blobDigest,
+  encodeUpload,
+  isPlainName,
+  type UploadEntry,
+  uploadLimits,
+  uploadLimitsText,
+} from '../../../model/volume/upload-format.js';
+import { chunkDigestsOf, readChunk, statsAt } from '../../host-paths/file-contents.js';
+import { isKeepFile } from '../checkout.js';
+import type { GitFiles } from './git-files.js';
+
+/** Docker Compose would create a directory for a missing `./app.conf`. */
+const fileName =
+  /\.(?:conf|cnf|cfg|ini|env|json|ya?ml|toml|xml|properties|txt|log|html|php|sh|sql|db|sqlite3?|pem|crt|key)$|\/Caddyfile$/;
+const hiddenDirectory = /\/\.(?!env$)\w+$/;
+const emptyFile: UploadEntry = { path: '', chunks: [], size: 0, mode: 0o644 };
+
+/** Stops the deployment, unless the stack needs nothing of the path from this client. */
+class Refusal extends Error {}
+
+/** One mounted path. */
+interface Scan {
+  /** Relative to the project. */
+  path: string;
+  root: string;
+  isReadOnly: boolean;
+  isChosen: boolean;
+  /** By the path below the root. */
+  found: Map<string, fs.Stats>;
+  hasData: boolean;
+}
+
+/** Tells a project's files from its data, and makes uploads of the files. */
+export class ProjectScanner {
+  readonly #lists = new Map<string, Buffer>();
+  readonly #chunks = new Map<string, { file: string; index: number }>();
+  #total = { bytes: 0, entries: 0 };
+
+  constructor(
+    private readonly directory: string,
+    private readonly choices: PathChoices,
+    private readonly git: GitFiles,
+  ) {}
+
+  /** `mountPoints`: where other mounts lie inside this one. The engine cannot create them in a read-only directory. */
+  scan(Path: string, isReadOnly: boolean, mountPoints: readonly UploadEntry[] = []): Partial<ProjectContent> {
+    const before = { ...this.#total };
+    try {
+      return { Path, ...this.#contentOf(Path, isReadOnly, mountPoints) };
+    } catch (error) {
+      this.#total = before;
+      const why = error instanceof Refusal ? error.message : `cannot be read (${messageOf(error)}). ${asData(Path)}`;
+      return { Path, Refusal: `${Path} ${why}`, HasData: true };
+    }
+  }
+
+  blob(digest: string): Buffer {
+    const chunk = this.#chunks.get(digest);
+    const blob = this.#lists.get(digest) ?? (chunk && readChunk(chunk.file, chunk.index));
+    if (blob && blobDigest(blob) === digest) return blob;
+    throw new CliError(`${chunk?.file ?? digest} changed during the upload; deploy again`);
+  }
+
+  countFiles(digests: readonly string[]): number {
+    return new Set(digests.map((digest) => this.#chunks.get(digest)?.file)).size;
+  }
+
+  #contentOf(path: string, isReadOnly: boolean, mountPoints: readonly UploadEntry[]): Partial<ProjectContent> {
+    const local = join(this.directory, path);
+    const [stats, choice] = [statsAt(local, fs.statSync), this.#choiceFor(path)];
+    const isFile = stats ? !stats.isDirectory() : fileName.test(path) && !hiddenDirectory.test(path);
+    const uploadOf = (entries: UploadEntry[]) =>
+      `${isFile ? 'file' : 'directory'}:${encodeUpload(entries, this.#lists)}`;
+    if (stats === undefined || choice === 'data') {
+      const Upload = uploadOf(isFile ? [{ ...emptyFile, mode: stats ? modeOf(stats) : 0o644 }] : []);
+      const isNeeded = choice !== 'data' && (isReadOnly || isFile || choice === 'files');
+      const Refusal = isNeeded ? `${path} does not exist. Create it, or correct the path. ${asData(path)}` : '';
+      return { Upload, IsAbsent: true, HasNoFiles: true, Refusal };
+    }
+    const root = fs.realpathSync(local);
+    const scan: Scan = { path, root, isReadOnly, isChosen: choice === 'files', found: new Map(), hasData: false };
+    if (isFile) this.#addSingleFile(scan, stats);
+    else if (isReadOnly) this.#addDirectory(scan, '', undefined);
+    else this.#addWritableDirectory(scan);
+    const entries = Array.from(scan.found, ([inner, one]) => this.#entryOf(root, inner, one));
+    if (isReadOnly && !isFile) entries.push(...mountPoints.filter((point) => !scan.found.has(point.path)));
+    const HasNoFiles = isFile ? stats.size === 0 : entries.length === 0;
+    return { Upload: uploadOf(entries), HasNoFiles, IsChosen: scan.isChosen, HasData: scan.hasData };
+  }
+
+  /** The innermost declaration counts. */
+  #choiceFor(path: string): keyof PathChoices | undefined {
+    const depth = (paths: string[]) =>
+      Math.max(0, ...paths.map((one) => (isProjectPathWithin(path, one) ? one.length : 0)));
+    const [files, data] = [depth(this.choices.files), depth(this.choices.data)];
+    return files === data ? undefined : files > data ? 'files' : 'data';
+  }
+
+  #addSingleFile(scan: Scan, stats: fs.Stats): void {
+    if (!stats.isFile()) throw new Refusal('is a socket, pipe or device. Mount it by its absolute path on the node.');
+    if (!scan.isReadOnly && !scan.isChosen && stats.size > 0) {
+      const [directory, name] = [dirname(scan.root), basename(scan.root)];
+      if (this.git.ignores(directory, name) && !this.#isProjectIgnored()) throw unclear(scan, 'git ignores it');
+      if (isBinaryData(scan.root, stats) && !this.git.list(directory)?.get(name))
+        throw unclear(scan, 'is a binary file that git does not track');
+    }
+    this.#add(scan, '', stats);
+  }
+
+  /** Then it merely lies inside a repository, such as one of a home directory. */
+  #isProjectIgnored(): boolean {
+    return this.git.ignores(this.directory, '') === true && this.git.list(this.directory)?.size === 0;
+  }
+
+  #addWritableDirectory(scan: Scan): void {
+    const listed = this.#isProjectIgnored() ? undefined : this.#listed(scan.root, '');
+    // Without entering it: a local database's directory may belong to another user.
+    if (
+      listed === undefined &&
+      this.git.ignores(dirname(scan.root), basename(scan.root)) &&
+      !this.#isProjectIgnored()
+    ) {
+      scan.hasData = true;
+      return;
+    }
+    this.#addDirectory(scan, '', listed);
+    const files = [...scan.found].filter(([, stats]) => !stats.isDirectory());
+    if (scan.isChosen || files.length === 0) return;
+    if (listed === undefined)
+      throw unclear(scan, 'is not empty. Without a git repository, its files cannot be told from local data');
+    const untracked = files.filter(([inner]) => !listed.get(inner));
+    const suspect = untracked.find(
+      ([inner, stats]) => untracked.length === files.length || isBinaryData(join(scan.root, inner), stats),
+    );
+    if (suspect) throw unclear(scan, `git neither tracks nor ignores ${scan.path}/${suspect[0]}`);
+  }
+
+  /** What git lists in `inner`, with the directories that lead there. */
+  #listed(root: string, inner: string, listed = new Map<string, boolean>()): Map<string, boolean> | undefined {
+    const files = this.git.list(join(root, inner));
+    for (const [name, isTracked] of files ?? []) {
+      const path = posix.join(inner, name);
+      listed.set(path, isTracked);
+      for (let parent = posix.dirname(path); !listed.has(parent); parent = posix.dirname(parent))
+        listed.set(parent, true);
+    }
+    return files && listed;
+  }
+
+  #addDirectory(scan: Scan, directory: string, listed: Map<string, boolean> | undefined): void {
+    const names = fs.readdirSync(join(scan.root, directory));
+    if (listed && directory !== '' && names.includes('.git')) this.#listed(scan.root, directory, listed);
+    for (const name of names) {
+      const inner = directory === '' ? name : `${directory}/${name}`;
+      if (name === '.git' || !isPlainName(name) || (!scan.isReadOnly && isKeepFile(name))) continue;
+      if (this.#choiceFor(`${scan.path}/${inner}`) === 'data') continue;
+      if (listed && !listed.has(inner)) {
+        scan.hasData = true;
+        continue;
+      }
+      const stats = fs.lstatSync(`${scan.root}/${inner}`);
+      if (stats.isFile() || stats.isDirectory() || stats.isSymbolicLink()) this.#add(scan, inner, stats);
+      if (stats.isDirectory()) this.#addDirectory(scan, inner, listed);
+    }
+  }
+
+  #add({ path, found }: Scan, inner: string, stats: fs.Stats): void {
+    found.set(inner, stats);
+    if (stats.isFile()) this.#total.bytes += stats.size;
+    if (++this.#total.entries <= uploadLimits.entries && this.#total.bytes <= uploadLimits.bytes) return;
+    throw new Refusal(
+      `takes the project above the upload limit of ${uploadLimitsText}. Build it into an image, or put it on the nodes and mount its absolute path. ${asData(path)}`,
+    );
+  }
+
+  #entryOf(root: string, path: string, stats: fs.Stats): UploadEntry {
+    const file = join(root, path);
+    if (stats.isDirectory()) return { path };
+    if (stats.isSymbolicLink()) return { path, link: fs.readlinkSync(file) };
+    const chunks = chunkDigestsOf(file, stats.size);
+    for (const [index, digest] of chunks.entries()) this.#chunks.set(digest, { file, index });
+    return { path, chunks, size: stats.size, mode: modeOf(stats) };
+  }
+}
+
+/** Independent of the client's umask, which would restart services. Only a mode that its owner must have chosen travels, as for a private key. */
+function modeOf({ mode }: fs.Stats): number {
+  const usual = mode & 0o100 ? 0o755 : 0o644;
+  if ((mode & 0o044) === 0 && (process.umask() & 0o044) !== 0o044) return usual & 0o700;
+  return (mode & 0o777) === 0o666 && process.umask() !== 0 ? 0o666 : usual;
+}
+
+const isBinaryData = (file: string, stats: fs.Stats) =>
+  stats.isFile() && (stats.mode & 0o100) === 0 && readChunk(file, 0).includes(0);
+
+const asData = (path: string) =>
+  `To leave it to the application, add to the Compose file: x-shoal: {data: [${JSON.stringify(path)}]}`;
+
+const unclear = ({ path }: Scan, why: string) =>
+  new Refusal(
+    `is writable, and ${why}.\n  To upload it, mount it with :ro, or add to the Compose file: x-shoal: {files: [${JSON.stringify(path)}]}\n  ${asData(path)}`,
+  );

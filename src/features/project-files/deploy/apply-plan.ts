@@ -1,0 +1,72 @@
+import { isDeepStrictEqual } from 'node:util';
+import { complete } from '../../../model/encoding/codec.js';
+import { ShoalError } from '../../../model/errors.js';
+import { compareCodeUnits } from '../../../model/text.js';
+import type { OperationInit, ProjectMount, ProjectPlan, StackService } from '../../../model/types.js';
+import { fail } from '../../../model/validate/check.js';
+import { cleanPath, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { hasOwnPlace, isProjectPath, projectLabels, stacksDirectory } from '../../../model/volume/project-mounts.js';
+import { blobDigest } from '../../../model/volume/upload-format.js';
+import type { View } from '../../../store/view.js';
+
+export function checkProjectMounts(stack: string, mounts: readonly ProjectMount[]): void {
+  if (!hasOwnPlace(stack)) throw new ShoalError('invalid-argument', `invalid stack name: ${JSON.stringify(stack)}`);
+  for (const [at, { Path, Upload }] of mounts.entries()) {
+    if (Path && !isProjectPath(Path))
+      fail(`Mounts[${at}].Path`, 'must be a clean relative path, such as ./data or ../data');
+    if (!/^(?:(?:file|directory):[\da-f]{64})?$/.test(Upload))
+      fail(`Mounts[${at}].Upload`, 'must be file:DIGEST or directory:DIGEST');
+  }
+}
+
+/** Gives the service the planned sources in place of the client's paths, and the labels that describe them. */
+export function withProjectMounts(stack: string, service: StackService, plan: ProjectPlan | null): StackService {
+  const planned = plan?.Mounts.filter(({ Service, Path }) => Path && Service === service.Spec!.Name) ?? [];
+  if (planned.length === 0 || !service.Spec!.TaskTemplate?.ContainerSpec) return service;
+  const Spec = complete('ServiceSpec', service.Spec!);
+  const container = Spec.TaskTemplate!.ContainerSpec!;
+  // Each service has its own copy, because private files belong to its user, and SELinux may label them for it.
+  const copy = blobDigest(`${Spec.Name} ${container.User}`).slice(0, 8);
+  const moved = new Map<string, string>();
+  for (const mount of container.Mounts) {
+    const place = planned.find(({ Target }) => Target === cleanPath(mount.Target));
+    if (place === undefined || mount.Type !== 'bind') continue;
+    const source = place.Source || `${stacksDirectory}/${stack}/releases/${place.Upload.split(':')[1]}-${copy}`;
+    moved.set(cleanPath(mount.Source), source);
+    mount.Source = source;
+  }
+  planned.sort((a, b) => compareCodeUnits(a.Target, b.Target));
+  const byTarget = (field: 'Path' | 'Upload') =>
+    JSON.stringify(Object.fromEntries(planned.map((one) => [one.Target, one[field] || undefined])));
+  Spec.Labels = { ...Spec.Labels, [projectLabels.paths.name]: byTarget('Path') };
+  if (planned.some(({ Upload }) => Upload))
+    container.Labels = { ...container.Labels, [projectLabels.files.name]: byTarget('Upload') };
+  const directories = Spec.Labels[volumeDirectoriesLabel.name]?.split(',');
+  if (directories)
+    Spec.Labels[volumeDirectoriesLabel.name] = directories
+      .map((path) => moved.get(cleanPath(path.trim())) ?? path)
+      .join();
+  return { ...service, Spec };
+}
+
+/** Records where the stack's paths lie. Throws `conflict` if another deployment has decided otherwise since the plan. */
+export function recordProject(view: View, ID: string, plan: ProjectPlan | null): OperationInit[] {
+  if (!plan?.Mounts.length) return [];
+  checkProjectMounts(ID, plan.Mounts);
+  const before = view.get('StackProject', ID);
+  const planned = plan.Mounts.flatMap(({ Path, Source }) => (Path && Source ? [[Path, Source]] : []));
+  const StackProject = {
+    ...before,
+    ID,
+    Directory: plan.Directory,
+    Sources: { ...before?.Sources, ...Object.fromEntries(planned) },
+  };
+  if (before === undefined) return [{ Action: 'create', ID, StackProject }];
+  if (before.Directory === plan.Directory && isDeepStrictEqual({ ...before.Sources }, StackProject.Sources)) return [];
+  if (before.Version?.Index !== plan.Version)
+    throw new ShoalError(
+      'conflict',
+      `stack ${ID} was not deployed: another deployment has changed its paths meanwhile; deploy again`,
+    );
+  return [{ Action: 'update', ID, ExpectedVersion: plan.Version, StackProject }];
+}

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { packageRoot } from '../../../src/model/package-root.js';
+import { eventually } from '../../helpers/eventually.js';
+import { formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.js';
+import { type ProjectDirectory, useProjects } from '../../helpers/project-directory.js';
+
+describe('a Compose project on real engines', function () {
+  this.timeout(240_000);
+  const lab = useTestLab(2);
+  const newProject = useProjects();
+  before(() => formCluster(lab(), 1));
+
+  const run = (...args: string[]) => shoalOutput(lab().hosts[0]!, ...args);
+  const inTask = async (service: string, script: string) => (await run('exec', service, 'sh', '-c', script)).trim();
+  const deploy = ({ file }: ProjectDirectory, stack: string) =>
+    run('stack', 'deploy', '--resolve-image=never', '--wait-timeout=100s', '-c', file, stack);
+  const taskOf = (service: string) => run('service', 'ps', '-q', '-f', 'desired-state=running', service);
+  const web = 'image: "shoal/web:1", stop_grace_period: 1s';
+
+  it('reaches a worker from a separate client, and keeps what a user other than root has written', async () => {
+    const common = `${web}, deploy: {placement: {constraints: [node.role==worker]}}`;
+    const project = newProject({
+      'compose.yml': `services:
+        app: {${common}, user: web, volumes: ["./config:/config", "./data:/data", "./app.conf:/app.conf"]}
+        site: {${common}, volumes: ["./bin:/opt/bin:ro", /opt/bin/cache, "./site.conf:/site.conf:ro"]}`,
+      '.gitignore': '*.db',
+      'app.conf': 'app1 ',
+      'site.conf': 'site',
+      'bin/hello.sh': '#!/bin/sh\ncat /site.conf',
+      'config/a': 'a1 ',
+      'config/b': 'b1 ',
+      'data/.gitkeep': '',
+      'data/local.db': 'local',
+    }).track();
+    await deploy(project, 'shop');
+    assert.equal(await inTask('shop_site', '/opt/bin/hello.sh'), 'site');
+    assert.equal(
+      await inTask('shop_app', 'ls -A /data && echo row >/data/db && printf "own " >/config/b && test -w /app.conf'),
+      '',
+    );
+    const site = await taskOf('shop_site');
+    const state = () => inTask('shop_app', 'cat /app.conf /config/a /config/b /data/db');
+    project.write({ 'app.conf': 'app2 ', 'config/a': 'a2 ', 'config/b': 'b2 ' });
+    await deploy(project, 'shop');
+    assert.deepEqual([await state(), await taskOf('shop_site')], ['app2 a2 own row', site]);
+    await eventually(
+      async () => void assert.match((await shoal(lab().hosts[0]!, 'status')).stdout, /project\/config\/b/),
+    );
+    await run('stack', 'rollback', 'shop');
+    assert.equal(await state(), 'app1 a1 own row');
+  });
+
+  it('keeps its live paths on a node, where a laptop changes its files and not its data', async () => {
+    const host = lab().hosts[0]!;
+    const project = newProject({
+      'compose.yml': `services: {web: {${web}, volumes: ["./data:/data", "./web.conf:/web.conf"]}}`,
+      'web.conf': 'one ',
+    });
+    const command = `${packageRoot()}/bin/shoal -H unix://${host.apiSocket} stack deploy --resolve-image=never -c compose.yml blog`;
+    const deployed = await host.exec([
+      'sh',
+      '-c',
+      `cp -r ${project.path} /home/blog && cd /home/blog && CI= ${command} && echo row >data/db`,
+    ]);
+    assert.equal(deployed.code, 0, deployed.stderr);
+    const task = await taskOf('blog_web');
+    await deploy(project, 'blog');
+    assert.equal(await taskOf('blog_web'), task);
+    await deploy(project.write({ 'web.conf': 'two ' }), 'blog');
+    assert.equal(await inTask('blog_web', 'cat /web.conf /data/db'), 'two row');
+    assert.equal((await host.exec(['cat', '/home/blog/web.conf'])).stdout, 'one ');
+  });
+});

@@ -1,0 +1,176 @@
+import assert from 'node:assert/strict';
+import { appendFileSync, renameSync, truncateSync } from 'node:fs';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
+import { composeWith, ProjectCluster } from '../../../helpers/deployments/project-cluster.js';
+import { type ProjectDirectory, useProjects } from '../../../helpers/project-directory.js';
+
+describe('the relative paths of a project', function () {
+  this.timeout(60_000);
+  const cluster = new ProjectCluster();
+  const newProject = useProjects();
+  let [stack, own, count] = ['', '', 0];
+  before(() => cluster.start());
+  after(() => cluster.stop());
+  beforeEach(() => {
+    stack = `s${++count}`;
+    own = `/srv/shoal/${stack}`;
+  });
+
+  const deploy = (project: ProjectDirectory, code = 0, env = {}) => cluster.deploy(project, stack, code, env);
+  const deployOnNode = async (project: ProjectDirectory, env = {}) => {
+    cluster.onNode.add(project.path);
+    await deploy(project, 0, env);
+    return project.path;
+  };
+  const choose = (project: ProjectDirectory, output: string, key: string) =>
+    appendFileSync(project.file, new RegExp(`x-shoal: \\{${key}.*`).exec(output)![0]);
+  const spec = (key: string) => cluster.daemon.manager()!.view.byName('Service', `${stack}_${key}`)!.Spec!;
+
+  it("lie in the stack's own place, however they are written", async () => {
+    const project = newProject({
+      'compose.yml': `include: [db/compose.yml]\n${composeWith({ web: ['./a:/a:ro', '$PWD/b:/b', '../no-such:/c', '/srv/x:/x'] })['compose.yml']}`,
+      'db/compose.yml': composeWith({ db: ['./data:/data'] })['compose.yml'],
+      a: 'a',
+    });
+    await deploy(project, 0, { PWD: project.path });
+    assert.deepEqual(cluster.sources(stack), {
+      '/a': `${own}/releases`,
+      '/b': `${own}/project/b`,
+      '/c': `${own}/parent-1/no-such`,
+      '/data': `${own}/project/db/data`,
+      '/x': '/srv/x',
+    });
+  });
+
+  it('send only a changed file, which updates only its service, shows in a diff and is rolled back', async () => {
+    const files = {
+      ...composeWith({ web: ['./site:/site:ro'], db: ['./db.conf:/db'] }),
+      'site/a': 'a',
+      'site/b': 'b',
+      'db.conf': 'db',
+    };
+    assert.match(await deploy(newProject(files)), /Uploaded 3 project files/);
+    const other = newProject(files);
+    assert.doesNotMatch(await deploy(other), /Uploaded|Updating/);
+    other.write({ 'site/b': 'new' });
+    const diff = new RegExp(`^~ service ${stack}_web\n  ~ ./site/b: "earlier content" -> "new content"\n[^~+]*$`);
+    assert.match(await cluster.run(`stack diff --resolve-image=never -c ${other.file} ${stack}`), diff);
+    const output = await deploy(other);
+    assert.match(output, /Uploaded 1 project file \(3 ?B\)/);
+    assert.deepEqual(output.match(/(?<=Updating service )\w+/g), [`${stack}_web`]);
+    assert.match(await cluster.run(`stack diff --from 1 ${stack}`), diff);
+    await cluster.run(`stack rollback -d --to 1 ${stack}`);
+    assert.deepEqual(await cluster.files(stack), { '/site/a': 'a', '/site/b': 'b', '/db': 'db' });
+  });
+
+  it('take what git ignores only into read-only mounts, and never .git', async () => {
+    const project = newProject({
+      ...composeWith({ web: ['./config:/config', './data:/data', './dist:/dist:ro'] }),
+      '.gitignore': '*.db\n/dist\n/data',
+      'config/a': 'a',
+      'config/.gitkeep': '',
+      'config/local.db': 'local',
+      'data/base/1': 'local',
+      'dist/app.js': 'built',
+      'dist/.git/HEAD': 'ref',
+    }).track();
+    assert.match(await deploy(project.write({ 'config/new': 'new' })), /\.\/data is writable, so .* were not uploaded/);
+    assert.deepEqual(await cluster.files(stack), { '/config/a': 'a', '/config/new': 'new', '/dist/app.js': 'built' });
+  });
+
+  const unclear = {
+    'a writable directory without git': () => newProject({ 'x/a': 'a' }),
+    'a directory that git neither tracks nor ignores': () => newProject({}).track().write({ 'x/a': 'a' }),
+    'an ignored writable file': () => newProject({ x: 'a', '.gitignore': 'x' }).track(),
+  };
+  for (const [what, create] of Object.entries(unclear))
+    for (const key of ['files', 'data'])
+      it(`stop at ${what}, until it is declared as ${key} as the message says`, async () => {
+        const project = create().write(composeWith({ web: ['./x:/x'] }));
+        choose(project, await deploy(project, 1), key);
+        await deploy(project);
+        assert.equal(Object.values(await cluster.files(stack)).join(), key === 'files' ? 'a' : '');
+      });
+
+  it('stop at missing files and at the limit, all in one message', async () => {
+    const project = newProject({ ...composeWith({ web: ['./a:/a:ro', './b.conf:/b', './c:/c:ro'] }), c: '' });
+    truncateSync(`${project.path}/c`, 257 * 1024 ** 2);
+    assert.match(await deploy(project, 1), /a does not exist.*\n.*b.conf does not exist.*\n.*limit of 256 MiB/);
+  });
+
+  it('keep the uploaded version of a file that another client lacks', async () => {
+    const compose = composeWith({ web: ['./key.pem:/key:ro'] });
+    await deploy(newProject({ ...compose, 'key.pem': 'key' }));
+    assert.match(await deploy(newProject(compose)), /keeps the version that was uploaded before.*is up to date/s);
+  });
+
+  it('stay on a node for every client, also after a rename and after the removal of the stack', async () => {
+    const path = await deployOnNode(newProject(composeWith({ db: ['./data:/data'] })));
+    const laptop = newProject({ ...composeWith({ renamed: ['./data:/other'] }), 'data/local': 'local' });
+    await deploy(laptop);
+    assert.deepEqual(cluster.sources(stack), { '/other': `${path}/data` });
+    await cluster.run(`service rm ${stack}_renamed`);
+    assert.match(await deploy(laptop), /its local contents were not uploaded/);
+    assert.deepEqual(cluster.sources(stack), { '/other': `${path}/data` });
+  });
+
+  it('follow a project that was moved on its node together with its data', async () => {
+    const compose = composeWith({ db: ['./data:/data'] });
+    const [path, moved] = [await deployOnNode(newProject({ ...compose, 'data/db': 'row' })), newProject(compose)];
+    renameSync(`${path}/data`, `${moved.path}/data`);
+    await deployOnNode(moved);
+    assert.deepEqual(cluster.sources(stack), { '/data': `${moved.path}/data` });
+  });
+
+  it("do not stay in a pipeline's checkout on a node", async () => {
+    await deployOnNode(newProject(composeWith({ db: ['./data:/data'] })), { CI: 'true' });
+    assert.deepEqual(cluster.sources(stack), { '/data': `${own}/project/data` });
+  });
+
+  it("are the client's with older defaults, and such a stack keeps them without a restart", async () => {
+    const manager = cluster.daemon.manager()!;
+    const useDefaults = (version: '0.4' | '0.5') =>
+      manager.propose({
+        Operations: [{ Action: 'update', Cluster: { ...manager.view.cluster(), ...defaultsFields(version) } }],
+      });
+    const files = { ...composeWith({ web: ['./data:/data', './a.conf:/a:ro'] }), 'a.conf': 'a' };
+    const first = newProject(files);
+    await useDefaults('0.4');
+    await deploy(first).finally(() => useDefaults('0.5'));
+    const { TaskTemplate } = spec('web');
+    await deploy(newProject(files));
+    assert.deepEqual([spec('web').TaskTemplate, cluster.sources(stack)['/data']], [TaskTemplate, `${first.path}/data`]);
+  });
+
+  it("bring a laptop's changes to a project on a node, or stop where that would lose something", async () => {
+    const files = { ...composeWith({ web: ['./site:/site:ro', './config:/config'] }), 'site/a': '1', 'config/a': '1' };
+    const path = await deployOnNode(newProject({ ...files, 'config/written': 'data' }));
+    const laptop = newProject({ ...files, 'site/a': '2' }).track();
+    await deploy(laptop);
+    assert.deepEqual(await cluster.files(stack), { '/site/a': '2' });
+    const output = await deploy(laptop.write({ 'config/a': '2' }), 1);
+    assert.match(output, /Update \.\/config\/a on the node/);
+    choose(laptop, output, 'data');
+    await deploy(laptop);
+    assert.deepEqual(cluster.sources(stack), { '/site': `${own}/releases`, '/config': `${path}/config` });
+  });
+
+  it('do not hide files that only the node has, unless the owner says so', async () => {
+    const compose = composeWith({ web: ['./certs:/certs:ro'] });
+    await deployOnNode(newProject({ ...compose, 'certs/key': 'key' }));
+    const laptop = newProject({ ...compose, 'certs/ca': 'ca' });
+    choose(laptop, await deploy(laptop, 1), 'files');
+    await deploy(laptop);
+    assert.deepEqual(await cluster.files(stack), { '/certs/ca': 'ca' });
+  });
+
+  it('can be named in shoal.volume.directories', async () => {
+    const text = composeWith({ web: ['./notes:/notes'] })['compose.yml'];
+    await deploy(
+      newProject({
+        'compose.yml': text.replace('scale', 'deploy: {labels: {shoal.volume.directories: ./notes}}, scale'),
+      }),
+    );
+    assert.equal(spec('web').Labels['shoal.volume.directories'], `${own}/project/notes`);
+  });
+});
