@@ -100,5 +100,9 @@ function takesKeptVolume(view: View, task: Task, target: string): boolean {
   const location = anonymousLocationOf(view, task, target);
   if (hasOtherMountAt(task.Spec, target))
     return !task.OneOff && location?.NodeID === task.NodeID && hasNamedSuccessor(view, task.Spec, location);
-  return !location?.Contents || suitsImage(location.Contents, task.Spec);
+  if (location?.NodeID) return !location.Contents || suitsImage(location.Contents, task.Spec);
+  const [name, source] = [task.Slot, slotTemplate].map((slot) => anonymousVolumeName(task.ServiceName, slot, target));
+  if (view.volumeOn(task.NodeID, name!)?.IsGivenUp === false) return true; // it was restored
+  // Where contents decide, what other replicas keep says nothing about this one.
+  return ![...view.list('VolumeLocation')].some(({ Volume, Contents }) => Contents && Volume === source);
 }

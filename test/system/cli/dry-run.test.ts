@@ -103,7 +103,10 @@ describe('a dry run', () => {
 
   it('is listed separately in help', async () => {
     const { out } = await cli(daemon, ['service', 'rm', '--help']);
-    assert.match(out, /\n\nBeyond Docker:\n {6}--dry-run {10}Show the effect/);
+    assert.match(
+      out,
+      /\n\nBeyond Docker:\n {6}--accept-data-loss .*\n(?: {20,}.*\n)* {6}--dry-run {12}Show the effect/,
+    );
   });
 });
 

@@ -86,6 +86,8 @@ function holdsUpInVain(view: View, { ID, Spec }: Service, location: VolumeLocati
     (one) => one.NodeID === node.ID && replicaName(one) === replicaName(location),
   );
   if (!own.every(({ Contents }) => ['empty', 'image', 'scratch'].includes(Contents?.Kind ?? ''))) return false;
+  // A backup or copy may be newer than the last report.
+  if (own.some((one) => one.Contents?.Kind === 'empty' && mustNotStartEmpty(view, volumeAt(view, one)))) return false;
   const tasks = [...view.tasksOfService(ID)].filter(({ Slot, NodeID }) => Slot === location.Slot && NodeID === node.ID);
   if (tasks.some((task) => (!isDown && mayRun(task)) || dataOfTask(view, task).some(({ isLocal }) => isLocal)))
     return false;

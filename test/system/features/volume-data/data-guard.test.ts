@@ -60,8 +60,13 @@ describe('the check of data before a change', () => {
   const renamed = mounting('shop_db', 'shop', { Source: 'shop_new' });
 
   /** What the next task would get. */
-  function kept(): string[] {
-    const task = { ...view.get('Task', 'task1shop_db')!, ServiceID: service().ID, Spec: service().Spec!.TaskTemplate };
+  function kept(Slot = 1): string[] {
+    const task = {
+      ...view.get('Task', 'task1shop_db')!,
+      Slot,
+      ServiceID: service().ID,
+      Spec: service().Spec!.TaskTemplate,
+    };
     return keptVolumesOf(view, task, implicitMounts(view).get('shop_db') ?? []).map(({ Source }) => Source);
   }
 
@@ -94,7 +99,7 @@ describe('the check of data before a change', () => {
   it('stops a new image over files that the application has changed, and keeps them as an old copy', async () => {
     report('mixed');
     await run('service restart shop_db');
-    assert.deepEqual(kept(), [hex]);
+    assert.deepEqual([kept(), kept(2)], [[hex], []]);
     assert.match(lossOfImageUpdate(view, service(), 'two')!, /by hand/);
     assert.match(await run('service update --no-resolve-image --image two shop_db', 1), /without the data in \/tables/);
     await run('service update --no-resolve-image --image two --accept-data-loss shop_db');
@@ -184,6 +189,13 @@ describe('the check of data before a change', () => {
     assert.match(await run('node drain --dry-run node2'), /shop_app stops, and waits for node2/);
     api.backend.useDefaults('0.4');
     for (const line of lines) await run(line);
+  });
+
+  it('advises a drain that moves the data of a node that is to be removed', async () => {
+    report('data');
+    const [drain] = /shoal node drain .*/.exec(await run('node rm --force node2', 1))!;
+    await run(`${drain} -d`);
+    assert.deepEqual(volumeNamesOf(api.change), ['shop_data', stable]);
   });
 
   it('judges a deployment as a whole', async () => {
