@@ -3471,6 +3471,114 @@ paths:
                 $ref: "#/components/schemas/Error"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/import/survey:
+    get:
+      operationId: surveyTakeover
+      tags:
+        - Migration from Docker Swarm
+      summary: List the standalone containers and anonymous volumes that a takeover from Docker Swarm would leave behind
+      description: "Required role: admin."
+      x-required-role: admin
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/TakeoverSurvey"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/takeover:
+    get:
+      operationId: getComposeTakeover
+      tags:
+        - Migration from Docker Swarm
+      summary: Show a stack's latest takeover of a Compose project
+      description: "A deployment with `Takeover` begins it. The response is empty if the stack has had none. Required role: admin."
+      x-required-role: admin
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ComposeTakeover"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+    delete:
+      operationId: cancelComposeTakeover
+      tags:
+        - Migration from Docker Swarm
+      summary: Undo the takeover of a Compose project, if it is still in progress
+      description: "Required role: admin."
+      x-required-role: admin
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: Success
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/takeover/mounts:
+    post:
+      operationId: listTakeoverMounts
+      tags:
+        - Migration from Docker Swarm
+      summary: List the bind mounts of the Compose project that a deployment would take over
+      description: "Only `Takeover` and `Services` are read. The response is the `RunningMounts` of a project request. Required role: admin."
+      x-required-role: admin
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DeployRequestInput"
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: "#/components/schemas/ProjectMount"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/tasks/{id}/stop:
     post:
       operationId: stopReplacedTask
@@ -4444,6 +4552,85 @@ components:
         - ServicesUp
         - TasksRunning
         - Stacks
+    ComposeContainer:
+      type: object
+      properties:
+        ID:
+          type: string
+        Name:
+          type: string
+        ServiceName:
+          type: string
+          description: of the service that replaces it
+        Slot:
+          type: integer
+          format: int64
+        Stage:
+          type: integer
+          format: int64
+          description: higher stages stop first, and start last
+        WasRunning:
+          type: boolean
+        RestartPolicy:
+          type: string
+        MaximumRetryCount:
+          type: integer
+          format: int64
+        Data:
+          type: array
+          description: its writable volumes and host paths, as SOURCE:TARGET
+          items:
+            type: string
+    ComposeTakeover:
+      type: object
+      properties:
+        ID:
+          type: string
+          description: the stack's name
+        Version:
+          $ref: "#/components/schemas/Version"
+        CreatedAt:
+          type: string
+        UpdatedAt:
+          type: string
+        Project:
+          type: string
+        NodeID:
+          type: string
+        NodeName:
+          type: string
+        Phase:
+          type: string
+          description: preparing | stopping | starting | done | reverting | restoring | failed
+        Containers:
+          type: array
+          items:
+            $ref: "#/components/schemas/ComposeContainer"
+        ServiceIDs:
+          type: array
+          description: the services that it has created, and removes if it fails
+          items:
+            type: string
+        VolumeNames:
+          type: object
+          additionalProperties:
+            type: string
+          description: the project's names of volumes, by the names that the stack would give them
+        TimeoutSeconds:
+          type: integer
+          format: int64
+          description: for each phase
+        Err:
+          type: string
+          description: why it is undone
+        Log:
+          type: array
+          description: the last output of the task that has failed
+          items:
+            type: string
+        RestoreErr:
+          type: string
+          description: why containers did not start again
     ConfigReferenceInput:
       type: object
       properties:
@@ -4625,6 +4812,9 @@ components:
         Fingerprint:
           type: string
           description: from a dry run; the request fails with a conflict if it would now make different changes
+        Takeover:
+          $ref: "#/components/schemas/TakeoverRequestInput"
+          description: replace the containers of a Compose project; needs the admin role
         RunJobs:
           type: boolean
           description: jobs without a schedule run again, even if nothing changes
@@ -4642,6 +4832,9 @@ components:
         RolledBackTo:
           type: integer
           format: int64
+        Takeover:
+          $ref: "#/components/schemas/ComposeTakeover"
+          description: the takeover that the deployment begins
         Fingerprint:
           type: string
           description: "in a dry run: identifies the changes, excluding task placement"
@@ -5189,6 +5382,11 @@ components:
         Passphrase:
           type: string
           description: "not empty: the cluster is not changed, and the response is a backup of the result"
+        BindMounts:
+          type: array
+          description: where replicas have the data of their bind mounts
+          items:
+            $ref: "#/components/schemas/ImportedReplicaInput"
     ImportResult:
       type: object
       properties:
@@ -5253,6 +5451,16 @@ components:
         - Kind
         - Name
         - Action
+    ImportedReplicaInput:
+      type: object
+      properties:
+        ServiceName:
+          type: string
+        Slot:
+          type: integer
+          format: int64
+        Hostname:
+          type: string
     ImportedServiceInput:
       type: object
       properties:
@@ -7728,6 +7936,18 @@ components:
         IsImageLocal:
           type: boolean
           description: the image was built or loaded on a node, so the name's previous digest is ignored
+    StandaloneContainer:
+      type: object
+      properties:
+        Name:
+          type: string
+        Hostname:
+          type: string
+        Network:
+          type: string
+        IsOnShoal:
+          type: boolean
+          description: whether the network is this cluster's, and not the Docker Swarm's
     StartingReplica:
       type: object
       properties:
@@ -7786,6 +8006,48 @@ components:
         - id
         - name
         - createdAt
+    SwarmTaskVolume:
+      type: object
+      properties:
+        Name:
+          type: string
+        Hostname:
+          type: string
+        ServiceName:
+          type: string
+        Target:
+          type: string
+    TakeoverRequestInput:
+      type: object
+      properties:
+        Projects:
+          type: array
+          description: the first of these names that exists is taken over
+          items:
+            type: string
+        TimeoutSeconds:
+          type: integer
+          format: int64
+          description: "for each phase; 0: ten minutes"
+    TakeoverSurvey:
+      type: object
+      properties:
+        Containers:
+          type: array
+          items:
+            $ref: "#/components/schemas/StandaloneContainer"
+        AnonymousVolumes:
+          type: array
+          items:
+            $ref: "#/components/schemas/SwarmTaskVolume"
+        Errors:
+          type: array
+          description: for each ready node whose engine did not respond
+          items:
+            type: string
+        StopsForData:
+          type: boolean
+          description: whether the cluster's defaults demand consent before data is left behind
     TaskMount:
       type: object
       properties:

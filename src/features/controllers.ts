@@ -12,6 +12,7 @@ export { createImageCheckController } from './image-updates/checks/controller.js
 export { createImageUpdateController } from './image-updates/controller.js';
 export { createImageFallbackController } from './image-updates/lookups/controller.js';
 export { createLeaseController } from './leases/controller.js';
+export { createTakeoverController } from './migration/compose/controller.js';
 export { createNotificationController } from './notifications/controller.js';
 export { createReceiverTestController } from './notifications/test-controller.js';
 export { createOneOffController } from './one-off/controller.js';

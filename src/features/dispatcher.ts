@@ -3,5 +3,6 @@
 export { HostPathExchange } from './host-paths/dispatcher.js';
 export { HttpPublisher } from './https/publishing/http-publisher.js';
 export { LeaseGrants } from './leases/grants.js';
+export { TakeoverExchange } from './migration/compose/dispatcher.js';
 export { ProtectionExchange } from './volume-data/protection/protection-exchange.js';
 export { VolumeWorkExchange } from './volume-data/work/orders.js';

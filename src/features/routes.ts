@@ -8,6 +8,7 @@ export { doctorRoutes } from './doctor/routes.js';
 export { eventHistoryRoutes } from './events/routes.js';
 export { httpsRoutes } from './https/routes.js';
 export { imageUpdateRoutes } from './image-updates/routes.js';
+export { composeTakeoverRoutes } from './migration/compose/routes.js';
 export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
 export { oneOffRoutes } from './one-off/routes.js';

@@ -80,6 +80,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   Recovery: { word: 'recovery', onlyByAdmins: 'seen' },
   ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
   StackProject: { word: 'project', stackOf: ({ ID }) => ID, onlyByAdmins: false },
+  ComposeTakeover: { word: 'takeover', onlyByAdmins: 'seen' },
   NodePaths: { word: 'report of host paths', onlyByAdmins: 'seen' },
 };
 

@@ -1,4 +1,5 @@
 import { matchesStack } from '../../model/access/roles.js';
+import { composeLabels } from '../../model/service/compose-labels.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { Volume } from '../../model/types.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
@@ -6,8 +7,6 @@ import type { View } from '../../store/view.js';
 import { type MountedNames, mountedNamesOf } from './mounted-names.js';
 
 // Whose a volume is. Its name cannot tell: `shop_prod_data` may be `data` of the stack `shop_prod`, `prod_data` of `shop`, or of a Compose project.
-
-const composeProjectLabel = 'com.docker.compose.project';
 
 /** Whether the stack could have given the name. */
 export function hasPrefixOf(stack: string, name: string): boolean {
@@ -29,7 +28,7 @@ export function stackOfVolume(volume: Volume, mounting: readonly string[]): stri
   const { Description: description, Owner: owner } = volume;
   if (description === null) return '';
   if (description.Labels[stackLabel]) return description.Labels[stackLabel];
-  if (description.Labels[composeProjectLabel] !== undefined || storageOf(description) !== 'local') return '';
+  if (description.Labels[composeLabels.project] !== undefined || storageOf(description) !== 'local') return '';
   const [stack = '', ...others] = owner?.Stack ? [owner.Stack] : new Set(mounting);
   return others.length === 0 && hasPrefixOf(stack, nameOfVolume(volume)) ? stack : '';
 }

@@ -2,7 +2,7 @@ import { acceptLossFlagName, dataLossHeader } from '../../model/volume/data-loss
 import type { CommandSpec } from './command-line/command.js';
 import { booleanFlag } from './command-line/flag.js';
 
-const acceptLossFlag = booleanFlag(
+export const acceptLossFlag = booleanFlag(
   acceptLossFlagName,
   'Continue even if data is deleted, left behind or no longer backed up',
   { isShoalOnly: true },

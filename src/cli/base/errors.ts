@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../model/errors.js';
+import type { Reason } from '../../model/types.js';
 
 /** What the exit codes of all commands mean. */
 export const exitCodes: readonly (readonly [code: number, meaning: string])[] = [
@@ -24,6 +25,7 @@ export class DaemonError extends CliError {
   readonly status: number;
   /** Docker's engine and Shoal before 0.3.0 give none. */
   code: ErrorCode | undefined;
+  Reasons: Reason[] | undefined;
 
   /** `shown` is the text for the user. */
   constructor(status: number, message: string, shown = `Error response from daemon: ${message}`) {

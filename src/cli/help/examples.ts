@@ -120,6 +120,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Create or update the stack "shop", and wait until it runs': 'shoal stack deploy -c compose.yml shop',
     'Deploy images from a private registry': 'shoal stack deploy -c compose.yml --with-registry-auth shop',
     'Also remove services that are no longer in the file': 'shoal stack deploy -c compose.yml --prune shop',
+    'Replace the running Docker Compose project': 'shoal stack deploy -c compose.yml --takeover shop',
   },
   'shoal stack diff': {
     'Preview a deployment': 'shoal stack diff -c compose.yml shop',

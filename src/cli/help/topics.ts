@@ -79,7 +79,7 @@ export const flagTopics: Readonly<Record<string, HelpTopics>> = {
   'shoal service diff': serviceTopics,
   'shoal service update': serviceTopics,
   'shoal stack deploy': {
-    'Common options': 'compose-file env-file profile prune run-jobs dry-run message',
+    'Common options': 'compose-file env-file profile prune run-jobs takeover dry-run message',
     Images: 'build no-build resolve-image with-registry-auth',
     Confirmations: 'accept-*',
     Progress: 'detach quiet wait-timeout',

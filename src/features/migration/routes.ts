@@ -14,14 +14,16 @@ import { checkOneOf } from '../../model/validate/check.js';
 import type { View } from '../../store/view.js';
 import { importFile } from './staging/import-files.js';
 import { importNetwork } from './staging/import-networks.js';
-import { importNodeLabels, importVolumes } from './staging/import-nodes.js';
+import { directoriesOf, importNodeLabels, importVolumes } from './staging/import-nodes.js';
 import { importService } from './staging/import-services.js';
 import { type OnDifference, StagedCluster } from './staging/staged-cluster.js';
 import { UsedAddresses } from './staging/used-addresses.js';
 import { stopReplacedTask } from './stop-replaced-task.js';
+import { sendSurvey } from './survey.js';
 
 export const migrationRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/shoal/import', access: 'admins', handle: importSwarm, supportsDryRun: true },
+  { method: 'GET', pattern: '/shoal/import/survey', access: 'admins', handle: sendSurvey },
   { method: 'POST', pattern: '/shoal/tasks/{id}/stop', access: 'admins', handle: stopReplacedTask },
 ];
 
@@ -82,6 +84,6 @@ function stageImport(
   const used = new UsedAddresses(staged.store);
   for (const service of request.Services) importService(api, staged, service, request.Hold, used);
   for (const node of request.Nodes) importNodeLabels(staged, node);
-  importVolumes(staged, request.Volumes);
+  importVolumes(staged, [...request.Volumes, ...directoriesOf(staged, request.BindMounts)]);
   return staged;
 }

@@ -12,7 +12,7 @@ import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerMount, ContainerSummary, ListedContainer } from '../../worker/engine/container.js';
 import type { Engine } from '../../worker/engine/engine.js';
 import type { NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
-import { type DataUser, isPredecessor, isUnmanaged, originOf } from './predecessors.js';
+import { type DataUser, isPredecessor, isUnmanaged, unmanagedReason } from './predecessors.js';
 
 const pollRange_ms = { least: 100, most: 1_000 };
 
@@ -57,7 +57,7 @@ class OverlapGuard implements NodeFeature {
       heldBackFor(
         found.container.name,
         found.volume,
-        ...(isUnmanaged(found.container) ? [originOf(found.container)] : []),
+        ...(isUnmanaged(found.container) ? [unmanagedReason(found.container)] : []),
       ),
     );
     const backoff = new Backoff(pollRange_ms.least, pollRange_ms.most, this.runtime.random);

@@ -31,7 +31,7 @@ export function isPredecessor(task: Task, own: DataUser, other: DataUser): boole
   return (hasSameImage || isImageID(image)) && runsAlike && !own.mount.isReadOnly && !other.mount.isReadOnly;
 }
 
-export function originOf({ labels }: ListedContainer): Reason {
+export function unmanagedReason({ labels }: ListedContainer): Reason {
   const service = labels[labelNames.serviceName] ?? '';
   // An image that Compose has built gives its labels to every container.
   return reason('unmanaged-predecessor', { service, project: service ? '' : (labels[composeLabels.project] ?? '') });

@@ -2,6 +2,7 @@ import { ShoalError } from '../../model/errors.js';
 import type {
   BackupCheckInit,
   ClusterInit,
+  ComposeTakeoverInit,
   DeploymentInit,
   HttpCertificateInit,
   HttpKeysInit,
@@ -28,6 +29,7 @@ interface Updatable {
   HttpCertificate: HttpCertificateInit;
   HttpKeys: HttpKeysInit;
   Node: NodeInit;
+  ComposeTakeover: ComposeTakeoverInit;
   NodePaths: NodePathsInit;
   Network: NetworkInit;
   Receiver: ReceiverInit;

@@ -98,6 +98,8 @@ export interface ReasonFacts {
   'preparation-awaited': never;
   /** The previous task is the last one that a proxy would find. It keeps running until another replica runs. */
   'replica-awaited': never;
+  /** The task starts once a takeover has stopped the containers of this Compose project. */
+  'takeover-awaited': 'project';
   /** The previous task has only just started, and serves the clients that were held for it until this time. */
   'held-clients': 'until';
   /** This earlier task of the same replica has not stopped yet. */

@@ -131,7 +131,7 @@ export class StackCluster {
     engine.handle = ({ url = '' }, response) => {
       const digest = this.digestOf(url);
       const answers: [RegExp, unknown][] = [
-        [/\/networks(?:\?|$)/, []],
+        [/\/(?:networks|containers\/json)(?:\?|$)/, []],
         [/\/info$/, {}],
         [/\/distribution\//, digest && { Descriptor: { digest }, Platforms: [{ architecture: 'amd64', os: 'linux' }] }],
       ];

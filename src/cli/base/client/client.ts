@@ -2,7 +2,6 @@ import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders } from 'node:h
 import type { Duplex, Readable } from 'node:stream';
 import { parseJSON, stringifyJSON } from '../../../model/encoding/exact-json.js';
 import { withExactIntegers, withRoundedIntegers } from '../../../model/encoding/int64.js';
-import type { ErrorCode } from '../../../model/errors.js';
 import { type ClientClaims, claimHeaders } from '../../../model/events/claims.js';
 import { tryParseJSON } from '../../../model/text.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../errors.js';
@@ -202,11 +201,11 @@ async function readBody(response: IncomingMessage, host: string): Promise<string
 
 function errorFrom(response: IncomingMessage, body: string): DaemonError {
   const status = response.statusCode ?? 500;
-  const { message: given, code } = (tryParseJSON(body) ?? {}) as { message?: unknown; code?: ErrorCode };
+  const { message: given, code, Reasons } = (tryParseJSON(body) ?? {}) as Partial<DaemonError>;
   let message = typeof given === 'string' ? given : body.trim(); // not an error of the API: show the body
   if (message === '') message = `${status} ${response.statusMessage ?? ''}`.trim();
   const error = new DaemonError(status, message, `Error response from daemon: ${withShoalCommands(message)}`);
-  return Object.assign(error, { code });
+  return Object.assign(error, { code, Reasons });
 }
 
 /** Messages of the daemon mention `docker` commands; here the program is `shoal`. */

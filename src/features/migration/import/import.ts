@@ -1,12 +1,12 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
-import { booleanFlag, type Flag, type FlagValues, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import { repeatFlags } from '../../../cli/base/command-line/repeat-flags.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../../../cli/base/errors.js';
 import { registryAuthFor } from '../../../cli/service/pin-image.js';
 import { checkBackupFile, passphraseFlag, readPassphrase, saveBackup } from '../../../cli/swarm/backup.js';
 import type { ImportRequest, ImportResult, Secret } from '../../../model/api-types.js';
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
-import { quoteShellWord } from '../../../model/shell-words.js';
 import { isPlaceholder, takeoverRecordOf } from '../takeover/record.js';
 import { type DockerHost, openDockerHost } from './docker-host.js';
 import { type ImportPlan, planImport } from './plan.js';
@@ -79,17 +79,6 @@ export const lastingSourceFlags = [fromFlag, certPathFlag, secretsFromFlag, help
 
 export const openSource = (context: CommandContext, values: FlagValues): Promise<DockerHost> =>
   openDockerHost(context, values.get(fromFlag) ?? defaultSource, values.get(certPathFlag));
-
-/** The given ones of these flags for a suggested command, each after a space. */
-export function repeatFlags(values: FlagValues, flags: readonly Flag<unknown>[]): string {
-  return flags
-    .flatMap((flag) =>
-      [values.get(flag) || []]
-        .flat()
-        .map((value) => ` --${flag.name}${value === true ? '' : ` ${quoteShellWord(String(value))}`}`),
-    )
-    .join('');
-}
 
 /** The value of `ImportRequest.Existing`. */
 export function onDifferenceOf(values: FlagValues): string {

@@ -5,6 +5,7 @@ import { localVolumesOf } from '../../../model/service/local-volumes.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import type { TaskSpec } from '../../../model/types.js';
+import { locateBindMounts, locateReplicas } from './locate-replicas.js';
 import { isSecretReader } from './read-secrets.js';
 import type { DockerNetwork, DockerSwarm } from './read-swarm.js';
 
@@ -104,6 +105,7 @@ export function planImport(swarm: DockerSwarm, all = swarm.services): ImportPlan
       })),
       Nodes: nodes.map((node) => ({ Hostname: hostnameOf(node), Labels: node.Spec?.Labels ?? {} })),
       Volumes: volumes,
+      BindMounts: services.flatMap((service) => locateBindMounts(service, swarm.tasks, names)),
     },
   };
 }
@@ -266,27 +268,12 @@ type LocatedVolume = NonNullable<ImportRequest['Volumes']>[number] & {
   Hostname: string;
 };
 
-/** Where the replicas of services have their local volumes: on the node of the latest task that ran. */
 function volumesOf(services: readonly Service[], tasks: readonly Task[], names: Names): LocatedVolume[] {
-  return services.flatMap(({ ID, Spec }) => {
-    const volumes = localVolumes(Spec);
-    if (volumes.length === 0 || !Spec?.Mode?.Replicated) return []; // a global service has one on each node
-    const latest = new Map<number, Task>();
-    for (const task of tasks) {
-      if (task.ServiceID !== ID || !task.NodeID || !task.Status?.ContainerStatus?.ContainerID) continue;
-      const before = latest.get(task.Slot ?? 0);
-      if (before === undefined || (before.CreatedAt ?? '') < (task.CreatedAt ?? '')) latest.set(task.Slot ?? 0, task);
-    }
-    // Scaling down leaves gaps among Docker's slots. Here they count from 1, unless volumes are named by them.
-    const keepsSlots = volumes.some((name) => name.includes('.Task.Slot'));
-    const isWanted = (task: Task) => Number(task.DesiredState === 'running');
-    const ordered = [...latest].sort(([a, one], [b, other]) => isWanted(other) - isWanted(one) || a - b);
-    return ordered.flatMap(([slot, { NodeID = '' }], at) => {
-      const Slot = keepsSlots ? slot : at + 1;
-      const Hostname = names.node(NodeID);
-      if (Hostname === undefined || names.isAmbiguous(Hostname)) return [];
-      return volumes.map((Volume) => ({ Volume, ServiceName: Spec.Name ?? '', Slot, Hostname }));
-    });
+  return services.flatMap((service) => {
+    const volumes = localVolumes(service.Spec);
+    return locateReplicas(service, volumes, tasks, names).flatMap((replica) =>
+      volumes.map((Volume) => ({ Volume, ...replica })),
+    );
   });
 }
 

@@ -1,9 +1,11 @@
+import { hostDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { withoutFormerEntries } from '../../../model/node/node-names.js';
-import type { ImportedNode, ImportedVolume, Node } from '../../../model/types.js';
+import type { ImportedNode, ImportedReplica, ImportedVolume, Node } from '../../../model/types.js';
 import { checkObjectLabels } from '../../../model/validate/names.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { created, kept, type StagedCluster } from './staged-cluster.js';
 
 const skip = (Reason: string) => ({ Action: 'skip', Reason });
@@ -44,6 +46,16 @@ export function importNodeLabels(staged: StagedCluster, { Hostname, Labels }: Im
     addLabels();
     return { Action: 'update', Reason: '' };
   });
+}
+
+/** The host directories of the replicas, as volumes: other nodes may have old data at the same paths. */
+export function directoriesOf({ store }: StagedCluster, replicas: readonly ImportedReplica[]): ImportedVolume[] {
+  return replicas.flatMap((replica) =>
+    hostDirectoriesOf(store, store.byName('Service', replica.ServiceName)?.Spec).map(({ path }) => ({
+      ...replica,
+      Volume: directoryVolumeName(path),
+    })),
+  );
 }
 
 /** Records where the data of volumes is, so that the tasks that have used it start there. */

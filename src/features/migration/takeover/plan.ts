@@ -200,7 +200,11 @@ function importSteps({ docker }: Clusters, pairs: MoveGroup, { socketMount }: Ta
       Spec: limitedSpec(recordedSpec(spec, { to: 'shoal', layout, hosts: [], ...recordOfMethod(pair) }), nowhere),
     };
   });
-  const body: ImportRequest = { Services, Volumes: request.Volumes, Existing: 'overwrite', Hold: areJobs };
+  // Replicas on several hosts fill their slots host by host, and are kept apart by the takeover's limits.
+  const BindMounts = request.BindMounts?.filter((one, _, all) =>
+    all.every(({ ServiceName, Hostname }) => ServiceName !== one.ServiceName || Hostname === one.Hostname),
+  );
+  const body: ImportRequest = { Services, BindMounts, Volumes: request.Volumes, Existing: 'overwrite', Hold: areJobs };
   const text = areJobs ? 'importing without running again' : 'importing';
   return [{ kind: 'import', subject: pairs.map(({ name }) => name).join(', '), text, request: body }];
 }

@@ -1,6 +1,8 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, type FlagValues, listFlag, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
+import { repeatFlags } from '../../../cli/base/command-line/repeat-flags.js';
 import type { CommandContext } from '../../../cli/base/context.js';
+import { acceptLossFlag } from '../../../cli/base/data-loss.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { parseDuration } from '../../../cli/base/output/units.js';
 import { importHoldConstraint } from '../../../model/service/import-hold.js';
@@ -14,13 +16,13 @@ import {
   onDifferenceOf,
   openSource,
   registryAuthFlag,
-  repeatFlags,
   sourceFlags,
 } from '../import/import.js';
 import { readSwarm } from '../import/read-swarm.js';
 import { awaitedNodes, confirmationProblems, rollbackProblems, takeoverProblems } from './checks.js';
 import { accessClusters } from './cluster-access.js';
 import { type Clusters, groupServices, hasBegun, hasMoved } from './groups.js';
+import { dataLeftBehind, readSurvey, standaloneProblems } from './leftovers.js';
 import { startPlaceholders } from './placeholders.js';
 import {
   planConfirmation,
@@ -90,6 +92,7 @@ export const swarmTakeover: CommandSpec = {
     delayFlag,
     timeoutFlag,
     socketMountFlag,
+    acceptLossFlag,
   ],
   async run(context, values, names) {
     if (values.get(confirmFlag) && (values.get(rollbackFlag) || names.length > 0))
@@ -152,7 +155,7 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   const groups = selectGroups(clusters, options);
   const pairs = groups.flat();
   const all = groupServices(clusters).flat();
-  out.write(`${formatGroups(clusters, groups, options)}\n`);
+  out.write(`${formatGroups(groups, options)}\n`);
 
   const plan = planImportOf(clusters.docker, all);
   const { request } = plan;
@@ -167,7 +170,19 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
     ({ Kind, Name, Reason }) =>
       `${Kind} ${Name}: ${Reason}${Kind === 'service' ? '' : ' (see --overwrite and --skip-existing)'}`,
   );
-  refuseFor([...takeoverProblems(clusters, pairs, sameSource(values)), ...refusals]);
+  const survey = await readSurvey(context);
+  const unmoved = pairs.filter((pair) => !hasBegun(pair));
+  const lost = dataLeftBehind(survey, unmoved);
+  const stopsForData = lost.length > 0 && survey.StopsForData && !values.get(acceptLossFlag);
+  const discarding = `to start without that data: shoal swarm takeover --accept-data-loss${sameOptions(values)} ${options.names.join(' ')}`;
+  refuseFor([
+    ...takeoverProblems(clusters, pairs, sameSource(values)),
+    ...refusals,
+    ...(unmoved.length > 0 ? (survey.Errors ?? []) : []),
+    ...standaloneProblems(clusters, survey, unmoved, 'docker'),
+    ...(stopsForData ? [...lost, discarding.trim()] : []),
+  ]);
+  for (const text of lost) context.err.write(`warning: ${text}\n`);
   const awaited = awaitedNodes(clusters, pairs);
   if (awaited.length > 0)
     out.write(`The takeover cannot finish until these nodes are back:\n  ${awaited.join('\n  ')}\n`);
@@ -184,7 +199,7 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   if (request.Secrets.length > 0) await applyImport(context, { Secrets: request.Secrets, Existing: request.Existing });
   await follow((current) => startPlaceholders(current, selectGroups(current, options), values.get(helperImageFlag)));
   const { Networks } = planImportOf(await readSwarm(source.client), all).request; // with the addresses of the placeholders
-  await applyImport(context, { ...request, Networks, Secrets: [], Services: [], Volumes: [] });
+  await applyImport(context, { ...request, Networks, Secrets: [], Services: [], Volumes: [], BindMounts: [] });
   await follow((current) => planTakeover(current, options));
 
   const left = all.filter((pair) => !hasMoved(pair) && !pairs.some(({ name }) => name === pair.name)).length;
@@ -199,13 +214,15 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   );
 }
 
-async function rollBack({ context: { out }, values, options, clusters, follow }: Takeover): Promise<void> {
+async function rollBack({ context, values, options, clusters, follow }: Takeover): Promise<void> {
+  const { out } = context;
   refuseFor(rollbackProblems(clusters, sameSource(values)));
   const plan = (current: Clusters) => planTakeoverRollback(current, options);
   if (plan(clusters).length === 0)
     return void out.write('No takeover is in progress: there is nothing to roll back.\n');
   const groups = selectGroups(clusters, options).filter((group) => group.some(hasBegun));
-  out.write(`${formatGroups(clusters, groups.reverse(), options)}\n`);
+  out.write(`${formatGroups(groups.reverse(), options)}\n`);
+  refuseFor(standaloneProblems(clusters, await readSurvey(context), groups.flat(), 'shoal'));
   if (values.get(dryRunFlag)) return;
   await follow(plan);
   out.write('\nThe services are back in the Docker Swarm. Shoal keeps its copies of networks, secrets and configs.\n');

@@ -1,5 +1,6 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, type FlagValues } from '../../../cli/base/command-line/flag.js';
+import { repeatFlags } from '../../../cli/base/command-line/repeat-flags.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
 import { withoutBuildSecrets } from '../../../compose/convert/files.js';
@@ -13,6 +14,15 @@ import { detachFlag, followDeployment, noProgressFlag, timeoutFlag } from './app
 import { previewStack } from './apply/preview.js';
 import { completeRequest } from './apply/request.js';
 import { sendDeployment } from './apply/send.js';
+import {
+  followTakeover,
+  getRunningMounts,
+  getTakeover,
+  isInProgress,
+  suggestTakeover,
+  takeoverFlag,
+  takeoverRequestOf,
+} from './apply/takeover.js';
 import { buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
 import { printObjects } from './diff.js';
@@ -37,6 +47,8 @@ const runJobsFlag = {
   isShoalOnly: true,
 };
 const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
+/** Those that decide what is deployed. */
+const lastingFlags = [...projectFlags, stackAuthFlag, buildFlag, newReadingFlag, noBuildFlag, resolveImageFlag];
 
 export const stackDeploy: CommandSpec = {
   usage: '[OPTIONS] STACK',
@@ -52,12 +64,20 @@ export const stackDeploy: CommandSpec = {
     noProgressFlag,
     resolveImageFlag,
     runJobsFlag,
+    takeoverFlag,
     timeoutFlag,
   ],
   async run(context, values, [stack = '']) {
     checkStackName(stack);
     const imageOptions = imageOptionsOf(values);
     const buildMode = buildModeOf(values);
+    const taken = values.get(takeoverFlag);
+    if (taken !== undefined && values.get(detachFlag))
+      throw new CliError('--takeover and --detach cannot be used together');
+    if (taken !== undefined && isInProgress(await getTakeover(context, stack)) && !values.has(dryRunFlag)) {
+      context.err.write('A takeover is already in progress: following it instead of deploying.\n');
+      return void (await followTakeover(context, stack));
+    }
     const { project: selected, names, readings } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, buildMode);
     // Everything is read and validated before anything is built.
@@ -67,8 +87,11 @@ export const stackDeploy: CommandSpec = {
     const runsJobs = values.get(runJobsFlag);
     await checkCluster(context, stack, plan, runsJobs);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
-    const paths = await sendProject(context, stack, plan, { isDryRun: values.get(dryRunFlag) !== undefined });
-    const options = { ...imageOptions, kept, paths, runsJobs, built: present };
+    const takeover =
+      taken === undefined ? undefined : takeoverRequestOf(context, stack, project, taken, values.get(timeoutFlag));
+    const runningMounts = takeover && (await getRunningMounts(context, stack, plan, takeover));
+    const paths = await sendProject(context, stack, plan, { isDryRun: values.has(dryRunFlag), runningMounts });
+    const options = { ...imageOptions, kept, paths, runsJobs, takeover, built: present };
     const dryRun = values.get(dryRunFlag);
     if (dryRun !== undefined)
       return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
@@ -77,8 +100,11 @@ export const stackDeploy: CommandSpec = {
     const built = new Map(present);
     for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
     const request = await completeRequest(context, stack, plan, { ...options, built });
-    const result = await sendDeployment(context, stack, 'deploy', request);
-    await followDeployment(context, stack, result, values);
+    const send = () => sendDeployment(context, stack, 'deploy', request);
+    const suggest = (thrown: unknown) => suggestTakeover(context, stack, repeatFlags(values, lastingFlags), thrown);
+    const result = await (takeover ? followTakeover(context, stack, send) : send().catch(suggest));
+    if (result === undefined) return;
+    await followDeployment(context, stack, result, values).catch(suggest);
     await printFileConflicts(context, paths, result);
   },
 };

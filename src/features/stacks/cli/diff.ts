@@ -66,7 +66,16 @@ function getComparison({ client }: CommandContext, values: FlagValues, stack: st
   });
 }
 
-const signs = { create: '+', update: '~', replace: '±', remove: '-', affect: '~', build: '*', none: ' ' } as const;
+const signs = {
+  stop: '-',
+  create: '+',
+  update: '~',
+  replace: '±',
+  remove: '-',
+  affect: '~',
+  build: '*',
+  none: ' ',
+} as const;
 const explanations: Partial<Record<ObjectPreview['action'], string>> = {
   replace: 'is removed and recreated with a new ID: a service cannot become a job, nor a job a service',
   affect: 'is not changed itself; its tasks are, because of another service',
@@ -96,6 +105,8 @@ function printObject(context: CommandContext, object: ObjectPreview, withTasks: 
   const { kind, name, action, preview, changes = [], added = [], waitsFor = [] } = object;
   const printLines = (lines: readonly string[]) => context.out.write(lines.map((line) => `  ${line}\n`).join(''));
   context.out.write(`${signs[action]} ${kind} ${name}\n`);
+  const { service, node, data = [] } = object.successor ?? {};
+  printLines(data.map((one) => oneLine(`${service} gets ${one} on ${node}`)));
   const isJobRun = action === 'update' && preview?.Changes?.length === 0;
   const explanation = isJobRun ? 'is a job, and runs again' : explanations[action];
   printLines([...(explanation === undefined ? [] : [explanation]), ...added.map((one) => `+ ${one}`), ...waitsFor]);

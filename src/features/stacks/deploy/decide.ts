@@ -3,6 +3,7 @@ import { propose } from '../../../api/objects/propose.js';
 import { silenceWarnings } from '../../../api/services/image-pins.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
+import type { PlannedTakeover } from '../../migration/compose/begin.js';
 import { deploymentLabels, isUnscheduledJob } from '../labels.js';
 import { objectsOfStack } from '../stack-objects.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
@@ -29,6 +30,7 @@ export interface WantedStack {
   /** Jobs run again even if nothing changes. */
   runsJobs?: boolean;
   warnings?: string[];
+  takeover?: PlannedTakeover | undefined;
 }
 
 /**
@@ -92,7 +94,13 @@ async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedSt
     const service = withFileIDs(view, given);
     const what = `${existing ? 'update' : 'create'} service ${given.Spec!.Name}`;
     await take(what, [service, existing, released], async () => {
-      const step = await serviceStep(rehearsal, service, existing, wanted.resolvesImages);
+      const step = await serviceStep(
+        rehearsal,
+        service,
+        existing,
+        wanted.resolvesImages,
+        wanted.takeover?.replaces(given.Spec!.Name),
+      );
       await releasePorts(rehearsal, step.ID, released);
       return [step];
     });

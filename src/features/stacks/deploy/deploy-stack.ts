@@ -13,6 +13,7 @@ import type {
   StackService,
 } from '../../../model/types.js';
 import { fail, quotedValue } from '../../../model/validate/check.js';
+import { planComposeTakeover, withTakenVolumes } from '../../migration/compose/begin.js';
 import { recordProject, withProjectMounts } from '../../project-files/deploy/apply-plan.js';
 import type { WantedStack } from './decide.js';
 import { transact } from './transaction.js';
@@ -35,15 +36,19 @@ export async function deployStack(
     ...Secrets.map((spec) => ({ kind: 'Secret' as const, spec })),
     ...Configs.map((spec) => ({ kind: 'Config' as const, spec })),
   ];
+  const takeover = await planComposeTakeover(api, context, stack, request);
   return transact(api, context, stack, request, (view) => ({
     networks,
     files,
     project: recordProject(view, stack, Project),
-    services: Services.map((one) => withKnownImage(one, view.byName('Service', one.Spec!.Name), ResolveImages)),
+    services: withTakenVolumes(view, stack, Services, takeover).map((one) =>
+      withKnownImage(one, view.byName('Service', one.Spec!.Name), ResolveImages),
+    ),
     keptServices: Prune ? Kept : undefined,
     resolvesImages: ResolveImages,
     runsJobs: request.RunJobs,
     rollsBackTo: 0,
+    takeover,
   }));
 }
 

@@ -51,9 +51,10 @@ export async function serviceStep(
   { Spec, RegistryAuth: registryAuth, warnings }: WantedService,
   existing: Service | undefined,
   resolvesImage: boolean,
+  startsAnew = false,
 ): Promise<DeployStep> {
   const spec = complete('ServiceSpec', Spec!);
-  const isReplaced = existing !== undefined && needsReplacement(existing.Spec!, spec);
+  const isReplaced = existing !== undefined && (startsAnew || needsReplacement(existing.Spec!, spec));
   if (isReplaced) await removalStep(rehearsal, existing);
   const before = isReplaced ? undefined : existing;
   // Changing the counter would force an update.

@@ -12,6 +12,7 @@ import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../
 import { fail } from '../../../model/validate/check.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import type { View } from '../../../store/view.js';
+import { checkFirstDeployment } from '../../migration/compose/first-deployment.js';
 import { secureUploads, withChangedFiles } from '../../project-files/deploy/deployed-uploads.js';
 import { recordAsFound, recordDeployment } from '../history/deployments.js';
 import { deploymentsOf } from '../history/entries.js';
@@ -55,6 +56,9 @@ export async function transact(
     rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted.restoredImages);
     const asFound = recordAsFound(rehearsal, stack);
     const decided = reviewed(api, context, view, await decideSteps(rehearsal, stack, wanted));
+    const begun = wanted.takeover?.begin(rehearsal.before, rehearsal.store);
+    if (begun) decided.operations.push(...begun.operations);
+    else await checkFirstDeployment(api, context, stack, rehearsal.before, rehearsal.store);
     const Fingerprint = fingerprintOf(decided.steps);
     if (agreed !== '' && agreed !== Fingerprint)
       throw new ShoalError('conflict', `stack ${stack} was not deployed: it has changed since the dry run`);
@@ -63,6 +67,7 @@ export async function transact(
       RolledBackTo: wanted.rollsBackTo,
       Steps: decided.steps,
       Warnings: wanted.warnings ?? [],
+      ...(begun && { Takeover: begun.Takeover }),
     };
     let operations: OperationInit[] = [];
     if (decided.steps.some(({ Action }) => Action !== 'none')) {

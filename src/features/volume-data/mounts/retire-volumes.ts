@@ -115,6 +115,9 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
   const { view } = planning;
   const volumes = [...view.list('Volume')];
   const aliased = new Set(volumes.map(({ Description }) => Description?.Alias?.Volume));
+  // After a takeover that was undone, its volumes belong to Compose again.
+  for (const { Err, Containers } of view.list('ComposeTakeover'))
+    if (Err !== '') for (const mount of Containers.flatMap(({ Data }) => Data)) aliased.add(mount.split(':')[0]);
   for (const volume of volumes) {
     const [name, mount] = [nameOfVolume(volume), volume.Description?.Anonymous];
     const task = mount && !aliased.has(name) && view.get('Task', mount.TaskID);

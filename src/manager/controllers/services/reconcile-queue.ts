@@ -121,6 +121,7 @@ export class ReconcileQueue {
       this.#addServicesOnNode((after as Volume).NodeID, view);
     if (kind === 'NodePaths') this.add([...view.tasksOfNode(id)].filter(isHeldBack).map(({ ServiceID }) => ServiceID));
     if (kind === 'Cluster') this.add(servicesWithOtherUrlPorts(before as Cluster, after as Cluster));
+    if (kind === 'ComposeTakeover') this.add(view.get(kind, id)?.ServiceIDs ?? []);
     if (kind === 'Service') {
       this.#due.add(id);
       this.#addDependents(((after ?? before) as Service).Spec?.Name ?? '');

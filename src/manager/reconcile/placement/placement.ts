@@ -30,6 +30,7 @@ import { exclusiveRunHold, outdatedNodeExclusion } from '../slots/one-off.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
+import { nodeOfTakeover, takeoverOf } from './compose-takeover.js';
 import { awaitedDependency } from './dependencies.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { isBeingMoved } from './rebalancing.js';
@@ -104,7 +105,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       ...exclusivePathsOf(context.view, task, place.nodeID),
       ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
-      ...(movesNowhere && { DesiredState: 'ready' as const }),
+      ...((movesNowhere || takeoverOf(unplacedTask.reconciler)) && { DesiredState: 'ready' as const }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' as const }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),
       ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' as const }),
@@ -159,7 +160,8 @@ function groupsOf(
       const { runningTask } = slot;
       const unplacedTask: UnplacedTask = { task, reconciler, isNew: newTask !== undefined, runningTask };
       isOneOff = Boolean(task.OneOff);
-      waitsFor ??= recoveryHold(reconciler) ?? awaitedDependency(reconciler) ?? false;
+      waitsFor ??=
+        recoveryHold(reconciler) ?? (takeoverOf(reconciler) ? false : awaitedDependency(reconciler)) ?? false;
       // What the new version waits for does not hold up tasks of the stable one.
       const isHeld = waitsFor && !canariesAwaitedBy(reconciler.service, slot.number);
       const obstacle = isHeld
@@ -201,7 +203,9 @@ function groupsOf(
       group.push({
         id: task.ID,
         slot: slot.number,
-        targetNodeID: reconciler.isGlobal ? slot.nodeID : (unplacedTask.namespaceTask?.NodeID ?? followed),
+        targetNodeID: reconciler.isGlobal
+          ? slot.nodeID
+          : (unplacedTask.namespaceTask?.NodeID ?? followed ?? nodeOfTakeover(reconciler, slot.number)),
         preferredNodeID: newTask?.preferredNodeID,
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)

@@ -4,6 +4,7 @@ import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Reason, Task } from '../../../model/types.js';
 import { overlapReason, reportedOverlapReason } from '../../volumes/overlap.js';
 import { discoveryTime_ms } from '../networking/discovering-proxies.js';
+import { takeoverHold } from '../placement/compose-takeover.js';
 import { awaitsDisplacedTasks } from '../placement/priorities.js';
 import { isBeingMoved } from '../placement/rebalancing.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -22,6 +23,7 @@ const stopTimeout_ms = 60_000;
 
 /**
  * Lets tasks start that are held back, with `ready` as their desired state. A task has to wait
+ *  - in a takeover: for the containers of Compose, and then for its dependencies (placement/compose-takeover.ts);
  *  - for the end of its restart delay (restart-delay.ts);
  *  - for the tasks of lower priority whose resources it takes over (placement/priorities.ts);
  *  - unless successors start first: until it is prepared and the task before it has stopped;
@@ -33,7 +35,7 @@ export function releaseReadyTasks(reconciler: ServiceReconciler, slot: Slot): vo
   stopAwaitedTask(reconciler, slot);
   for (const task of [...slot.live]) {
     if (task.DesiredState !== 'ready' || reconciler.isNew(task) || isTaskEnded(task)) continue;
-    const verdict = makeWayFor(reconciler, slot, task);
+    const verdict = takeoverHold(reconciler) ?? makeWayFor(reconciler, slot, task);
     if (verdict === 'start') reconciler.plan.changeTask(task, { DesiredState: reconciler.targetState });
     else if (verdict === 'stop') reconciler.stopTask(slot, task);
     else reconciler.plan.holdTasks([task], verdict);

@@ -176,6 +176,33 @@ export const clusterOperations: OperationGroups = {
         409: 'Some objects exist with different content, and nothing was changed. Set `Existing` to `skip` or `overwrite`',
       },
     },
+    'GET /shoal/import/survey': {
+      id: 'surveyTakeover',
+      summary:
+        'List the standalone containers and anonymous volumes that a takeover from Docker Swarm would leave behind',
+      responses: ok(output('TakeoverSurvey')),
+    },
+    'GET /shoal/stacks/{name}/takeover': {
+      id: 'getComposeTakeover',
+      summary: "Show a stack's latest takeover of a Compose project",
+      details: 'A deployment with `Takeover` begins it. The response is empty if the stack has had none.',
+      path: 'Name of the stack',
+      responses: ok(output('ComposeTakeover')),
+    },
+    'POST /shoal/stacks/{name}/takeover/mounts': {
+      id: 'listTakeoverMounts',
+      summary: 'List the bind mounts of the Compose project that a deployment would take over',
+      details: 'Only `Takeover` and `Services` are read. The response is the `RunningMounts` of a project request.',
+      path: 'Name of the stack',
+      body: json(input('DeployRequest')),
+      responses: ok(list(output('ProjectMount'))),
+    },
+    'DELETE /shoal/stacks/{name}/takeover': {
+      id: 'cancelComposeTakeover',
+      summary: 'Undo the takeover of a Compose project, if it is still in progress',
+      path: 'Name of the stack',
+      responses: noContent,
+    },
     'POST /shoal/tasks/{id}/stop': {
       id: 'stopReplacedTask',
       summary: 'Drain and stop a running task without waiting for its replacement to start',

@@ -35,6 +35,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /shoal/volume-backups, GET /shoal/recovery, POST /shoal/recovery,
     GET /shoal/upgrade, POST /shoal/upgrade/runs/{id}, DELETE /shoal/upgrade/runs/{id},
     POST /swarm/unlock, POST /shoal/backup, POST /shoal/backup/check, POST /shoal/restore, POST /shoal/import, POST /shoal/tasks/{id}/stop,
+    GET /shoal/import/survey, POST /shoal/stacks/{name}/takeover/mounts, GET /shoal/stacks/{name}/takeover, DELETE /shoal/stacks/{name}/takeover,
     GET /shoal/receivers, POST /shoal/receivers/create, GET /shoal/receivers/{id}, POST /shoal/receivers/{id}/update, DELETE /shoal/receivers/{id},
     POST /shoal/receivers/{id}/test,
     GET /shoal/upgrade/nodes/{id}, POST /shoal/upgrade/nodes/{id}/package, POST /shoal/upgrade/nodes/{id}/install,

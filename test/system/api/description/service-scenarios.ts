@@ -54,6 +54,21 @@ export const serviceScenarios: Scenarios = {
     await call('GET /shoal/stacks/shop/compose');
     await call('GET /shoal/stacks/shop/history');
     await call('GET /shoal/stacks/shop/history/diff?from=1&to=2');
+    await call('GET /shoal/stacks/shop/takeover');
+    await call('DELETE /shoal/stacks/shop/takeover');
+    await call('GET /shoal/import/survey');
+    const Labels = { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': 'web' };
+    const web = {
+      Id: 'web',
+      State: 'running',
+      Labels,
+      Mounts: [{ Type: 'bind', Source: '/srv', Destination: '/data' }],
+    };
+    cluster.engine.handle = ({ url = '' }, response) =>
+      void response.end(
+        JSON.stringify(url.includes('/web/') ? { HostConfig: {} } : url.includes('containers') ? [web] : []),
+      );
+    await call('POST /shoal/stacks/shop/takeover/mounts', { Services, Takeover: { Projects: ['shop'] } });
   },
 
   async 'project files'({ connect, defer }) {

@@ -43,6 +43,7 @@ describe('the command that a migration from Docker Swarm suggests', () => {
     cluster = await new StackCluster(1).start();
     docker = new SimulatedTakeover([specOf('web'), specOf('api')]).docker;
     engine = await serveSwarm(docker);
+    for (const node of ['second', 'third']) cluster.api.backend.engines.set(node, cluster.engine.path);
     const Operations = [...cluster.store.list('Node')].map(({ ID, Description }, at) => ({
       Action: 'observe',
       Node: { ID, Description: { ...Description, Hostname: docker.nodes[at]!.ID! } },
@@ -101,6 +102,18 @@ describe('the command that a migration from Docker Swarm suggests', () => {
     delete engine.routes['DELETE /services/web'];
     await follow(await takeOver('--rollback'), 'swarm takeover --confirm');
     assert.deepEqual([inShoal(), docker.services], [['api', 'web'], []]);
+  });
+
+  it('gives up an anonymous volume that has stopped the takeover', async () => {
+    const Mounts = [{ Type: 'volume', Name: 'f'.repeat(64), Destination: '/cache', RW: true }];
+    engine.routes['GET /containers/json'] = [
+      { State: 'running', Labels: { 'com.docker.swarm.service.name': 'web' }, Mounts },
+    ];
+    cluster.api.backend.engines.set('second', engine.host.replace('unix://', ''));
+    const refusal = await takeOver('web');
+    assert.match(refusal, /nothing was changed.*anonymous volume at \/cache on b would be deleted/s);
+    await follow(refusal, 'swarm takeover');
+    assert.deepEqual(inShoal(), ['web']);
   });
 
   it('runs a job again', async () => {

@@ -32,15 +32,7 @@ export async function followDeployment(
   { Steps = [], RolledBackTo }: DeployResult,
   values: FlagValues,
 ): Promise<void> {
-  for (const step of Steps) {
-    context.out.write(describeStep(step, Boolean(RolledBackTo)));
-    if (step.IsSkippedJob) {
-      context.out.write(
-        `Skipping job ${step.Name}: nothing has changed. To run it again, deploy with --run-jobs, or give it the label ${deploymentLabels.jobRun}=always\n`,
-      );
-    }
-    for (const warning of step.Warnings ?? []) context.err.write(`${warning}\n`);
-  }
+  printSteps(context, { Steps, RolledBackTo });
   if (values.get(detachFlag)) return;
   const services = Steps.filter(({ Kind, Action }) => Kind === 'service' && Action !== 'remove');
   const idsOf = (steps: DeployStep[]) => steps.map(({ ID = '' }) => ID);
@@ -51,6 +43,18 @@ export async function followDeployment(
     timesOutWithProgress: values.has(timeoutFlag),
     unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),
   });
+}
+
+export function printSteps(context: CommandContext, { Steps = [], RolledBackTo }: DeployResult): void {
+  for (const step of Steps) {
+    context.out.write(describeStep(step, Boolean(RolledBackTo)));
+    if (step.IsSkippedJob) {
+      context.out.write(
+        `Skipping job ${step.Name}: nothing has changed. To run it again, deploy with --run-jobs, or give it the label ${deploymentLabels.jobRun}=always\n`,
+      );
+    }
+    for (const warning of step.Warnings ?? []) context.err.write(`${warning}\n`);
+  }
 }
 
 /** In the words of Docker's client, which is silent about secrets and configs that exist. It has no rollback of them. */

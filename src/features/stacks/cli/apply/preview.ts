@@ -10,10 +10,10 @@ import { getStackServices } from './stack-objects.js';
 
 /** What a deployment would do with one object. */
 export interface ObjectPreview {
-  kind: 'network' | 'secret' | 'config' | 'service' | 'image';
+  kind: 'network' | 'secret' | 'config' | 'service' | 'image' | 'container';
   name: string;
   /** `affect`: a service is sent nothing, and its tasks start or stop because of another one. `build`: of the image of the service with this name. */
-  action: 'create' | 'update' | 'replace' | 'remove' | 'none' | 'affect' | 'build';
+  action: 'create' | 'update' | 'replace' | 'remove' | 'none' | 'affect' | 'build' | 'stop';
   /** Of services. */
   preview?: Preview;
   /** Of a secret or config. */
@@ -24,6 +24,8 @@ export interface ObjectPreview {
   added?: string[];
   /** What it waits for of the services that the deployment would create before it. */
   waitsFor?: string[];
+  /** Of a container that a takeover would stop: the service that gets its data. */
+  successor?: { service: string; node: string; data: readonly string[] };
 }
 
 /** What deploying the plan would do, and what would follow from it. Changes nothing, and throws what it would be refused with. */
@@ -36,9 +38,19 @@ export async function previewStack(
   const builds = await assumedBuilds(context, stack, plan);
   const built = new Map([...(options.built ?? []), ...builds]);
   const request = await completeRequest(context, stack, plan, { ...options, built });
+  const result = await tryDeployment(context, stack, 'deploy', request);
+  const { Containers = [], NodeName: node = '' } = result.Takeover ?? {};
   return [
     ...[...builds.keys()].map((name): ObjectPreview => ({ kind: 'image', name, action: 'build' })),
-    ...previewsOf(await tryDeployment(context, stack, 'deploy', request)),
+    ...Containers.map(
+      ({ Name: name = '', ServiceName: service = '', Data: data = [] }): ObjectPreview => ({
+        kind: 'container',
+        name,
+        action: 'stop',
+        successor: { service, node, data },
+      }),
+    ),
+    ...previewsOf(result),
   ];
 }
 

@@ -21,6 +21,7 @@ export interface DeployOptions extends ImageOptions {
   /** From `sendProject`. */
   paths?: DeployRequest['Project'];
   runsJobs?: boolean | undefined;
+  takeover?: DeployRequest['Takeover'];
 }
 
 /** The request for a plan, with what only the client has: built images, registry logins, and the digests that those lead to. Completes the plan's services. */
@@ -28,7 +29,7 @@ export async function completeRequest(
   context: CommandContext,
   stack: string,
   plan: StackPlan,
-  { resolve, withAuth, built, kept, paths, runsJobs }: DeployOptions,
+  { resolve, withAuth, built, kept, paths, runsJobs, takeover }: DeployOptions,
 ): Promise<DeployRequest> {
   let deployed: ReturnType<typeof getStackServices> | undefined;
   /** The service's image in the cluster, if the file named it the same way last time. */
@@ -44,6 +45,7 @@ export async function completeRequest(
     Kept: kept,
     Project: paths,
     RunJobs: runsJobs,
+    Takeover: takeover,
     ResolveImages: resolve === 'always',
   };
   for (const service of request.Services ?? []) {

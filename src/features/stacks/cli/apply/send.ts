@@ -73,7 +73,7 @@ export async function sendDeployment(
 }
 
 /** No answer, no leader, or a proxy's word that it got none. */
-function leavesOutcomeOpen(thrown: unknown): boolean {
+export function leavesOutcomeOpen(thrown: unknown): boolean {
   return thrown instanceof DaemonError ? [502, 503, 504].includes(thrown.status) : thrown instanceof CliError;
 }
 

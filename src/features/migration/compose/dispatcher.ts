@@ -1,0 +1,46 @@
+import type {
+  DispatcherContext,
+  DispatcherFeature,
+  FeatureSession,
+} from '../../../manager/dispatcher/dispatcher-feature.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { timestamp } from '../../../model/async/clock.js';
+import type { ComposeTakeover, FromNode } from '../../../model/types.js';
+import type { Commit } from '../../../store/view.js';
+
+const retry_ms = 1_000;
+const errorLength_max = 2_000;
+
+const awaitsNode = ({ Phase, Err }: ComposeTakeover) => Phase === 'restoring' || (Phase === 'stopping' && Err === '');
+
+/** Has a node stop or restore the containers of a Compose project, and stores the outcome. */
+export class TakeoverExchange implements DispatcherFeature {
+  constructor(private readonly context: DispatcherContext) {}
+
+  sessionOpened({ nodeID }: FeatureSession): void {
+    for (const { ID, NodeID } of this.context.store.list('ComposeTakeover')) if (NodeID === nodeID) this.#send(ID);
+  }
+
+  recordCommit({ changes }: Commit): void {
+    for (const { kind, id } of changes) if (kind === 'ComposeTakeover') this.#send(id);
+  }
+
+  receive({ nodeID }: FeatureSession, { TakeoverReport: report }: FromNode): void {
+    const { store, proposer, clock } = this.context;
+    const takeover = report && store.get('ComposeTakeover', report.ID);
+    if (!takeover || takeover.NodeID !== nodeID || takeover.Version?.Index !== report.Version || !awaitsNode(takeover))
+      return;
+    const Err = report.Err.slice(0, errorLength_max);
+    const outcome: Partial<ComposeTakeover> =
+      takeover.Phase === 'restoring' ? { Phase: 'failed', RestoreErr: Err } : Err ? { Err } : { Phase: 'starting' };
+    const Operations = [updateIfUnchanged('ComposeTakeover', { ...takeover, ...outcome })];
+    proposer
+      .propose({ Operations, Origin: 'dispatcher', Time: timestamp(clock) })
+      .catch(() => clock.after(retry_ms, () => this.#send(takeover.ID)));
+  }
+
+  #send(stack: string): void {
+    const takeover = this.context.store.get('ComposeTakeover', stack);
+    if (takeover && awaitsNode(takeover)) this.context.sessionOf(takeover.NodeID)?.send({ ComposeTakeover: takeover });
+  }
+}

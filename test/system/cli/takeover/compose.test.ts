@@ -1,0 +1,200 @@
+import assert from 'node:assert/strict';
+import { TakeoverExchange } from '../../../../src/features/migration/compose/dispatcher.js';
+import { startComposeContainers } from '../../../../src/features/migration/compose/node.js';
+import type { DispatcherContext } from '../../../../src/manager/dispatcher/dispatcher-feature.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import { reason } from '../../../../src/model/reasons/reasons.js';
+import type { FromNodeInit, ToNodeInit } from '../../../../src/model/types.js';
+import { heldBackFor } from '../../../../src/model/volume/overlap.js';
+import type { NodeContext } from '../../../../src/worker/tasks/node-feature.js';
+import { cli } from '../../../helpers/cli.js';
+import { brokenImage, StackCluster } from '../../../helpers/deployments/stack-cluster.js';
+import { type FakeDaemon, startFakeDaemon } from '../../../helpers/fake-daemon.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
+
+const anonymous = 'f'.repeat(64);
+const volume = (Name: string, Destination: string) => ({ Type: 'volume', Name, Destination, RW: true });
+const containerOf = (service: string, Mounts: object[] = [], project = 'old') => ({
+  Id: service,
+  Names: [`/${project}-${service}-1`],
+  State: 'running',
+  Labels: { 'com.docker.compose.project': project, 'com.docker.compose.service': service },
+  NetworkSettings: { Networks: { old_default: { NetworkID: 'bridge' } } },
+  Mounts,
+});
+
+describe('shoal stack deploy --takeover', () => {
+  let cluster: StackCluster;
+  let engines: FakeDaemon[];
+  let containers: ReturnType<typeof containerOf>[];
+  /** What the node did to them, each with the states that the stack's tasks had then. */
+  let calls: string[];
+  const tasks = () =>
+    [...cluster.store.list('Task')].filter(({ Status }) => ['ready', 'starting', 'running'].includes(Status!.State));
+  const database = () => tasks().find(({ ServiceName }) => ServiceName === 'shop_db')!;
+  const phase = () => cluster.store.get('ComposeTakeover', 'shop')?.Phase;
+
+  beforeEach(async () => {
+    cluster = await new StackCluster(1, { monotonic_ms: () => cluster?.clock.monotonic() ?? 0 }).start();
+    containers = [containerOf('db', [volume('old_data', '/data'), volume(anonymous, '/index')]), containerOf('web')];
+    calls = [];
+    const network = { Id: 'bridge', Name: 'old_default', Labels: { 'com.docker.compose.project': 'old' } };
+    const inspected = { HostConfig: { RestartPolicy: { Name: 'always' } } };
+    engines = [
+      await startFakeDaemon({
+        'GET /containers/json': () => containers,
+        'GET /containers/*': inspected,
+        'GET /networks': [network],
+      }),
+    ];
+    cluster.api.backend.engines.set('third', engines[0]!.host.replace('unix://', ''));
+    connectNode();
+  });
+  afterEach(() => Promise.all([cluster.api.stop(), ...engines.map((one) => one.close())]));
+
+  function connectNode(): void {
+    const { store, clock, api } = cluster;
+    const setState = (verb: string, State: string) => async (id: string) => {
+      containers.find(({ Id }) => Id === id)!.State = State;
+      calls.push([verb, id, ...tasks().map(({ Status }) => Status!.State)].join(' '));
+    };
+    const engine = {
+      list: async () => [],
+      inspect: async () => ({}),
+      stop: setState('stop', 'exited'),
+      start: setState('start', 'running'),
+    };
+    const send = (message: FromNodeInit) => exchange.receive(session, complete('FromNode', message));
+    const node = startComposeContainers({ engine, clock, send } as unknown as NodeContext)!;
+    const session = {
+      nodeID: 'third',
+      send: (message: unknown) => node.receive!(complete('ToNode', message as ToNodeInit)),
+    };
+    const exchange: TakeoverExchange = new TakeoverExchange({
+      store,
+      clock,
+      proposer: api.backend.proposer,
+      sessionOf: () => session,
+    } as unknown as DispatcherContext);
+    store.watch((commit) => exchange.recordCommit(commit));
+  }
+
+  /** The leader changes all the time. */
+  function deploy(flags: string, { db = {}, web = {}, interruptAt = '' } = {}) {
+    const services = {
+      db: { image: 'db:1', volumes: ['data:/data'], ...db },
+      web: { image: 'web:1', depends_on: ['db'], ...web },
+    };
+    let press = () => {};
+    return cli(cluster, `stack deploy -c - ${flags} shop`.split(/ +/), {
+      input: JSON.stringify({ services, volumes: { data: {} } }),
+      interrupt: (call) => {
+        press = call;
+      },
+      onSleep() {
+        if (phase() === interruptAt && !cluster.store.get('ComposeTakeover', 'shop')?.Err) return press();
+        cluster.changeLeader();
+        cluster.pass(0.5);
+      },
+    });
+  }
+  const dataOfDatabase = () => [
+    database().NodeID,
+    database().Spec?.ContainerSpec?.Mounts[0]?.Source,
+    database().KeptVolumes?.Mounts[0]?.Source,
+  ];
+  const stops = ['stop web ready ready', 'stop db ready ready'];
+
+  it('prepares all tasks, stops clients first, starts servers first, and keeps the data through later deployments', async () => {
+    const { code, out, err } = await deploy('--takeover=old');
+    assert.equal(code, 0, err);
+    assert.deepEqual(calls, stops);
+    assert.match(out, /run on node3:\n +docker rm old-web-1 old-db-1\n/);
+    assert.ok(tasks().some(({ Status }) => Status!.RunningAt > database().Status!.RunningAt));
+    for (const flags of ['', '--takeover=old']) {
+      assert.deepEqual(dataOfDatabase(), ['third', 'old_data', anonymous]);
+      const later = await deploy(flags, { db: { environment: { FLAGS: flags } } });
+      assert.equal(later.code, 0, later.err);
+    }
+    assert.deepEqual([dataOfDatabase(), calls], [['third', 'old_data', anonymous], stops]);
+  });
+
+  const follow = (message: string) => deploy(argumentsIn(message, 'stack deploy --takeover')[2]!);
+
+  it('is suggested instead of a first deployment that would start empty', async () => {
+    containers = [containerOf('db', [volume(anonymous, '/index')], 'shop')];
+    const { err } = await deploy('');
+    assert.match(err, /shop_db would start without the data that shop-db-1 has in \/index/);
+    assert.deepEqual([cluster.services(), (await follow(err)).code], [[], 0]);
+    assert.deepEqual(dataOfDatabase(), ['third', 'shop_data', anonymous]);
+  });
+
+  it('is suggested for a task that its node holds back, and replaces that task', async () => {
+    await deploy('--detach');
+    const { ID } = [...cluster.store.list('Task')].find(({ ServiceName }) => ServiceName === 'shop_db')!;
+    const { text: Err, reasons: Reasons } = heldBackFor(
+      'old-db-1',
+      'old_data',
+      reason('unmanaged-predecessor', { project: 'old', service: '' }),
+    );
+    cluster.api.backend.commit({
+      Operations: [{ Action: 'observe', Task: { ID, Status: { State: 'starting', Err, Reasons } } }],
+    });
+    const { code, err } = await follow((await deploy('')).err);
+    assert.deepEqual([code, calls, dataOfDatabase()], [0, stops, ['third', 'old_data', anonymous]], err);
+  });
+
+  it('leaves data behind only with consent', async () => {
+    assert.match((await deploy('--takeover=old', { db: { volumes: [] } })).err, /add --accept-data-loss/);
+    const { code, out, err } = await deploy('--takeover=old --accept-data-loss', { db: { volumes: [] } });
+    assert.deepEqual([code, out.includes('old_data')], [0, false], err);
+  });
+
+  it('shows the containers and their data in a dry run', async () => {
+    const { out } = await deploy('--takeover=old --dry-run');
+    assert.match(out, /- container old-db-1.*shop_db gets old_data:\/data on node3/s);
+    assert.deepEqual([calls, cluster.services(), phase()], [[], [], undefined]);
+  });
+
+  const restarts = [...stops, 'start db', 'start web'];
+  for (const [what, options, exitCode, expected] of [
+    ['an image is missing', { web: { image: 'missing:1' } }, 1, []],
+    ['a task fits no node', { web: { deploy: { placement: { constraints: ['node.hostname==none'] } } } }, 1, []],
+    ['a task keeps failing', { web: { image: brokenImage } }, 1, restarts],
+    ['it is interrupted early', { interruptAt: 'preparing' }, 130, []],
+    ['it is interrupted late', { interruptAt: 'starting' }, 130, restarts],
+  ] as const) {
+    it(`leaves the project running if ${what}, and can be repeated`, async () => {
+      cluster.isUnavailable = (image) => image.startsWith('missing');
+      const { code, err } = await deploy('--takeover=old', options);
+      assert.deepEqual([code, calls, cluster.services()], [exitCode, expected, []], err);
+      assert.match(err, /was undone.*as they were before/s);
+      const again = await deploy('--takeover=old');
+      assert.equal(again.code, 0, again.err);
+      assert.deepEqual(dataOfDatabase(), ['third', 'old_data', anonymous]);
+    });
+  }
+
+  it('names all that it would break, and changes nothing', async () => {
+    containers.push(containerOf('cron'), containerOf('proxy', [], 'edge'));
+    const { code, err } = await deploy('--takeover=old', { db: { volumes: ['/elsewhere:/data'] } });
+    assert.deepEqual([code, calls, cluster.services()], [1, [], []]);
+    assert.match(
+      err,
+      /old-cron-1: the stack has no service.*volume old_data at \/data, where shop_db would have \/elsewhere.*edge-proxy-1: it is not part/s,
+    );
+  });
+
+  it('lists the projects if none has the name, and does not choose between nodes', async () => {
+    engines.push(await startFakeDaemon({ 'GET /*': [] }));
+    for (const node of ['', 'second']) cluster.api.backend.engines.set(node, engines[1]!.host.replace('unix://', ''));
+    assert.match((await deploy('--takeover --resolve-image=never')).err, /--takeover=PROJECT: old on node3/);
+    engines[1]!.routes['GET /containers/json'] = containers;
+    assert.match((await deploy('--takeover=old --resolve-image=never')).err, /several nodes have this Compose project/);
+  });
+
+  it('refuses a daemon that would ignore the flag', async () => {
+    const { err } = await cli(engines[0]!, ['stack', 'deploy', '--takeover', 'shop']);
+    assert.match(err, /--takeover needs shoal 0.5.0/);
+  });
+});
