@@ -93,7 +93,7 @@ export function api<T = unknown>(
 }
 
 /** Joins the hosts to one cluster. The first `managers` hosts become managers, the others workers. */
-export async function formCluster({ hosts }: Lab, managers: number): Promise<void> {
+export async function formCluster({ hosts }: Pick<Lab, 'hosts'>, managers: number): Promise<void> {
   const [first, ...others] = hosts as [Host, ...Host[]];
   const must = async <T>(host: Host, method: string, path: string, body?: object): Promise<T> => {
     const answer = await api<T & { message?: string }>(host, method, path, body);

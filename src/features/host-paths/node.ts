@@ -2,13 +2,14 @@ import { json } from 'node:stream/consumers';
 import { ProgramContainers } from '../../worker/helper-containers/program-containers.js';
 import type { StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import { type InspectedPath, PathReporter } from './path-reporter.js';
+import { UploadWatchingReporter } from './upload-watcher.js';
 
 /** Looks from a container: the daemon's unit hides /home, and the daemon may itself run in a container. */
 export const startPathReporter: StartNodeFeature = (node) => {
   const { nodeID, host } = node;
   if (host?.engineAccess === undefined) return new PathReporter(node, async () => []);
   const containers = new ProgramContainers(host.engineAccess, `paths-${nodeID}`, host.log, host.diskReserve);
-  return new PathReporter(node, async (paths) => {
+  return new UploadWatchingReporter(node, async (paths) => {
     const { channel, stop } = await containers.start({
       name: 'host-paths',
       program: 'host-paths',

@@ -1,3 +1,4 @@
+import { requireRole } from '../../api/access/permissions.js';
 import { limitedError } from '../../api/access/volume-rules.js';
 import { readRequiredJSON } from '../../api/http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../../api/http/request-context.js';
@@ -30,6 +31,7 @@ async function planProject(api: Api, context: RequestContext): Promise<void> {
   const [stack, manager] = [ownStack(context), requireManager(api)];
   const request = fromJSON('ProjectRequest', await readRequiredJSON(api, context));
   if (request.Checkout === null) fail('Checkout', 'is required');
+  if (request.RunningMounts.length > 0) requireRole(context.caller, 'admin', 'taking over the mounts of containers');
   const [view, { uploads }] = [await manager.read(), manager];
   const isWanted =
     settingOf('project-paths', view.cluster()) === 'stack' ||

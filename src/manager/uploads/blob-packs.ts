@@ -43,14 +43,14 @@ export class BlobPacks {
     return [...digests].reduce((sum, digest) => sum + (this.#places.get(digest)?.length ?? 0), 0);
   }
 
-  /** Resolves once they are on disk. */
-  async add(blobs: readonly Buffer[]): Promise<void> {
+  /** Those of the blobs that it lacks. */
+  async selectNew(blobs: readonly Buffer[]): Promise<[digest: string, blob: Buffer][]> {
     const byDigest = new Map(blobs.map((blob) => [blobDigest(blob), blob]));
     await this.read([...byDigest.keys()]);
     // Damage seldom ends with one blob, and whoever sends these may have the others too.
     if (this.#isDamaged) for await (const _ of this.batches(this.#places.keys()));
     this.#isDamaged = false;
-    await this.#write([...byDigest].filter(([digest]) => !this.has(digest)));
+    return [...byDigest].filter(([digest]) => !this.has(digest));
   }
 
   /** A damaged blob counts as missing from then on, so that it is fetched or uploaded again. */
@@ -89,14 +89,15 @@ export class BlobPacks {
     // Unused packs first: on a full disk, they make room for rewriting the others.
     for (const [pack, count] of [...this.#counts].sort(([a], [b]) => keptIn(a).length - keptIn(b).length)) {
       if (keptIn(pack).length === count) continue;
-      await this.#write([...(await this.read(keptIn(pack)))]);
+      await this.write([...(await this.read(keptIn(pack)))]);
       await rm(pack, { force: true });
       this.#counts.delete(pack);
     }
     if (this.#counts.size === 0) await rm(this.directory, { recursive: true, force: true });
   }
 
-  async #write(blobs: readonly [digest: string, blob: Buffer][]): Promise<void> {
+  /** Resolves once they are on disk. */
+  async write(blobs: readonly [digest: string, blob: Buffer][]): Promise<void> {
     if (blobs.length === 0) return;
     const sealed = blobs.map(([digest, blob]) => this.keys.seal(blob, digest));
     const index = JSON.stringify(blobs.map(([digest], at) => [digest, sealed[at]!.length]));

@@ -89,8 +89,8 @@ export class ClusterUploads {
   }
 
   /** A demoted manager deletes its uploads, which a new manager may not have fetched yet. Those that are lost already hold nothing up. */
-  async prepareDemotion({ ID, Spec }: Node): Promise<void> {
-    if (Spec?.Role !== 'manager') return;
+  async prepareDemotion({ ID, Spec, Status }: Node): Promise<void> {
+    if (Spec?.Role !== 'manager' || Status?.State === 'down') return;
     for (const [stack, digests] of usedUploads(this.manager.view, 'all'))
       for (const digest of digests)
         await this.replicate(stack, [digest], ID).catch((error) => {

@@ -53,8 +53,10 @@ export class UploadStore {
     return this.#writes.run(async () => {
       if (this.#isClosed) throw new ShoalError('unavailable', 'the manager is stopping');
       const packs = await this.#packsOf(Stack);
+      const added = await packs.selectNew(Blobs);
+      if (added.length === 0) return;
       await mkdir(join(this.directory, Stack), { recursive: true, mode: 0o700 });
-      const size = Blobs.reduce((sum, { length }) => sum + length, 0);
+      const size = added.reduce((sum, [, { length }]) => sum + length, 0);
       const shortage =
         packs.sizeOf() + size > stack_bytes_max
           ? `stack ${Stack} already has ${stack_bytes_max / 1024 ** 3} GiB; unused uploads expire within three hours`
@@ -62,7 +64,7 @@ export class UploadStore {
       if (shortage)
         throw new ShoalError('failed-precondition', `the manager cannot store the uploaded files: ${shortage}`);
       if (!this.#isKeySaved || packs.sizeOf() === 0) await this.#saveKey(); // which also syncs the stack's new directory
-      await packs.add(Blobs);
+      await packs.write(added);
     });
   }
 

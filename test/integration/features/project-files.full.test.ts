@@ -5,10 +5,10 @@ import { formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.j
 import { type ProjectDirectory, useProjects } from '../../helpers/project-directory.js';
 
 describe('a Compose project on real engines', function () {
-  this.timeout(240_000);
-  const lab = useTestLab(2);
+  this.timeout(360_000);
+  const lab = useTestLab(3);
   const newProject = useProjects();
-  before(() => formCluster(lab(), 1));
+  before(() => formCluster({ hosts: lab().hosts.slice(0, 2) }, 1));
 
   const run = (...args: string[]) => shoalOutput(lab().hosts[0]!, ...args);
   const inTask = async (service: string, script: string) => (await run('exec', service, 'sh', '-c', script)).trim();
@@ -17,12 +17,12 @@ describe('a Compose project on real engines', function () {
   const taskOf = (service: string) => run('service', 'ps', '-q', '-f', 'desired-state=running', service);
   const web = 'image: "shoal/web:1", stop_grace_period: 1s';
 
-  it('reaches a worker from a separate client, and keeps what a user other than root has written', async () => {
+  it('reaches workers from a separate client, also after a late join and a move, and keeps what a user other than root has written', async () => {
     const common = `${web}, deploy: {placement: {constraints: [node.role==worker]}}`;
     const project = newProject({
       'compose.yml': `services:
         app: {${common}, user: web, volumes: ["./config:/config", "./data:/data", "./app.conf:/app.conf"]}
-        site: {${common}, volumes: ["./bin:/opt/bin:ro", /opt/bin/cache, "./site.conf:/site.conf:ro"]}`,
+        site: {${common}, tmpfs: /opt/bin/cache, volumes: ["./bin:/opt/bin:ro", "./site.conf:/site.conf:ro"]}`,
       '.gitignore': '*.db',
       'app.conf': 'app1 ',
       'site.conf': 'site',
@@ -48,6 +48,29 @@ describe('a Compose project on real engines', function () {
     );
     await run('stack', 'rollback', 'shop');
     assert.equal(await state(), 'app1 a1 own row');
+
+    const [manager, , late] = lab().hosts;
+    await late!.exec(['sh', '-c', 'mkdir -p /srv/shoal/shop && touch /srv/shoal/shop/releases']);
+    const token = (await run('swarm', 'join-token', '-q', 'worker')).trim();
+    await shoalOutput(late!, 'swarm', 'join', '--token', token, `${manager!.address}:2377`);
+    await run('service', 'update', '-d', '--constraint-add', `node.hostname==${late!.name}`, 'shop_site');
+    const tasks = () => run('service', 'ps', '--no-trunc', 'shop_site');
+    await eventually(async () => void assert.match(await tasks(), /waits for its project files.*releases is a file/));
+    await late!.exec(['rm', '/srv/shoal/shop/releases']);
+    await eventually(async () => /node3 +Running +Running/.test(await tasks()), 'the task');
+    await run('volume', 'move', './config', late!.name);
+    await deploy(project.write({ 'config/a': 'a3 ' }), 'shop');
+    assert.equal(await state(), 'app2 a3 own row');
+  });
+
+  it('stays with a single file that its application wrote just before a crash', async () => {
+    const command = '[sh, -c, "until test -e /crash; do sleep 0.1; done; printf written >/state.json; exit 1"]';
+    const compose = `services: {web: {${web}, entrypoint: ${command}, volumes: ["./state.json:/state.json"]}}`;
+    await deploy(newProject({ 'compose.yml': compose, 'state.json': '{}' }), 'notes');
+    const task = await taskOf('notes_web');
+    await inTask('notes_web', 'touch /crash');
+    await eventually(async () => ![task, ''].includes(await taskOf('notes_web')), 'a new task');
+    await eventually(async () => void assert.equal(await inTask('notes_web', 'cat /state.json'), 'written'));
   });
 
   it('keeps its live paths on a node, where a laptop changes its files and not its data', async () => {

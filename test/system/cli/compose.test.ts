@@ -4,6 +4,10 @@ import { type CliEnvironment, type CliResult, cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 import { deployed, stackRoutes } from '../../unit/cli/golden/stacks.js';
 
+const containerNameNotes = `/s/c.yml:1: container_name is only a network alias, which docker exec and docker logs do not find; give shoal exec the name of the service
+/s/c.yml:1: a service without restart is restarted whenever it exits, unlike in Compose; write restart: "no" to run it once
+`;
+
 // What the goldens do not show: where we say more than Docker's client, do more, or refuse.
 describe('a compose file', () => {
   let daemon: FakeDaemon;
@@ -254,7 +258,7 @@ describe('a compose file', () => {
     const shared = '{image: a, network_mode: "container:tunnel", pid: "service:vpn", depends_on: [vpn]}';
     const content = `services: {client: ${shared}, vpn: {image: a, container_name: tunnel}}`;
     const { code, err } = await run('deploy', { '/s/c.yml': content });
-    assert.deepEqual([code, err, names()], [0, '', ['s_vpn', 's_client']]);
+    assert.deepEqual([code, err, names()], [0, containerNameNotes, ['s_vpn', 's_client']]);
     const { Labels, TaskTemplate } = sent();
     assert.deepEqual([Labels['shoal.network-mode'], Labels['shoal.pid']], ['service:s_vpn', 'service:s_vpn']);
     assert.deepEqual(TaskTemplate.Networks, []);
@@ -274,7 +278,7 @@ describe('a compose file', () => {
   it('may mount the volumes of another service', async () => {
     const volumesFrom = async (entry: string) => {
       const content = `services: {web: {image: a, volumes_from: [${entry}]}, app: {image: a, container_name: php}}`;
-      assert.equal((await run('deploy', { '/s/c.yml': content })).err, '');
+      assert.equal((await run('deploy', { '/s/c.yml': content })).err, containerNameNotes);
       assert.deepEqual(names(), ['s_app', 's_web'], 'in the order of start');
       return sent().Labels['shoal.volumes-from'];
     };

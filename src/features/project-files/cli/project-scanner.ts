@@ -48,6 +48,8 @@ export class ProjectScanner {
     private readonly directory: string,
     private readonly choices: PathChoices,
     private readonly git: GitFiles,
+    /** These directories have uploads of their own, also inside a read-only one. */
+    private readonly writable: readonly string[] = [],
   ) {}
 
   /** `mountPoints`: where other mounts lie inside this one. The engine cannot create them in a read-only directory. */
@@ -81,7 +83,9 @@ export class ProjectScanner {
       `${isFile ? 'file' : 'directory'}:${encodeUpload(entries, this.#lists)}`;
     if (stats === undefined || choice === 'data') {
       const Upload = uploadOf(isFile ? [{ ...emptyFile, mode: stats ? modeOf(stats) : 0o644 }] : []);
-      const isNeeded = choice !== 'data' && (isReadOnly || isFile || choice === 'files');
+      const isNeeded =
+        choice !== 'data' &&
+        ((isReadOnly && !this.writable.some((one) => isProjectPathWithin(one, path))) || isFile || choice === 'files');
       const Refusal = isNeeded ? `${path} does not exist. Create it, or correct the path. ${asData(path)}` : '';
       return { Upload, IsAbsent: true, HasNoFiles: true, Refusal };
     }
@@ -168,7 +172,8 @@ export class ProjectScanner {
       }
       const stats = fs.lstatSync(`${scan.root}/${inner}`);
       if (stats.isFile() || stats.isDirectory() || stats.isSymbolicLink()) this.#add(scan, inner, stats);
-      if (stats.isDirectory()) this.#addDirectory(scan, inner, listed);
+      const isSeparate = scan.isReadOnly && this.writable.includes(`${scan.path}/${inner}`);
+      if (stats.isDirectory() && !isSeparate) this.#addDirectory(scan, inner, listed);
     }
   }
 

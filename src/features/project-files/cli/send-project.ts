@@ -44,7 +44,8 @@ export async function sendProject(
     throw thrown;
   });
   if (plan.Scans?.length) {
-    const scanner = new ProjectScanner(project.directory, choices, new GitFiles(context.env));
+    const writable = plan.Scans.flatMap(({ Path = '', ReadOnly }) => (ReadOnly ? [] : Path));
+    const scanner = new ProjectScanner(project.directory, choices, new GitFiles(context.env), writable);
     const Contents = plan.Scans.map(({ Path = '', ReadOnly = false }) =>
       scanner.scan(Path, ReadOnly, mountPointsIn(stackPlan, Mounts, Path)),
     );

@@ -47,8 +47,9 @@ export function knownSources(
     const inUse = [
       ...RunningMounts.filter((one) => fits(one) && wanted.some((mount) => atSamePlace(mount)(one))),
       ...deployed.filter((one) => one.Path === path && fits(one)),
-      ...unlabelled.filter((one) => wanted.some(atSamePlace(one))),
     ];
+    // The record outranks it: Docker's client may have put an empty directory in place of the data.
+    const inPlace = unlabelled.find((one) => wanted.some(atSamePlace(one)));
     const likely = [
       ...unlabelled.filter((one) =>
         wanted.some(
@@ -62,7 +63,7 @@ export function knownSources(
       ({ Source }) =>
         !isAbsolute(Source) && !unlabelled.some((one) => one.Source === Source && Mounts.some(atSamePlace(one))),
     );
-    const source = inUse[0]?.Source ?? sources.get(path) ?? likely[0]?.Source;
+    const source = inUse[0]?.Source ?? sources.get(path) ?? (inPlace ?? likely[0])?.Source;
     if (source !== undefined) sources.set(path, cleanPath(source));
   }
   return sources;

@@ -32,6 +32,7 @@ export class ProjectPlanner {
   readonly #sources: Map<string, string>;
   /** The client's absolute paths. */
   readonly #local: Map<string, string>;
+  readonly #writable: string[];
   readonly #warnings: string[] = [];
   readonly #refusals: string[] = [];
   #directory = '';
@@ -43,6 +44,8 @@ export class ProjectPlanner {
   ) {
     this.#deployed = deployedMounts(inputs.view, inputs.stack);
     this.#sources = knownSources(inputs.view, inputs.stack, request);
+    const others = this.#deployed.filter(({ Service }) => !request.Mounts.some((mount) => mount.Service === Service));
+    this.#writable = [...request.Mounts, ...others].flatMap(({ Path, ReadOnly }) => (Path && !ReadOnly ? Path : []));
     this.#local = new Map(request.Mounts.flatMap(({ Path, Source }) => (Path ? [[Path, Source]] : [])));
   }
 
@@ -54,7 +57,9 @@ export class ProjectPlanner {
     const contents = new Map(this.request.Contents.map((content) => [content.Path, content]));
     const travelling = [...this.#local.keys()].filter((path) => !this.#isLive(path)).sort(); // outer paths first
     if (!travelling.every((path) => contents.has(path)))
-      return complete('ProjectPlan', { Scans: travelling.map((Path) => ({ Path, ReadOnly: !this.#isWritten(Path) })) });
+      return complete('ProjectPlan', {
+        Scans: travelling.map((Path) => ({ Path, ReadOnly: !this.#isWritable(Path) })),
+      });
     const places = new Map<string, Place>();
     for (const path of travelling) places.set(path, await this.#placeOf(contents.get(path)!));
     if (this.#refusals.length > 0)
@@ -92,15 +97,13 @@ export class ProjectPlanner {
     );
   }
 
-  /** Whether tasks write, or have written, in the path or around it. */
+  #isWritable(path: string): boolean {
+    return [...this.#writable, ...this.request.DataPaths].some((one) => isProjectPathWithin(path, one));
+  }
+
+  /** Whether tasks can write in the path, or in a part of it. */
   #isWritten(path: string): boolean {
-    const { Mounts, DataPaths } = this.request;
-    const others = this.#deployed.filter(({ Service }) => !Mounts.some((mount) => mount.Service === Service));
-    const writable = [...Mounts, ...others].flatMap(({ Path, ReadOnly }) => (Path && !ReadOnly ? Path : []));
-    return (
-      writable.some((one) => isProjectPathWithin(path, one) || isProjectPathWithin(one, path)) ||
-      DataPaths.some((one) => isProjectPathWithin(path, one))
-    );
+    return this.#isWritable(path) || this.#writable.some((one) => isProjectPathWithin(one, path));
   }
 
   async #placeOf(content: ProjectContent): Promise<Place> {
@@ -131,6 +134,7 @@ export class ProjectPlanner {
   async #mayHaveData({ Path }: ProjectContent, source: string): Promise<boolean> {
     const before = this.#deployed.find((one) => one.Path === Path);
     if (this.#isWritten(Path) || (before && before.Source !== source)) return false;
+    if (!this.#sources.has(Path)) return true; // inside a former mount, where it may be a task's link to anywhere
     const entries = before?.Upload ? await this.inputs.entriesOf(before.Upload) : [];
     const found = await this.inputs.nodes.compare(source, entries).catch(() => undefined);
     return found?.some(({ Kind, Extra }) => Kind === 'data-file' || Extra.length > 0) ?? true;

@@ -39,6 +39,7 @@ import { namespaceTask } from './shared-namespaces.js';
 import { awaitedChangeOf, type ChangeGroup, groupsWithChanges } from './volume-changes.js';
 import { VolumePlacement } from './volumes.js';
 import { nodeOfCompanions } from './waiting-companions.js';
+import { nodeOfWrittenFile } from './written-files.js';
 
 type Group = PlacementGroup & ChangeGroup;
 
@@ -205,7 +206,10 @@ function groupsOf(
         slot: slot.number,
         targetNodeID: reconciler.isGlobal
           ? slot.nodeID
-          : (unplacedTask.namespaceTask?.NodeID ?? followed ?? nodeOfTakeover(reconciler, slot.number)),
+          : (unplacedTask.namespaceTask?.NodeID ??
+            followed ??
+            nodeOfTakeover(reconciler, slot.number) ??
+            nodeOfWrittenFile(reconciler, task)),
         preferredNodeID: newTask?.preferredNodeID,
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)

@@ -78,6 +78,21 @@ describe('the relative paths of a project', function () {
     assert.deepEqual(await cluster.files(stack), { '/config/a': 'a', '/config/new': 'new', '/dist/app.js': 'built' });
   });
 
+  it('keep a read-only directory together with a writable one inside it, whose local data stays behind', async () => {
+    const files = { '.gitignore': '/site', 'site/built': 'built', 'site/uploads/local': 'local' };
+    await deploy(
+      newProject({ ...composeWith({ web: ['./site:/site:ro'], app: ['./site/uploads:/up'] }), ...files }).track(),
+    );
+    assert.deepEqual(cluster.sources(stack), { '/site': `${own}/project/site`, '/up': `${own}/project/site/uploads` });
+    assert.deepEqual(await cluster.files(stack), { '/site/built': 'built' });
+  });
+
+  it('come with notes on the project name, container names and restarts', async () => {
+    const text = composeWith({ web: [] })['compose.yml'].replace('scale', 'container_name: web, scale');
+    const output = await deploy(newProject({ 'compose.yml': text, '.env': 'COMPOSE_PROJECT_NAME=old' }));
+    assert.match(output, /Ignoring COMPOSE_PROJECT_NAME=old.*container_name is only.*without restart is restarted/s);
+  });
+
   const unclear = {
     'a writable directory without git': () => newProject({ 'x/a': 'a' }),
     'a directory that git neither tracks nor ignores': () => newProject({}).track().write({ 'x/a': 'a' }),

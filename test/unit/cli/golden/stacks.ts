@@ -56,7 +56,7 @@ export function stackLines(): string[] {
 /** What a deployment sent that changes something, in an order of its own: Docker's is that of Go's maps. */
 export function changesSent(daemon: FakeDaemon): unknown[] {
   return daemon.requests
-    .filter(({ method }) => method !== 'GET' && method !== 'HEAD')
+    .filter(({ method, path }) => method !== 'GET' && method !== 'HEAD' && !path.endsWith('/project'))
     .map(({ method, path, query, body }) => ({ call: `${method} ${path}`, query, body }))
     .flatMap((change) => (change.call === deployRoute ? asDockerSends(change.body as DeployRequest) : [change]))
     .map((change) => ({ ...change, body: bodyOf(change.body) }))
