@@ -7385,12 +7385,15 @@ components:
       properties:
         Reference:
           type: string
-          description: NAME@KEY
+          description: the name, with a key or an ID
         Snapshot:
           $ref: "#/components/schemas/BackupSnapshot"
         Error:
           type: string
           description: "only in the response to a start or resume: why it could not be loaded"
+        IsPinned:
+          type: boolean
+          description: Reference has a key
     SeccompOptsInput:
       type: object
       properties:

@@ -4,16 +4,32 @@ import type { Host } from '../../src/lab/hosts/host.js';
 import { splitWords } from '../../src/model/shell-words.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { useProjects } from '../helpers/project-directory.js';
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
 import { loadImage } from '../helpers/real-programs/images.js';
 import { nodesReady } from '../helpers/service.js';
 
 const [own, live] = ['/srv/shoal/shop/project/data', '/home/me/blog/db'];
 
+const site = {
+  'compose.yml': `
+services:
+  web:
+    build: .
+    stop_grace_period: 1s
+    volumes: ["./nginx.conf:/nginx.conf", "./config:/config", "./data:/data", /spool]
+`,
+  Dockerfile: 'FROM shoal/web:1\nCOPY code /code\n',
+  code: 'built\n',
+  'nginx.conf': 'uploaded\n',
+  'config/app.ini': 'shipped\n',
+};
+
 describe("a project's directories and images, with real engines and restic", function () {
-  this.timeout(300_000);
+  this.timeout(600_000);
   const { at } = useBackupServers(() => lab());
   const lab = useTestLab(3);
+  const newProject = useProjects();
   const node = (number: number) => lab().hosts[number - 1] as Host;
   const run = (line: string, number = 1) => shoalOutput(node(number), ...splitWords(line));
 
@@ -35,9 +51,9 @@ describe("a project's directories and images, with real engines and restic", fun
     return engine(number, `exec ${await find()} sh -ec '${script}'`);
   }
 
-  const create = (name: string, source: string, relative: string, image = 'shoal/web:1') =>
+  const create = (name: string, source: string, relative: string) =>
     run(
-      `service create -d --stop-grace-period 1s --name ${name} --label com.docker.stack.namespace=${name.split('_')[0]} --label 'shoal.project.paths={"/data":"${relative}"}' --mount type=bind,source=${source},target=/data ${image}`,
+      `service create -d --stop-grace-period 1s --name ${name} --label com.docker.stack.namespace=${name.split('_')[0]} --label 'shoal.project.paths={"/data":"${relative}"}' --mount type=bind,source=${source},target=/data shoal/web:1`,
     );
 
   before(async () => {
@@ -67,6 +83,17 @@ describe("a project's directories and images, with real engines and restic", fun
     await run('volume move ./data node2');
     await create('shop_app', own, './data');
     assert.equal(await inTask('shop_app', 2, 'cat /data/rows /data/inner/rows'), '1\n2\n3');
+  });
+
+  it('continues from a standby copy of a directory', async () => {
+    await run('service update -d --volume-copies 1 shop_app');
+    const [listing, standby] = [
+      'volume ls --no-size --format "{{.Copy}} {{.State}}"',
+      /^(\S+) Standby for node2, .* old/m,
+    ];
+    await shows(listing, standby);
+    await run(`volume promote --copy ${standby.exec(await run(listing))![1]} ./data`);
+    assert.equal(await inTask('shop_app', 1, 'cat /data/inner/rows'), '2\n3');
     await run('stack rm shop');
   });
 
@@ -101,11 +128,17 @@ describe("a project's directories and images, with real engines and restic", fun
     await run('service create -d --name licensed --mount type=bind,source=/opt/licence,target=/licence,ro by-hand:1');
     await inTask('licensed', 2, 'true');
 
-    await onHost(1, 'mkdir -p /srv/shoal/site/project/data');
-    await create('site_web', '/srv/shoal/site/project/data', './data');
+    await run('node update --availability pause node2');
+    await run(`stack deploy -c ${newProject(site).track().file} site`);
 
-    await inTask('site_web', 1, 'echo 1 >/data/rows');
+    await inTask('site_web', 1, 'echo 1 | tee /data/rows /spool/rows; echo edited >>/config/app.ini');
     await shows('volume ls --no-size', /site\/project\/data /);
+    await run('node update --availability active node2');
+    const read = (number: number) =>
+      inTask('site_web', number, 'cat /code /nginx.conf /config/app.ini /data/rows /spool/rows');
+    const contents = 'built\nuploaded\nshipped\nedited\n1\n1';
+    await run('volume move site_web node2');
+    assert.equal(await read(2), contents);
     await run(`swarm update --backup manual --backup-repository ${at('repository')} --backup-password password`);
     for (const _ of [1, 2]) await run('swarm backup');
     assert.equal((await run('volume backups')).match(/_image\./g)?.length, 2);
@@ -118,7 +151,7 @@ describe("a project's directories and images, with real engines and restic", fun
 
     assert.match(stdout, /^by-hand:1 +[\da-f]{8}, /m, stderr);
     assert.match(stderr, /attention.\nlicensed needs the host path \/opt\/licence.* on node3.\n$/);
-    assert.equal(await inTask('site_web', 3, 'cat /data/rows'), '1');
+    assert.equal(await read(3), contents);
     await onHost(3, 'echo key >/opt/licence');
     assert.equal(await inTask('licensed', 3, 'cat /licence; wc -c </big'), 'key\n30000000');
     assert.match(await run('swarm restore --resume', 3), /The restore is complete/);

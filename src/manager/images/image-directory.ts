@@ -98,7 +98,7 @@ export class ImageDirectory {
     for (const { Spec, Status } of this.options.view.tasksOfNode(nodeID))
       if (!isFinal(Status?.State ?? '') && imageReferences(Spec).includes(image)) return true;
     return [...this.options.view.list('VolumeWork')].some(
-      ({ NodeID, Backup }) => NodeID === nodeID && Backup?.Images.includes(image),
+      ({ NodeID, Backup }) => NodeID === nodeID && Backup?.Images.some(({ Reference }) => Reference === image),
     );
   }
 

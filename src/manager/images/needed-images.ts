@@ -4,7 +4,7 @@ import { diskLabels } from '../../model/node/disk-labels.js';
 import { copyName, normaliseImageName } from '../../model/service/image-name.js';
 import { imageReferences, keyReference } from '../../model/service/image-pin.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { TaskSpec, UnusedImagesResponse } from '../../model/types.js';
+import type { NodeImage, TaskSpec, UnusedImagesResponse } from '../../model/types.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
 import type { View } from '../../store/view.js';
 
@@ -37,20 +37,23 @@ function neededReferences(view: View): Set<string> {
   return new Set([...[...specs].flatMap(imageReferences), ...helpers.map((row) => String(row.read(labels)))]);
 }
 
-/** The `keyReference` of each image that services run and that no registry gives them, the newest first. */
-export function nodeOnlyImages(view: View): string[] {
+/** The images that services run and that may come from no registry, the newest first. */
+export function nodeImagesInUse(view: View): NodeImage[] {
   const specs = [...view.list('Service')].flatMap(({ ID, Spec, CanaryStatus }) => [
     Spec?.TaskTemplate,
     CanaryStatus?.StableSpec,
     ...[...view.tasksOfService(ID)].filter(({ DesiredState }) => DesiredState === 'running').map((task) => task.Spec),
   ]);
-  const references = [...new Set(specs)]
+  const images = [...new Set(specs)]
     .sort((a, b) => (b?.ImagePin?.ChosenAt ?? 0) - (a?.ImagePin?.ChosenAt ?? 0))
-    .flatMap(pinnedReferences);
-  return [...new Set(references)];
+    .flatMap(nodeImagesOf);
+  return [...new Map(images.map((one) => [one.Reference, one])).values()];
 }
 
-export const pinnedReferences = (spec: TaskSpec | null | undefined): string[] =>
-  (spec?.ImagePin?.Images ?? [])
+export function nodeImagesOf(spec: TaskSpec | null | undefined): NodeImage[] {
+  const image = spec?.ContainerSpec?.Image ?? '';
+  if (image.includes('@')) return [{ Reference: image, IsPinned: false }];
+  return (spec?.ImagePin?.Images ?? [])
     .filter(({ IsOutdated }) => !IsOutdated)
-    .map(({ Key }) => keyReference(spec?.ContainerSpec?.Image ?? '', Key));
+    .map(({ Key }) => ({ Reference: keyReference(image, Key), IsPinned: true }));
+}

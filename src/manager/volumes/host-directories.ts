@@ -10,6 +10,7 @@ import { isDataPath, isPathWithin, labelledDirectoriesOf } from '../../model/vol
 import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
 import { projectPathOf } from '../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../store/view.js';
+import { parentOfRemovedService } from './former-parents.js';
 import { hasRun } from './replica-data.js';
 import { isInRepository } from './repository-directories.js';
 
@@ -97,9 +98,10 @@ export function dataDirectoriesOf(view: View, spec: ServiceSpec): DataDirectory[
         labelledDirectoriesOf(labels).includes(mount.path) ||
         (projectPathOf(labels, mount.target) && canBeCopied(view, mount.path)),
     );
+    const left = managed && parentOfRemovedService(view, spec, managed.mount.path);
     // A parent that is mounted later must not rename data whose location is on record.
     const recorded = enclosing.findLast(({ mount }) => isRecorded(view, mount.path));
-    found.set((managed ?? recorded ?? enclosing[0]!).mount.path, managed !== undefined);
+    found.set(left ?? (managed ?? recorded ?? enclosing[0]!).mount.path, managed !== undefined);
   }
   return Array.from(found, ([path, isManaged]) => ({ path, isManaged }));
 }

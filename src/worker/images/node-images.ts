@@ -18,19 +18,19 @@ import { ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
-import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } from '../../model/types.js';
+import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers, NodeImage } from '../../model/types.js';
 import type { Dialer, IdentityOf } from '../../security/identity.js';
 import { UnusedImages, type UnusedImagesOptions } from './expiry/unused-images.js';
 import { FlushedImages } from './flushed-images.js';
 import { ImageArchives } from './image-archives.js';
 import { ImageCopies } from './image-copies.js';
 import { ImageNames } from './image-names.js';
-import type { FetchOptions } from './image-transfer.js';
 import { ImageReceiver } from './image-receiver.js';
 import { ImageRepairs } from './image-repairs.js';
 import { ImageReporter } from './image-reporter.js';
 import { ImageSource } from './image-source.js';
 import type { ImageStore } from './image-store.js';
+import type { FetchOptions } from './image-transfer.js';
 import { PinnedImages } from './pinned-images.js';
 
 export interface NodeImagesOptions extends Runtime {
@@ -57,8 +57,8 @@ export interface ClusterImages {
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
   findCopy(image: string): Promise<string | undefined>;
-  /** Passes the image of a `keyReference`, from any node, to `read`: in the format of `docker save`, under its `copyName`. */
-  readArchive?(reference: string, signal: AbortSignal, read: (archive: Readable) => Promise<unknown>): Promise<void>;
+  /** Passes an image that no registry provides, from any node, to `read`: in the format of `docker save`, under its `copyName`. */
+  readArchive?(image: NodeImage, signal: AbortSignal, read: (archive: Readable) => Promise<unknown>): Promise<void>;
   /** See PinnedImages. */
   keep(reference: string): Promise<string | undefined>;
   /** The platform and the key of the image with this name; undefined if the node does not have it. */
@@ -117,11 +117,16 @@ export class NodeImages implements ClusterImages {
   }
 
   async readArchive(
-    reference: string,
+    { Reference: reference, IsPinned }: NodeImage,
     signal: AbortSignal,
     read: (archive: Readable) => Promise<unknown>,
   ): Promise<void> {
-    const lease = (await this.source.exportNamed(reference)) ?? (await this.receiver.download(reference, signal));
+    const { ImageID, IsLocal } = await this.source.findOriginal(reference);
+    if (ImageID && !IsLocal && !IsPinned) return;
+    const lease = await (ImageID
+      ? this.source.exportNamed(reference)
+      : this.receiver.download(reference, { registryFailed: IsPinned, signal }));
+    if (lease === undefined && !IsPinned) return;
     if (lease === undefined) throw new ShoalError('not-found', 'no available node has it');
     const packed = lease.archive.pack(copyName(reference)).on('error', () => {}); // reading throws it
     try {

@@ -1,10 +1,10 @@
 // The cluster's state is backed up like the dump of a service, on a manager. So it shares schedule, retries, retention, checks and status.
 
-import { nodeOnlyImages } from '../../../manager/images/needed-images.js';
+import { nodeImagesInUse } from '../../../manager/images/needed-images.js';
 import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { isEnabled } from '../../../model/feature-level.js';
-import type { Service, VolumeBackup } from '../../../model/types.js';
+import type { NodeImage, Service, VolumeBackup } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels } from './labels.js';
 import { isClusterState, stateName } from './state-snapshots.js';
@@ -48,7 +48,7 @@ export function awaitsVolumeBackups(view: View, record: VolumeBackup, isDue: (at
 const volumeRecordsBeside = (view: View, { ID, Location }: VolumeBackup) =>
   [...view.list('VolumeBackup')].filter((other) => other.ID !== ID && other.Location === Location);
 
-export function imagesToSave(view: View, record: VolumeBackup): string[] {
+export function imagesToSave(view: View, record: VolumeBackup): NodeImage[] {
   const isOn = isEnabled('image-backups', view.cluster()) && settingOf('backup-images', view.cluster()) === 'on';
-  return isOn && isClusterState(record) ? nodeOnlyImages(view) : [];
+  return isOn && isClusterState(record) ? nodeImagesInUse(view) : [];
 }

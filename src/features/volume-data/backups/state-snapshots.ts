@@ -18,7 +18,7 @@ export function passphraseOf(secret: Uint8Array): string {
   }
 }
 
-/** Under this name a snapshot has the archive of an image. `reference`: a `keyReference`. */
+/** Under this name a snapshot has the archive of an image. `reference`: as in NodeImage. */
 export const imageSnapshotName = (reference: string): string =>
   `_image.${copyName(reference)
     .replace(/[^\w.-]/g, '-')

@@ -2,20 +2,19 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { managedDirectoriesOf, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
 import type { OperationInit, ServiceSpec, VolumeAlias, VolumeChange, VolumeDescription } from '../../../model/types.js';
 import { directoryVolumeName, isInStackDirectory } from '../../../model/volume/aliases.js';
-import { isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { projectPathOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
 
 /** The alias of a host directory. That of a project directory stays on record when its stack is removed, so it still counts as a volume. */
 export function directoryAlias(view: View, Directory: string): VolumeAlias {
-  const overlaps = (path: string) => isPathWithin(path, Directory) || isPathWithin(Directory, path);
+  const isParent = (path: string) => Directory.startsWith(`${path}/`);
   const specs = [...view.list('Service')]
     .flatMap(({ Spec }) => Spec ?? [])
     .filter(
       (spec) =>
         hostMountsOf(spec.TaskTemplate).some(({ path }) => path === Directory) ||
-        managedDirectoriesOf(view, spec).some(overlaps),
+        managedDirectoriesOf(view, spec).some(isParent),
     );
   const [ProjectPath] =
     specs.length === 0

@@ -13,18 +13,19 @@ export async function loadImages(
   use: RepositoryUse,
   { Images, Nodes }: Pick<RecoveryInfo, 'Images' | 'Nodes'>,
 ): Promise<SavedImage[]> {
-  const provide = async ({ Reference, Snapshot }: SavedImage) => {
+  const provide = async ({ Reference, Snapshot, IsPinned }: SavedImage) => {
     const [[plain = '', key], name] = [Reference.split('@'), copyName(Reference)];
     const named = await store.find(plain);
     if (named?.key === key) return;
     if (!(await store.find(name))) await loadSnapshot(store, restic, use, Snapshot!);
     const loaded = await store.find(name);
-    if (loaded === undefined || loaded.key !== key) {
+    // The ID of a build differs between kinds of image stores.
+    if (loaded === undefined || (IsPinned && loaded.key !== key)) {
       if (loaded) await store.remove(name);
       throw new ShoalError('failed-precondition', 'its snapshot contains a different image');
     }
     // Deployments take the image that got the name last, and a surviving node may have a newer one.
-    if (!named && Nodes.length > 0) await store.tag(loaded.id, plain);
+    if (IsPinned && !named && Nodes.length > 0) await store.tag(loaded.id, plain);
   };
   const results: SavedImage[] = [];
   for (const image of Images) {

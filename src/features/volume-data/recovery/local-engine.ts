@@ -2,7 +2,7 @@
 
 import { readdir } from 'node:fs/promises';
 import type { Api } from '../../../api/http/request-context.js';
-import { pinnedReferences } from '../../../manager/images/needed-images.js';
+import { nodeImagesOf } from '../../../manager/images/needed-images.js';
 import { repositoryOf } from '../../../model/service/image-name.js';
 import type { RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -29,8 +29,10 @@ export function localRestic({ backend, clock, log }: Api): ResticMachine {
 export async function findMissingImages(api: Api, view: View, { Images }: RecoveryInfo): Promise<string[]> {
   const engine = api.backend.machine!.engine;
   const warnings = [...view.list('Service')].map(async ({ Spec, RegistryAuth }) => {
-    const pinned = pinnedReferences(Spec?.TaskTemplate);
-    if (pinned.length > 0 && pinned.every((one) => Images.some(({ Reference }) => Reference === one))) return [];
+    const saved = nodeImagesOf(Spec?.TaskTemplate).map((one) =>
+      Images.some(({ Reference }) => Reference === one.Reference),
+    );
+    if (saved.length > 0 && saved.every(Boolean)) return [];
     const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
     const name = ContainerSpec?.Image ?? '';
     const image = ImagePin?.Digest ? `${repositoryOf(name)}@${ImagePin.Digest}` : name;

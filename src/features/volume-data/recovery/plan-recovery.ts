@@ -1,4 +1,4 @@
-import { nodeOnlyImages, pinnedReferences } from '../../../manager/images/needed-images.js';
+import { nodeImagesInUse, nodeImagesOf } from '../../../manager/images/needed-images.js';
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { removedNodes } from '../../../manager/volumes/removed-nodes.js';
@@ -128,9 +128,9 @@ export function findSavedImages(view: View, snapshots: readonly BackupSnapshot[]
   const surviving = [...view.list('Node')]
     .filter(({ Spec, Status }) => Spec?.Role === 'worker' && Status?.State === 'ready')
     .flatMap(({ ID }) => [...view.tasksOfNode(ID)].filter(isTaskRunning))
-    .flatMap(({ Spec }) => pinnedReferences(Spec));
-  return nodeOnlyImages(view).flatMap((Reference) => {
+    .flatMap(({ Spec }) => nodeImagesOf(Spec).map(({ Reference }) => Reference));
+  return nodeImagesInUse(view).flatMap(({ Reference, IsPinned }) => {
     const Snapshot = findImageSnapshot(snapshots, state.Series, Reference);
-    return Snapshot && !surviving.includes(Reference) ? { Reference, Snapshot, Error: '' } : [];
+    return Snapshot && !surviving.includes(Reference) ? { Reference, Snapshot, IsPinned, Error: '' } : [];
   });
 }

@@ -6,7 +6,7 @@ import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { readNodeAddresses } from '../../../api/objects/swarm.js';
 import { createBackup } from '../../../manager/backup/create-backup.js';
-import { nodeOnlyImages } from '../../../manager/images/needed-images.js';
+import { nodeImagesInUse } from '../../../manager/images/needed-images.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
@@ -86,7 +86,7 @@ async function withLoadedImages(
   view: View,
   info: RecoveryInfo,
 ): Promise<RecoveryInfo> {
-  const needed = nodeOnlyImages(view);
+  const needed = nodeImagesInUse(view).map(({ Reference }) => Reference);
   const Images = info.Images.filter(({ Reference }) => needed.includes(Reference));
   if (Images.length === 0 || isDryRun(context)) return { ...info, Images };
   const restic = (await import('./local-engine.js')).localRestic(api);

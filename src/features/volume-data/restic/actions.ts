@@ -42,7 +42,7 @@ export async function backUp(context: WorkContext): Promise<void> {
     volumes: volumeNamesOf(work),
     source,
     histories: order.Histories,
-    images: order.Images.map(imageSnapshotName),
+    images: order.Images.map(({ Reference }) => imageSnapshotName(Reference)),
     baseline: order.IsAccepted
       ? undefined
       : { snapshots: restored ? [restored] : good, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },

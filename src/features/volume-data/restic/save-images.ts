@@ -12,7 +12,9 @@ export async function saveImages(
 ): Promise<void> {
   const { Series, Images } = work.Backup!;
   const failures: string[] = [];
-  for (const reference of Images.filter((one) => use.isDamaged || !findImageSnapshot(earlier, Series, one))) {
+  for (const image of Images) {
+    const reference = image.Reference;
+    if (!use.isDamaged && findImageSnapshot(earlier, Series, reference)) continue;
     const failure = (why: string) => `the image ${reference.split('@')[0]} was not saved: ${why}`;
     report({ ImageError: [...failures, failure('the backup was interrupted')].join('; ') });
     signal.throwIfAborted();
@@ -23,7 +25,7 @@ export async function saveImages(
       volumes: [imageSnapshotName(reference)],
     };
     await images
-      ?.readArchive?.(reference, signal, (stream) => machine.backups.save(use, { ...request, source: { stream } }))
+      ?.readArchive?.(image, signal, (stream) => machine.backups.save(use, { ...request, source: { stream } }))
       .catch((error) => failures.push(failure(messageOf(error))));
   }
   report({ ImageError: failures.join('; ') });

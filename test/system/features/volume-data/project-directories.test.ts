@@ -82,6 +82,24 @@ describe('the bind mounts of a project', () => {
     assert.equal(api.change.Volumes[0]!.Alias?.Directory, `${project}/data`);
   });
 
+  it('stay one directory when the service with the outer mount is removed', async () => {
+    await runApp([bind('data')], relative('data'));
+    const { Name, Labels } = mounting('shop_job', 'shop', {});
+    const inner = {
+      Name,
+      Labels: { ...Labels, ...relative('data/in') },
+      TaskTemplate: { ContainerSpec: { Image: 'lab/bb', Mounts: [bind('data/in')] } },
+    };
+    await api.deploy(inner);
+    api.addTask(Name, 'node2');
+    await api.shoal('service rm shop_app');
+    lead();
+    const paths = [...api.backend.view.list('Volume')].flatMap(
+      ({ Description }) => Description?.Alias?.ProjectPath ?? [],
+    );
+    assert.deepEqual(paths, ['./data']);
+  });
+
   it('do not move to a node that lacks a mounted file', async () => {
     await runApp([bind('data'), bind('conf')], relative('data', 'conf'), { conf: { Kind: 'file' } });
     assert.match((await api.shoal('volume move -d ./data node3')).err, /cannot run on node3: .*shop\/conf/);

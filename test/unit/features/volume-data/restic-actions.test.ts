@@ -5,7 +5,7 @@ import { listedSnapshots_max } from '../../../../src/features/volume-data/restic
 import { workActions } from '../../../../src/features/volume-data/work/actions.js';
 import type { WorkContext } from '../../../../src/features/volume-data/work/work-context.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import type { BackupSnapshot, VolumeWorkInit } from '../../../../src/model/types.js';
+import type { BackupSnapshot, NodeImage, VolumeWorkInit } from '../../../../src/model/types.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>, more = {}) {
@@ -97,7 +97,7 @@ describe('the backup of a cluster state with images', () => {
       repository = repository.filter(({ ID }) => !ids.includes(ID));
     },
   };
-  async function readArchive(reference: string, _: unknown, save: () => Promise<unknown>) {
+  async function readArchive({ Reference: reference }: NodeImage, _: unknown, save: () => Promise<unknown>) {
     if (reference.startsWith('gone')) throw new Error('no available node has it');
     read.push(reference);
     await save();
@@ -107,7 +107,12 @@ describe('the backup of a cluster state with images', () => {
       {
         Action: 'backup',
         Volumes: [{ Name: stateName }],
-        Backup: { Series: `volume:${stateName}@${cluster}`, Command: ['state'], Keep: { last: 2 }, Images },
+        Backup: {
+          Series: `volume:${stateName}@${cluster}`,
+          Command: ['state'],
+          Keep: { last: 2 },
+          Images: Images.map((Reference) => ({ Reference })),
+        },
       },
       backups,
       { signal: new AbortController().signal, images: { readArchive }, host: { async *backUpState() {} } },
