@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
 import { readingCases } from '../helpers/compose-judge/cases.js';
+import { projectsIn } from '../helpers/compose-judge/corpus.js';
 import { isReadAlikeByDockerStack } from '../helpers/compose-judge/docker-stack.js';
 import { judge, type Verdict, withFiles } from '../helpers/compose-judge/judge.js';
 import { generateProject } from '../helpers/compose-judge/projects.js';
@@ -88,14 +89,7 @@ describe('compose files, beside Docker Compose', function () {
     it('are read alike when people wrote them', async () => {
       const wrong: string[] = [];
       let alike = 0;
-      const paths = readdirSync(corpus, { recursive: true, encoding: 'utf8' }).map((path) => join(corpus, path));
-      for (const path of paths.filter(
-        (one) => /\.ya?ml$/.test(one) && /^(?:services|include):/m.test(readFileSync(one, 'utf8')),
-      )) {
-        const [directory, name] = [dirname(path), basename(path)];
-        const overridden = name.replace('.override', '');
-        const composeFiles =
-          overridden !== name && paths.includes(join(directory, overridden)) ? [overridden, name] : [name];
+      for (const { path, directory, composeFiles } of projectsIn(corpus)) {
         const hasProfiles = readFileSync(path, 'utf8').includes('profiles:');
         for (const profiles of hasProfiles ? [[], ['*']] : [[]]) {
           const verdict = await judge(compose, { directory, composeFiles, profiles });

@@ -4,8 +4,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { packageRoot } from '../../src/model/package-root.js';
+import { deployCorpusMounts } from '../helpers/compose-judge/corpus-mounts.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { useProgram } from '../helpers/real-programs/programs.js';
 import { nodesReady } from '../helpers/service.js';
 
 describe('bind mounts on real engines', function () {
@@ -42,6 +44,20 @@ describe('bind mounts on real engines', function () {
     await formCluster(lab(), 1);
     await nodesReady(node(1), 3);
   });
+
+  const corpus = process.env.COMPOSE_CORPUS;
+  if (corpus !== undefined) {
+    const compose = join(useProgram('docker-compose'), 'bin', 'docker-compose');
+    it('of projects that people wrote are right after a crash of each task, or refused', async function () {
+      this.timeout(3_600_000);
+      const verdicts = await deployCorpusMounts(lab().hosts, compose, corpus);
+      assert.deepEqual(
+        verdicts.filter((one) => one.startsWith('wrong')),
+        [],
+      );
+      assert.ok(verdicts.filter((one) => one.startsWith('right')).length > verdicts.length / 2);
+    });
+  }
 
   it('find existing data, keep it through a crash and a drain, and create no directory on other nodes', async () => {
     await onHost(
