@@ -64,13 +64,19 @@ export async function callApi(
   method: string,
   target: string,
   body: unknown,
+  headers: Readonly<Record<string, string>> = {},
 ): Promise<unknown> {
   const [path = '', query] = target.split('?');
   if (method === 'GET' && path === '/networks') return []; // its handler asks the engine; simulated nodes have no overlay networks
   const route = router.match(method, path);
   if (route === undefined) throw new ShoalError('not-found', `a simulated engine has no ${path}`);
   const request = new IncomingMessage(new Socket());
-  Object.assign(request, { method, url: target, headers: { 'content-type': 'application/json' }, complete: true });
+  Object.assign(request, {
+    method,
+    url: target,
+    headers: { 'content-type': 'application/json', ...headers },
+    complete: true,
+  });
   if (body !== undefined) request.push(stringifyJSON(body));
   request.push(null);
   const response = new RecordedResponse(request);

@@ -29,6 +29,7 @@ export class SimulatedCommand {
   private readonly waits: (() => Promise<void>)[] = [];
   private onWait = () => {};
   private output = '';
+  private readonly headers: Record<string, string> = {};
   private readonly requestID: string;
 
   constructor(
@@ -69,7 +70,8 @@ export class SimulatedCommand {
   private async request<T>(method: string, path: string, { query, body }: RequestOptions = {}): Promise<T> {
     // The only thing that the command draws by itself.
     if (body instanceof Object && 'RequestID' in body) body = { ...body, RequestID: this.requestID };
-    const call = () => callApi(this.world, this.host, method, path + queryString(query), withExactIntegers(body));
+    const call = () =>
+      callApi(this.world, this.host, method, path + queryString(query), withExactIntegers(body), this.headers);
     try {
       return withRoundedIntegers(await this.inSimulatedTime(call)) as T;
     } catch (thrown) {
@@ -82,6 +84,7 @@ export class SimulatedCommand {
     const noStream = () => Promise.reject(new DaemonError(501, '', 'the simulation has no streams'));
     const client: Client = {
       host: `simulated://${this.host.name}`,
+      setHeader: (name, value) => void Object.assign(this.headers, { [name.toLowerCase()]: value }),
       get: (path, call) => this.request('GET', path, call),
       post: (path, call) => this.request('POST', path, call),
       delete: (path, call) => this.request('DELETE', path, call),

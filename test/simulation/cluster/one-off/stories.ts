@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
 import { argumentsIn } from '../../../helpers/suggested-commands.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import { taskOf } from '../hosts/engine.js';
@@ -92,8 +93,9 @@ for (const [flags, source] of [
     const { host } = user.replicas('web')[0]!;
     await user.shoal('service scale web=0');
     await user.wait(5);
-    if (flags === directory) assert.match(await user.refusal('web'), /name that node with --node/);
-    const run = await user.start('web', flags === directory ? { node: host.nodeID } : {});
+    const isUnlocated = flags === directory && !pinsHostPaths(user.view, 'web');
+    if (isUnlocated) assert.match(await user.refusal('web'), /name that node with --node/);
+    const run = await user.start('web', isUnlocated ? { node: host.nodeID } : {});
     assert.deepEqual([run.host.name, mountsOf(run), run.notices], [host.name, [`${source}:rw`], []]);
     await user.shoal('service scale --detach web=2');
     await user.wait(20);

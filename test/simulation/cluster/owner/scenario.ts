@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
+import { toJSON } from '../../../../src/model/encoding/message-json.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { Store } from '../../../../src/store/store.js';
 import type { View } from '../../../../src/store/view.js';
@@ -40,11 +42,22 @@ class OwnerScenario extends Owner {
     [1, () => this.type(this.protection)],
   ];
 
+  /** What the defaults of 0.5 make safe. */
+  private readonly projectActions: typeof this.actions = [
+    [2, () => this.crash()],
+    [1, () => this.whileServing(() => this.release())],
+    [1, () => this.whileServing(() => this.scaleToZeroAndBack())],
+    [1, () => this.whileServing(() => this.removeAndDeploy())],
+    [2, () => this.whileServing(() => this.mountSomethingElse())],
+    [1, () => this.whileServing(() => this.drain())],
+  ];
+
   async run() {
     const { world } = this;
     try {
       await this.setUp();
-      const actions = this.actions.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
+      const weighted = [...this.actions, ...(pinsHostPaths(this.view, 'db') ? this.projectActions : [])];
+      const actions = weighted.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
       for (let step = 0; step < steps; step++) {
         this.database.write();
         if (!this.database.isServing && world.oneIn(3)) await this.followAnyAdvice();
@@ -76,9 +89,13 @@ class OwnerScenario extends Owner {
     await this.setAvailability(others, 'pause');
     const isBound = isDirectoryName(this.volume);
     const Mounts = [{ Type: isBound ? 'bind' : 'volume', Source: isBound ? directory : this.volume, Target: '/data' }];
+    const Labels =
+      pinsHostPaths(this.view, 'db') && !world.oneIn(3)
+        ? { 'shoal.project.paths': '{"/data":"./db"}' }
+        : { 'shoal.volume.directories': directory };
     await this.call('POST', '/services/create', {
       Name: 'db',
-      Labels: isBound ? { 'shoal.volume.directories': directory } : {},
+      Labels: isBound ? Labels : {},
       TaskTemplate: { ContainerSpec: { Image: 'db', Mounts }, Placement: { Constraints } },
     });
     await this.until('the database serves', () => this.database.isServing);
@@ -103,6 +120,52 @@ class OwnerScenario extends Owner {
     if (scope === 'only copies') await this.pass(10_000);
     else await this.until('there is a backup', () => Boolean(this.view.get('VolumeBackup', 'db.1')?.LastGood));
     this.backUpState();
+  }
+
+  private async whileServing(act: () => Promise<void>): Promise<void> {
+    await this.awaitManagers();
+    if (this.database.isServing) await act();
+  }
+
+  private crash(): void {
+    const { engine, volumes } = this.database.home!;
+    this.tell('the database crashes');
+    for (const { id } of volumes.writersOf(this.volume)) engine.exit(id, 1);
+  }
+
+  private async scaleToZeroAndBack(): Promise<void> {
+    await this.type('shoal service scale --detach db=0');
+    await this.pass(this.world.between(0, 20_000));
+    await this.type('shoal service scale --detach db=1');
+    await this.release(); // or a rollback would undo the scaling
+  }
+
+  private release(): Promise<void> {
+    return this.type(`shoal service update --detach --env-add AT=${this.now()} db`);
+  }
+
+  private async removeAndDeploy(): Promise<void> {
+    const spec = toJSON('ServiceSpec', this.view.byName('Service', 'db')!.Spec!);
+    await this.type('shoal service rm db');
+    await this.pass(this.world.between(0, 20_000));
+    this.tell('db is deployed again');
+    await this.call('POST', '/services/create', spec);
+  }
+
+  private async mountSomethingElse(): Promise<void> {
+    const source = this.oneOf(['source=renamed', 'type=bind,source=/srv/checkout', 'type=tmpfs']);
+    const flags = this.world.oneIn(4) ? '--mount-rm /data' : `--mount-add ${source},target=/data`;
+    const { code, output } = await this.attempt(`shoal service update --detach ${flags} db`);
+    assert.ok(
+      code !== 0 && /--accept-data-loss|shoal\.volume\.directories/.test(output),
+      `data is left behind: ${output}`,
+    );
+  }
+
+  private async drain(): Promise<void> {
+    const { nodeID } = this.database.home!;
+    await this.change(`shoal node drain --detach ${nodeID}`);
+    await this.type(`shoal node update --availability active ${nodeID}`);
   }
 
   /** Mostly the one with the database. */
