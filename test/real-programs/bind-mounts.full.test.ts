@@ -85,6 +85,18 @@ describe('bind mounts on real engines', function () {
     for (const number of [2, 3]) await onHost(number, 'test ! -e /opt/app.conf');
   });
 
+  it('start no task on a mount point whose disk is gone', async () => {
+    const mount = 'mount -t tmpfs tmpfs /srv/disk && echo kept >/srv/disk/rows';
+    await onHost(2, `mkdir /srv/disk && ${mount}`);
+    await create('store', '/srv/disk');
+    await onHost(2, 'umount /srv/disk');
+    await crash(2, 'store');
+    await statusSays(/the content of \/srv\/disk, last seen on node2/);
+    assert.equal(await containerOn(2, 'store'), '');
+    await onHost(2, mount);
+    await reads(2, 'store', '/data/rows');
+  });
+
   it('on GlusterFS follow their task to another node that has mounted it', async () => {
     execFileSync('bash', [join(packageRoot(), 'scripts/require-packages'), 'glusterfs:glusterfs-client']);
     const brick = join(dirname(node(1).engineSocket), 'brick');

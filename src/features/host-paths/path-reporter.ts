@@ -1,22 +1,32 @@
-import { messageOf } from '../../model/errors.js';
+import { messageOf, ShoalError } from '../../model/errors.js';
+import { reason } from '../../model/reasons/reasons.js';
+import { relabelledMounts } from '../../model/service/container-options/selinux-mounts.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { HostPath, HostPathRequest, Task, TaskStatus, ToNode } from '../../model/types.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import type { NodeContext, NodeFeature } from '../../worker/tasks/node-feature.js';
+import { type InspectedPath, isPathLost } from './lost-paths.js';
 
 /** Each inspection starts a container, so the node looks only when something is likely to have changed. */
-const delay_ms = { afterEnd: 2_000, awaited: 15_000, afterFailure: 60_000, afterStart: 60_000, routine: 3_600_000 };
+const delay_ms = {
+  afterEnd: 2_000,
+  awaited: 15_000,
+  afterFailure: 60_000,
+  afterStart: 60_000,
+  routine: 3_600_000,
+};
 /** The first inspection imports an image. */
 const timeout_ms = 120_000;
 
-export type InspectedPath = Pick<HostPath, 'Kind' | 'IsLinked'>;
 type InspectPaths = (paths: readonly string[]) => Promise<InspectedPath[]>;
 
 /** Tells the managers what this node has at the paths that they ask for. */
 export class PathReporter implements NodeFeature {
   #request: HostPathRequest = { Paths: [], IsAwaited: false };
   /** The assigned tasks that mount host paths. */
-  readonly #taskIDs = new Set<string>();
+  readonly #tasks = new Map<string, Task>();
+  /** Waiting for the next inspection to begin and end. */
+  readonly #listeners: ((paths: readonly HostPath[]) => void)[] = [];
   #next: { at_ms: number; cancel(): void } | undefined;
   #state: 'idle' | 'inspecting' | 'outdated' | 'stopped' = 'idle';
   #cancelTimeout = () => {};
@@ -32,16 +42,33 @@ export class PathReporter implements NodeFeature {
     this.#reportWithin(0);
   }
 
-  add({ ID, Spec }: Task): void {
-    if (hostMountsOf(Spec).length > 0) this.#taskIDs.add(ID);
+  add(task: Task): void {
+    if (hostMountsOf(task.Spec).length > 0) this.#tasks.set(task.ID, task);
   }
 
   remove(taskID: string): void {
-    this.#taskIDs.delete(taskID);
+    this.#tasks.delete(taskID);
   }
 
   recordStatus(taskID: string, { State }: TaskStatus): void {
-    if (this.#taskIDs.has(taskID)) this.#reportWithin(isFinal(State) ? delay_ms.afterEnd : delay_ms.afterStart);
+    if (this.#tasks.has(taskID)) this.#reportWithin(isFinal(State) ? delay_ms.afterEnd : delay_ms.afterStart);
+  }
+
+  /** Rejects the task where the engine would not: it takes an empty mount point, and creates what it is to label for SELinux. */
+  async admitsCreation({ ExpectedPaths, Spec }: Task, signal: AbortSignal): Promise<boolean> {
+    const isRelabelled = () => relabelledMounts(Spec!.ContainerSpec!.OptionLabels).size > 0;
+    const expected = ExpectedPaths?.Paths.filter((one) => one.Kind === 'shared' || one.IsMountPoint || isRelabelled());
+    if (!expected?.length) return true;
+    const found = await new Promise<readonly HostPath[]>((resolve) => {
+      signal.addEventListener('abort', () => resolve([]), { once: true });
+      this.#listeners.push(resolve);
+      this.#reportWithin(0);
+    });
+    const lost = expected.find((one) => found.some((now) => now.Path === one.Path && isPathLost(one, now)));
+    if (lost === undefined) return !signal.aborted;
+    throw new ShoalError('failed-precondition', `${lost.Path} has disappeared from this node, or is not mounted`, {
+      reason: reason('host-path-missing', { path: lost.Path }),
+    });
   }
 
   stop(): void {
@@ -64,14 +91,19 @@ export class PathReporter implements NodeFeature {
   }
 
   async #report(): Promise<void> {
-    const { Paths, IsAwaited } = this.#request;
+    const listeners = this.#listeners.splice(0);
+    // After a boot, tasks may arrive before the request.
+    const expected = [...this.#tasks.values()].flatMap((task) => task.ExpectedPaths?.Paths ?? []);
+    const Paths = [...new Set([...this.#request.Paths, ...expected.map(({ Path }) => Path)])];
     const { found = [], failure } = Paths.length === 0 ? {} : await this.#inspectInTime(Paths);
     if (this.#state === 'stopped') return;
     this.node.limitations?.set('host-paths-uninspected', failure);
-    this.node.send({ HostPathReport: { Paths: Paths.map((Path, at) => ({ Path, Kind: 'unknown', ...found[at] })) } });
+    const report = Paths.map((Path, at): HostPath => ({ Path, Kind: 'unknown', IsLost: false, ...found[at] }));
+    this.node.send({ HostPathReport: { Paths: report } });
+    for (const listener of listeners) listener(report);
     if (this.#state === 'outdated') this.#reportWithin(0);
     else if (Paths.length > 0)
-      this.#reportWithin(delay_ms[IsAwaited ? 'awaited' : failure ? 'afterFailure' : 'routine']);
+      this.#reportWithin(delay_ms[failure ? 'afterFailure' : this.#request.IsAwaited ? 'awaited' : 'routine']);
     this.#state = 'idle';
   }
 

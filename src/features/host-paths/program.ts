@@ -1,13 +1,21 @@
 // host-paths ROOT: reads a JSON list of paths as one line, and prints what is at each.
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
-import { inspectPath, isLinked, sharedMountPoints } from './inspect-path.js';
+import { inspectPath, isLinked, resolveOnHost, sharedMountPoints } from './inspect-path.js';
 
+const root = process.argv[2]!;
 createInterface({ input: process.stdin }).once('line', (line) => {
   const shared = sharedMountPoints(readFileSync('/proc/self/mountinfo', 'utf8'));
   const found = (JSON.parse(line) as string[]).map((path) => {
-    const Kind = inspectPath(process.argv[2]!, path, shared);
-    return { Kind, IsLinked: ['directory', 'empty'].includes(Kind) && isLinked(process.argv[2]!, path) };
+    const Kind = inspectPath(root, path, shared);
+    if (Kind !== 'directory' && Kind !== 'empty') return { Kind };
+    const resolved = resolveOnHost(root, path)!;
+    return {
+      Kind,
+      IsLinked: isLinked(root, path),
+      IsMountPoint: statSync(resolved).dev !== statSync(dirname(resolved)).dev,
+    };
   });
   process.stdout.write(JSON.stringify(found), () => process.exit());
 });

@@ -5,6 +5,7 @@ import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { HostPath, OperationInit } from '../../model/types.js';
 import { inspectedPathsOf } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
+import { type InspectedPath, isPathLost } from './lost-paths.js';
 
 /** All nodes inspect all paths: a file counts even on a node that a service's constraints exclude. */
 export const mountedPaths = (view: View): Set<string> =>
@@ -14,7 +15,7 @@ export const mountedPaths = (view: View): Set<string> =>
 export function storeReport(
   view: View,
   ID: string,
-  report: readonly Pick<HostPath, 'Path' | 'Kind' | 'IsLinked'>[],
+  report: readonly Omit<HostPath, 'IsLost'>[],
   mounted: Iterable<string>,
 ): OperationInit[] {
   const [node, stored] = [view.get('Node', ID), view.get('NodePaths', ID)];
@@ -25,20 +26,10 @@ export function storeReport(
   return [stored ? updateIfUnchanged('NodePaths', NodePaths) : { Action: 'create', NodePaths }];
 }
 
-function merged(
-  Path: string,
-  before: HostPath | undefined,
-  { Kind, IsLinked }: Partial<HostPath> = {},
-): HostPath | undefined {
-  if (Kind === undefined || (Kind === 'unknown' && before)) return before;
-  const was = before?.Kind ?? 'unknown';
-  const hadContent = !['unknown', 'missing', 'empty'].includes(was);
-  if (hadContent && (Kind === 'missing' || (Kind === 'empty' && was === 'shared')))
-    return { ...before, Path, Kind: was, IsLost: true };
-  return {
-    Path,
-    Kind: was === 'data-file' && Kind === 'file' ? was : Kind,
-    IsLost: false,
-    ...(IsLinked && { IsLinked }),
-  }; // an application has filled it
+function merged(Path: string, before: HostPath | undefined, now: InspectedPath | undefined): HostPath | undefined {
+  if (now === undefined || (now.Kind === 'unknown' && before)) return before;
+  if (before && isPathLost(before, now)) return { ...before, IsLost: true };
+  const { IsLinked, IsMountPoint } = now;
+  const Kind = before?.Kind === 'data-file' && now.Kind === 'file' ? before.Kind : now.Kind; // an application has filled it
+  return { Path, Kind, IsLost: false, ...(IsLinked && { IsLinked }), ...(IsMountPoint && { IsMountPoint }) };
 }

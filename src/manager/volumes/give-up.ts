@@ -9,7 +9,14 @@ import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { withReasons } from '../status/unstored-reasons.js';
 import { mountsOfCompanions } from './companions.js';
 import { acceptEmptiedVolumes } from './emptied-volumes.js';
-import { currentData, type ReplicaData, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
+import {
+  currentData,
+  type ReplicaData,
+  taskOfData,
+  volumeLocationID,
+  volumeOfData,
+  writeLocation,
+} from './replica-data.js';
 import { namedMountsOf } from './task-volumes.js';
 import { copiesFor, volumesFor } from './unused-copies.js';
 import { removeVolume } from './volume-operations.js';
@@ -76,7 +83,8 @@ function hasDisappeared(view: View, data: ReplicaData | undefined): boolean {
   return node !== undefined && isSchedulable(node) && volumeOfData(view, data!)?.IsMissing === true;
 }
 
-function isInUse(view: View, { task, nodeID }: ReplicaData): boolean {
+function isInUse(view: View, data: ReplicaData): boolean {
+  const task = taskOfData(view, data);
   const isRunning = task?.Status?.State === 'running' && isDesiredUp(task);
-  return isRunning && view.get('Node', nodeID)?.Status?.State === 'ready';
+  return isRunning && view.get('Node', data.nodeID)?.Status?.State === 'ready';
 }

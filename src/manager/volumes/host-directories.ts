@@ -1,4 +1,4 @@
-import { groupBy, memoized } from '../../model/collections.js';
+import { getOrAdd, groupBy, memoized } from '../../model/collections.js';
 import { settingOf } from '../../model/defaults/settings.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
@@ -33,8 +33,25 @@ export function hostPathOn(view: View, nodeID: string, path: string): HostPath |
   return reported && byPath(reported).get(path);
 }
 
-function kindsOf(view: View, path: string): Set<HostPath['Kind'] | undefined> {
-  return new Set(Array.from(wholeView(view).list('NodePaths'), (one) => byPath(one).get(path)?.Kind));
+/** What follows from one state. Controllers and status ask for each service many times. */
+class Derived {
+  readonly kinds = new Map<string, Set<HostPath['Kind'] | undefined>>();
+  readonly directories = new WeakMap<ServiceSpec, readonly DataDirectory[]>();
+  stacks: Map<string | undefined, ServiceSpec[]> | undefined;
+
+  constructor(readonly index: number) {}
+}
+
+const derivedByView = new WeakMap<View, Derived>();
+
+function derivedFrom(view: View): Derived {
+  if (derivedByView.get(view)?.index !== view.index) derivedByView.set(view, new Derived(view.index));
+  return derivedByView.get(view)!;
+}
+
+function kindsOf(view: View, path: string) {
+  const read = () => new Set(Array.from(wholeView(view).list('NodePaths'), (one) => byPath(one).get(path)?.Kind));
+  return getOrAdd(derivedFrom(view).kinds, path, read);
 }
 
 /** Whether tasks may write data there that only their node has. That is assumed until nodes report otherwise. */
@@ -57,18 +74,18 @@ function hasLocalData(view: View, { path, isWritable, upload }: HostMount): bool
 export const takesAnyContent = (spec: ServiceSpec, mount: HostMount): boolean =>
   isGlobal(spec.Mode) || volumePlacementOf(spec.Labels) === 'ignore' || isUnpinned(spec, mount);
 
-const pinningMountsOf = (spec: ServiceSpec) =>
-  hostMountsOf(spec.TaskTemplate).filter((mount) => !takesAnyContent(spec, mount));
-
-const stacksOfViews = new WeakMap<View, { index: number; stacks: Map<string | undefined, ServiceSpec[]> }>();
+const pinningMountsOf = memoized((spec: ServiceSpec) =>
+  hostMountsOf(spec.TaskTemplate).filter((mount) => !takesAnyContent(spec, mount)),
+);
 
 /** The other services of the stack that have host mounts. Services without a stack count as one. */
 function neighboursOf(view: View, { Name, Labels }: ServiceSpec): ServiceSpec[] {
-  if (stacksOfViews.get(view)?.index !== view.index) {
-    const specs = [...view.list('Service')].flatMap(({ Spec }) => (hostMountsOf(Spec?.TaskTemplate)[0] ? Spec! : []));
-    stacksOfViews.set(view, { index: view.index, stacks: groupBy(specs, (one) => one.Labels[stackLabel]) });
-  }
-  return (stacksOfViews.get(view)!.stacks.get(Labels[stackLabel]) ?? []).filter((one) => one.Name !== Name);
+  const derived = derivedFrom(view);
+  derived.stacks ??= groupBy(
+    [...view.list('Service')].flatMap(({ Spec }) => (hostMountsOf(Spec?.TaskTemplate)[0] ? Spec! : [])),
+    (one) => one.Labels[stackLabel],
+  );
+  return (derived.stacks.get(Labels[stackLabel]) ?? []).filter((one) => one.Name !== Name);
 }
 
 /** What the copier refuses would fail the backups of the service's volumes too. */
@@ -80,19 +97,29 @@ export function canBeCopied(view: View, path: string): boolean {
 const isRecorded = (view: View, path: string) => [...view.volumesNamed(directoryVolumeName(path))].length > 0;
 
 /** The service's directories under the newest defaults. Nested mounts of a stack have one, the outermost, so their services stay together. */
-export function dataDirectoriesOf(view: View, spec: ServiceSpec): DataDirectory[] {
+export function dataDirectoriesOf(view: View, spec: ServiceSpec): readonly DataDirectory[] {
+  const { directories } = derivedFrom(view);
+  if (!directories.has(spec)) directories.set(spec, findDirectories(view, spec));
+  return directories.get(spec)!;
+}
+
+function findDirectories(view: View, spec: ServiceSpec): DataDirectory[] {
   const found = new Map(labelledDirectoriesOf(spec.Labels).map((path) => [path, true]));
   const own = pinningMountsOf(spec).filter(({ path }) => ![...found.keys()].some((one) => isPathWithin(path, one)));
   const specs = own.length === 0 ? [] : [spec, ...neighboursOf(view, spec)];
   const mounts = specs.flatMap((one) => pinningMountsOf(one).map((mount) => ({ mount, labels: one.Labels })));
-  const hasData = (path: string) =>
-    mounts.some(({ mount }) => isPathWithin(mount.path, path) && hasLocalData(view, mount));
+  const data = mounts.flatMap(({ mount }) => (hasLocalData(view, mount) ? mount.path : []));
+  // A read-only view of the host, such as /srv for a backup, must not tie unrelated databases together.
+  const roots = mounts
+    .filter(({ mount, labels }) => mount.isWritable || projectPathOf(labels, mount.target))
+    .sort((a, b) => a.mount.path.length - b.mount.path.length);
+  const rootsOf = (path: string) => roots.filter(({ mount }) => isPathWithin(path, mount.path));
   for (const { path } of own) {
-    const enclosing = mounts
-      .filter(({ mount }) => isPathWithin(path, mount.path))
-      .sort((a, b) => a.mount.path.length - b.mount.path.length);
-    if (!hasData(path) && !enclosing.some(({ mount }) => hasLocalData(view, mount))) continue;
-    if (kindsOf(view, path).has('shared') && !hasData(path)) continue; // mounted inside a local directory
+    const [inner, ...more] = new Set(data.filter((one) => isPathWithin(one, path)));
+    if (inner === undefined && (kindsOf(view, path).has('shared') || !data.some((one) => isPathWithin(path, one))))
+      continue;
+    const enclosing = rootsOf(rootsOf(path).length === 0 && more.length === 0 ? inner! : path);
+    if (enclosing.length === 0) continue;
     const managed = enclosing.find(
       ({ mount, labels }) =>
         labelledDirectoriesOf(labels).includes(mount.path) ||
@@ -106,7 +133,7 @@ export function dataDirectoriesOf(view: View, spec: ServiceSpec): DataDirectory[
   return Array.from(found, ([path, isManaged]) => ({ path, isManaged }));
 }
 
-export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): DataDirectory[] {
+export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): readonly DataDirectory[] {
   if (!spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
   if (pinsHostPaths(view, spec.Name)) return dataDirectoriesOf(view, spec);
   return labelledDirectoriesOf(spec.Labels).map((path) => ({ path, isManaged: true }));

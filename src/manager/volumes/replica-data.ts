@@ -1,6 +1,7 @@
 import { isEnabled } from '../../model/feature-level.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import type { OperationInit, Task, Volume } from '../../model/types.js';
+import { isDirectoryName } from '../../model/volume/aliases.js';
 import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
 import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
@@ -46,6 +47,14 @@ export function dataOfTask(view: View, task: Task): ReplicaData[] {
     index: task.CreatedIndex,
     task,
   }));
+}
+
+/** The task that tells of the data. A directory is known only from its record, so it has the one that runs in its slot, if any. */
+export function taskOfData(view: View, { task, source, replica, nodeID }: ReplicaData): Task | undefined {
+  if (task || !isDirectoryName(source)) return task;
+  return [...view.tasksOfService(view.byName('Service', replica.serviceName)?.ID ?? '')].find(
+    ({ Slot, NodeID, Status }) => Slot === replica.slot && NodeID === nodeID && Status?.State === 'running',
+  );
 }
 
 /** A task of a job may end before anything is reported of its start. */

@@ -9,7 +9,7 @@ import { isBind, isNamedVolume, requestedDriverOf, type VolumeDriver } from './s
 export const cleanPath = (path: string): string => `/${path.split('/').filter(Boolean).join('/')}`;
 
 export const isPathWithin = (path: string, directory: string): boolean =>
-  `${cleanPath(path)}/`.startsWith(`${directory}/`);
+  `${path.startsWith('/') && !path.includes('//') ? path : cleanPath(path)}/`.startsWith(`${directory}/`);
 
 /** Sockets, devices and the like, which are no data. */
 export const isSystemPath = (path: string): boolean =>

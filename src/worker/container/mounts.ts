@@ -43,7 +43,7 @@ export function withKeptVolumes(task: Task, mounts: readonly Mount[]): Mount[] {
 /** The engine rejects the container if such a source has disappeared, instead of creating an empty directory. */
 export function withExpectedPaths({ ExpectedPaths }: Task, mounts: readonly Mount[]): Mount[] {
   return mounts.map((mount) =>
-    mount.BindOptions && ExpectedPaths?.Paths.includes(cleanPath(mount.Source))
+    mount.BindOptions && ExpectedPaths?.Paths.some(({ Path }) => Path === cleanPath(mount.Source))
       ? { ...mount, BindOptions: { ...mount.BindOptions, CreateMountpoint: false } }
       : mount,
   );

@@ -1,11 +1,13 @@
 import type { FeaturePlanning } from '../../../manager/reconcile/feature-planning.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
+import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service, VolumeCopy } from '../../../model/types.js';
 import { formatSpan } from '../../../model/units.js';
+import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { failsOver } from '../../../model/volume/failover.js';
 import { shortTime } from '../../../model/wording.js';
@@ -25,8 +27,9 @@ export const lostVolumesPlanning: FeaturePlanning = {
       if (service === undefined) return undefined;
       if (changes.some((change) => change.FromNodeID === nodeID && volumeNamesOf(change).includes(name)))
         return 'it starts once its data has arrived';
+      const isOthersData = isDirectoryName(source) && !view.get('VolumeLocation', volumeLocationID(source, replica));
       if (lost === undefined)
-        return waitsOnLoss(view) ? constraintAdvice(service, view.get('Node', nodeID)) : undefined;
+        return waitsOnLoss(view) ? constraintAdvice(service, view.get('Node', nodeID), isOthersData) : undefined;
       const options = new RecoveryOptions(view, lost, (stack) => ['', stack].includes(stackOf(service)));
       const withData = options.withData();
       if (withData.length === 0 && lost.cause === 'missing') return undefined;

@@ -176,11 +176,16 @@ const isStandbyOf = ({ SourceNodeID, HeirNodeID }: VolumeCopy, { ID }: Node) =>
   SourceNodeID === ID && HeirNodeID === '';
 
 /** A rollback or a deployment may bring back a constraint that a recovery has removed. */
-export function constraintAdvice(service: Service, holder: Node | undefined): string | undefined {
+export function constraintAdvice(
+  service: Service,
+  holder: Node | undefined,
+  isOthersData: boolean,
+): string | undefined {
   const flags = constraintFlags(service, holder);
   if (flags.length === 0) return undefined;
   const update = (...words: string[]) => shoal('service update', ...words, service.Spec!.Name);
-  return `to run where the data is: ${update('--detach', ...flags)}; to start with an empty volume elsewhere: ${update('--start-empty')}`;
+  const empty = isOthersData ? update('--volume-placement', 'ignore') : update('--start-empty');
+  return `to run where the data is: ${update('--detach', ...flags)}; to start with an empty volume elsewhere: ${empty}`;
 }
 
 function constraintFlags({ Spec }: Service, target: Node | undefined): string[] {

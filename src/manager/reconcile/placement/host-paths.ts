@@ -16,6 +16,7 @@ import {
 } from '../../../model/volume/host-mounts.js';
 import type { NodeExclusion } from '../../../scheduler/placement.js';
 import type { View } from '../../../store/view.js';
+import { mustHaveData } from '../../volumes/emptied-volumes.js';
 import {
   type DataDirectory,
   hostDirectoriesOf,
@@ -40,8 +41,11 @@ interface PathNeed {
   noun: string;
   /** The names of the nodes that have it, or had. */
   holders: string[];
+  /** Nodes that may lack it. */
+  isExempt?(nodeID: string): boolean;
 }
 
+const reportsPaths = (node: Node) => supportedLevelOf(node) >= levelOf('host-paths');
 const fileKinds = ['file', 'data-file', 'special'] as const;
 
 /** What the nodes' reports of host paths mean for the tasks of a service, in one plan. */
@@ -76,35 +80,45 @@ export class HostPathPlacement {
   }
 
   exclusionsOf(spec: TaskSpec): NodeExclusion[] {
-    return this.#needsOf(spec).flatMap(({ path, kinds, noun, holders }) => {
+    return this.#needsOf(spec).flatMap(({ path, kinds, noun, holders, isExempt }) => {
       const lacking = [...this.#nodes.values()].filter(({ ID }) => {
+        if (isExempt?.(ID)) return false;
         const found = hostPathOn(this.#view, ID, path);
         if (found && found.Kind !== 'unknown') return found.IsLost || !kinds.includes(found.Kind);
         if (found && kinds === fileKinds) return false; // its engine will tell
-        return !this.#earlier.some((task) => task.NodeID === ID && usesDirectory(task, path));
+        return !this.#hasRunOn(ID, path);
       });
       if (lacking.length === 0) return [];
       const text = `${noun} ${path}, last seen on ${abbreviatedList(holders)}, was not found on ${abbreviatedNodeList(lacking)}`;
-      const why = explained(text, reason('host-path-missing', { path }, lacking));
+      const older = lacking.filter((node) => !reportsPaths(node));
+      const upgrade = older.length > 0 ? `; upgrade ${abbreviatedNodeList(older)} to have Shoal look there` : '';
+      const why = explained(text + upgrade, reason('host-path-missing', { path }, lacking));
       return { nodeIDs: new Set(lacking.map(({ ID }) => ID)), why };
     });
   }
 
   /** The sources that the engine must not create: a report may be out of date. */
-  expectedPaths(spec: TaskSpec): string[] {
-    return this.#needsOf(spec).map(({ path }) => path);
+  expectedPaths({ Spec, VolumeChangeID }: Task, nodeID: string): HostPath[] {
+    return this.#needsOf(Spec!)
+      .filter(({ isExempt }) => !isExempt || (!isExempt(nodeID) && !VolumeChangeID))
+      .map(({ path }) => hostPathOn(this.#view, nodeID, path) ?? { Path: path, Kind: 'unknown', IsLost: false });
   }
 
+  #hasRunOn(nodeID: string, path: string): boolean {
+    return this.#earlier.some((task) => task.NodeID === nodeID && usesDirectory(task, path));
+  }
+
+  /** Also those that constraints exclude, which may have a file. */
   #unreportedNodes(): Node[] {
-    if (this.#nodes.size < 2) return [];
+    if (this.#view.count('Node') < 2) return [];
     const paths = hostMountsOf(this.#spec.TaskTemplate)
       .filter(({ path, upload }) => !isTemplatedPath(path) && !upload?.isFile)
       .map(({ path }) => path)
       .filter((path) => !this.#earlier.some(({ Spec }) => hostMountsOf(Spec).some((one) => one.path === path)));
-    return [...this.#nodes.values()].filter(
+    return [...this.#view.list('Node')].filter(
       (node) =>
         node.Status?.State === 'ready' &&
-        supportedLevelOf(node) >= levelOf('host-paths') &&
+        reportsPaths(node) &&
         paths.some((path) => !hostPathOn(this.#view, node.ID, path)),
     );
   }
@@ -114,14 +128,17 @@ export class HostPathPlacement {
     if (upload?.isFile || isUnpinned(this.#spec, mount)) return undefined;
     const directory = this.#directories.find((one) => isPathWithin(path, one.path));
     const homes = directory && this.#homesOf(directory.path);
-    if (homes && directory.isManaged) return undefined; // a move or restore brings it before any report
+    if (homes && directory.isManaged) return path === directory.path ? this.#needAtHomes(path, homes) : undefined;
     const file = upload ? undefined : this.#need('the file', path, fileKinds, () => true);
     if (file || takesAnyContent(this.#spec, mount)) return file;
-    if (homes) return replicasShare(this.#spec, path) ? this.#needOfLocated(path, homes) : undefined;
+    if (homes) return this.#needOfLocated(path, homes);
+    const content = this.#need('the content of', path, ['directory']);
+    // The service works with the empty directory there, and may have a volume on that node.
+    const isExempt = (id: string) => this.#hasRunOn(id, path) && hostPathOn(this.#view, id, path)?.Kind === 'empty';
     const project = projectDirectoryOf(this.#spec, mount);
     return (
       this.#need('the shared file system at', path, ['shared']) ??
-      this.#need('the content of', path, ['directory']) ??
+      (content && { ...content, isExempt }) ??
       // Its owner may have created it with the permissions that the task needs.
       (directory && this.#need('the directory', path, ['empty'], (id) => this.#isAvailable(id, path))) ??
       (project ? this.#need('the project', project, ['directory']) : undefined)
@@ -138,11 +155,22 @@ export class HostPathPlacement {
 
   /** Its node must still have the directory: a disk may not be mounted, or the owner may have moved the data. */
   #needOfLocated(path: string, homes: readonly string[]): PathNeed | undefined {
+    if (!replicasShare(this.#spec, path)) return this.#needAtHomes(path, homes);
     if (homes.length === 0)
       return this.#need('the content of', path, ['directory'], (id) => this.#isAvailable(id, path));
     const kinds = homes.map((id) => hostPathOn(this.#view, id, path)?.Kind);
     const expectsContent = kinds.every((kind) => kind === 'directory' || kind === 'missing');
-    return expectsContent ? this.#need('the content of', path, ['directory']) : undefined;
+    return expectsContent ? this.#need('the content of', path, ['directory']) : this.#needAtHomes(path, homes);
+  }
+
+  /** Only of the nodes that have had content there. With a backup or copy, the task waits on its node instead, and status offers those. */
+  #needAtHomes(path: string, homes: readonly string[]): PathNeed | undefined {
+    const hadContent = (id: string) =>
+      homes.includes(id) &&
+      hostPathOn(this.#view, id, path)?.Kind === 'directory' &&
+      !mustHaveData(this.#view, this.#view.volumeOn(id, directoryVolumeName(path)));
+    const need = this.#need('the content of', path, ['directory'], hadContent);
+    return need && { ...need, isExempt: (id) => !hadContent(id) };
   }
 
   /** For what is worth using, but not worth waiting for. */

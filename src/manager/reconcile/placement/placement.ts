@@ -93,7 +93,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
     const kept = volumes.keptVolumes(unplacedTask.task, place.nodeID);
     const withData = volumes.volumesWithData(task, place.nodeID, ExpectedVolumes);
-    const paths = volumes.hostPathsOf(unplacedTask.reconciler)?.expectedPaths(task.Spec!) ?? [];
+    const paths = volumes.hostPathsOf(unplacedTask.reconciler)?.expectedPaths(task, place.nodeID) ?? [];
     // Such a move is given up: see moveTask.
     const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {

@@ -19,7 +19,14 @@ import { hostDirectoriesOf, pinsHostPaths, usesDirectory } from '../../volumes/h
 import { implicitMounts, keptVolumesOf } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
-import { currentData, dataOfTask, hasRun, type ReplicaData, volumeOfData } from '../../volumes/replica-data.js';
+import {
+  currentData,
+  dataOfTask,
+  hasRun,
+  type ReplicaData,
+  taskOfData,
+  volumeOfData,
+} from '../../volumes/replica-data.js';
 import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../volumes/task-volumes.js';
 import { isSharedByHand, unfitNodes } from '../../volumes/unfit-nodes.js';
 import { copiesFor, volumesFor } from '../../volumes/unused-copies.js';
@@ -135,7 +142,9 @@ export class VolumePlacement {
     const { view, plan, nodes } = this.context;
     const locations = new VolumeLocations();
     const removed = new Map(removedNodes(view.list('Volume')).map((node) => [node.ID, new Candidate(node, -1)]));
-    for (const { replica, source, nodeID, isLocal, index, task } of this.#currentData()) {
+    for (const data of this.#currentData()) {
+      const { replica, source, nodeID, isLocal, index } = data;
+      const task = taskOfData(view, data);
       const isInUse =
         task !== undefined && isTaskRunning(task) && plan.willBeDesiredUp(task) && nodes.isReachable(nodeID);
       const isAwaited = removed.has(nodeID) && volumeOfData(view, { replica, source, nodeID })?.RemovedNodeName;

@@ -141,7 +141,7 @@ describe('a service with a bind mount', () => {
     put('file', 'node2');
     put('empty', 'node1');
     assert.deepEqual(start(bind(), {}, 2), ['node2', 'node2']);
-    assert.deepEqual(cluster.running('db')[0]!.ExpectedPaths?.Paths, ['/srv/db']);
+    assert.equal(cluster.running('db')[0]!.ExpectedPaths?.Paths[0]?.Path, '/srv/db');
     lose('node2');
     cluster.removeNode('node2');
     assert.deepEqual(nodes(), []);
@@ -164,7 +164,7 @@ describe('a service with a bind mount', () => {
     const [first] = start();
     const [second] = lose(first!);
     assert.deepEqual([first, second].sort(), ['node2', 'node3']);
-    put('empty', second!);
+    put('directory', second!);
     assert.deepEqual(crash(), []);
   });
 
@@ -173,6 +173,40 @@ describe('a service with a bind mount', () => {
     start();
     put('shared', 'node2');
     assert.deepEqual(crash(), ['node1']);
+  });
+
+  it('keeps its data when a service that cannot join it is told to start empty', () => {
+    put('directory', 'node1');
+    start();
+    assert.deepEqual(start(bind(), on('node2'), 1, 'sidecar'), []);
+    assert.doesNotMatch(cluster.reasonsOf('sidecar')[0]!, /--start-empty/);
+    assert.throws(() => cluster.startEmpty('sidecar'));
+    assert.deepEqual(crash(), ['node1']);
+  });
+
+  it('waits if its project directory disappears', () => {
+    put('directory', 'node1');
+    start(bind(), { Labels: { 'shoal.project.paths': '{"/data":"./db"}' } });
+    put('missing', 'node1');
+    assert.deepEqual(crash(), []);
+    put('empty', 'node1');
+    assert.deepEqual(nodes(), ['node1']);
+  });
+
+  it('is not tied to another database by a service that reads the parent of both', () => {
+    put('directory', 'node2');
+    cluster.hostFiles.set('node3', '/srv/other', 'directory');
+    cluster.create('backup', 1, mounting([bind('/srv', true)]));
+    cluster.create('other', 1, mounting([bind('/srv/other')]));
+    assert.deepEqual([start(), nodes('other'), nodes('backup').length], [['node2'], ['node3'], 1]);
+  });
+
+  it('stays with a writable uploaded file through crashes, but does not wait for it', () => {
+    const Labels = { 'shoal.project.files': JSON.stringify({ '/data': `file:${'0'.repeat(64)}` }) };
+    cluster.create('db', 1, { TaskTemplate: { ContainerSpec: { Image: 'db', Labels, Mounts: [bind()] } } });
+    const home = nodes();
+    for (let count = 0; count < 8; count++) assert.deepEqual(crash(), home);
+    assert.equal(lose(home[0]!).length, 1);
   });
 
   const free: [string, MountInit, ServiceSpecInit?][] = [
