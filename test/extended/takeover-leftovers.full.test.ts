@@ -54,7 +54,6 @@ describe('a takeover from Docker Swarm with a standalone proxy, a bind mount and
   it('names both before it changes anything, and its advice keeps them', async () => {
     const { code, stderr } = await takeOver();
     assert.equal(code, 1);
-    console.log(stderr);
     assert.match(stderr, /nothing was changed.*container proxy on node2.*anonymous volume at \/index on node2/s);
     assert.equal(await shoalOutput(manager(), 'service', 'ls', '-q'), '');
     await onEngine(manager(), /docker (service update .*)/.exec(stderr)![1]!);

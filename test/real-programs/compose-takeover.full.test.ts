@@ -114,11 +114,10 @@ describe('a Compose project on a worker, with PostgreSQL under writes, and a cli
 
   it('is left alone by an ordinary deployment, and by a dry run', async () => {
     const refused = await deploy();
-    console.log(refused.stderr);
     assert.match(refused.stderr, /shop_web would start without the data that shop-web-1 has in \/data/);
     const { code, stdout, stderr } = await deploy('--takeover', '--dry-run');
     assert.equal(code, 0, stderr);
-    console.log(stdout, stderr);
+    assert.match(stdout, /shop_web gets \/srv\/shop\/app.conf:/);
     assert.match(stdout, /shop-web-1.*shop_web gets \/srv\/shop\/data:\/data on node2.*shop-db-1/s);
     assert.deepEqual(await oldContainers(), ['running always', 'running always']);
   });
@@ -126,7 +125,6 @@ describe('a Compose project on a worker, with PostgreSQL under writes, and a cli
   it('runs again with all rows if a service of the stack fails', async () => {
     write(projectWith({ entrypoint: ['sh', '-c', 'echo no license; exit 3'] }));
     const { code, stdout, stderr } = await deploy('--takeover');
-    console.log(stdout, stderr);
     assert.equal(code, 1, stdout);
     assert.match(stderr, /undone: .*exit code 3.*no license.*as they were before/s);
     assert.deepEqual(await oldContainers(), ['running always', 'running always']);
@@ -137,11 +135,9 @@ describe('a Compose project on a worker, with PostgreSQL under writes, and a cli
     write(projectWith({ image: undefined, build: '.' }));
     writeFileSync(join(checkout(), 'Dockerfile'), 'FROM shoal/web:1\nENV BUILT=yes\n');
     const held = await deploy();
-    console.log(held.stdout, held.stderr);
     assert.equal(held.code, 1, held.stdout);
     await printPause('takeover', async () => {
       const said = await shoalOutput(manager(), ...argumentsIn(held.stderr, 'stack deploy --takeover'));
-      console.log(said);
       cleanUp = /docker (rm .*)/.exec(said)![1]!.split(' ');
     });
     await checkData();

@@ -11,6 +11,7 @@ import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import type { ComposeTakeover, DeployRequest, OperationInit, StackService } from '../../../model/types.js';
+import { uploadOf } from '../../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { type ComposeProject, describeProject, findProject, isRunning, type ProjectContainer } from './find-project.js';
 import { obstaclesTo, whyLeftBehind } from './obstacles.js';
@@ -106,7 +107,10 @@ function refuse(text: string): never {
 function keptDataOf(view: View, project: ComposeProject, container: ProjectContainer): string[] {
   const service = view.byName('Service', container.serviceName);
   const kept = ownDataOf(view, project, container).filter((mount) => service && !whyLeftBehind(view, service, mount));
-  return kept.map(({ source, target }) => `${source}:${target}`).sort();
+  return kept
+    .filter(({ target }) => !uploadOf(service!.Spec!.TaskTemplate!, target))
+    .map(({ source, target }) => `${source}:${target}`)
+    .sort();
 }
 
 function containersOf(view: View, project: ComposeProject) {

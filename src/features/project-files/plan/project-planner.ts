@@ -193,7 +193,9 @@ export class ProjectPlanner {
     const isShared = this.#overlapsOthers(path) && this.#isWritten(path);
     if (!found.some(hasContent) && !(isKnown && (offersNothing || isShared))) return undefined;
     if (offersNothing) return keep(localData);
-    const differing = found.filter(({ Changed }) => Changed.length > 0);
+    // A takeover starts on the node that has the path, whose container may write to it until it stops.
+    const isTakenOver = this.request.RunningMounts.some(({ Source }) => Source === source);
+    const differing = found.filter((one) => one.Changed.length > 0 && (!isTakenOver || hasContent(one)));
     const extra = this.#isWritten(path) ? [] : found.flatMap(({ Extra }) => Extra);
     if (differing.length === 0 && extra.length === 0) return keep(localData);
     if (differing.length === 0 && !content.IsChosen)
