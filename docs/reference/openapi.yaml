@@ -4118,7 +4118,7 @@ components:
           description: the error messages that its command printed
         Images:
           type: array
-          description: "of a cluster state: the names of the image snapshots that it needs"
+          description: "of a cluster state: the names of the image snapshots that it needs; of an image: its ID"
           items:
             type: string
       required:
@@ -7385,7 +7385,7 @@ components:
       properties:
         Reference:
           type: string
-          description: the name, with a key or an ID
+          description: the name, with a key or an ID unless it is only mounted
         Snapshot:
           $ref: "#/components/schemas/BackupSnapshot"
         Error:

@@ -12,7 +12,6 @@ import type { LocalStatus } from '../model/status/local-status.js';
 import type { Actor, Diagnosis, LocalNodeState, Node, NodeAvailability, NodeRole } from '../model/types.js';
 import type { Commit, Proposer, View } from '../store/view.js';
 import type { EngineAccess } from '../worker/engine/engine-requests.js';
-import type { ImageStore } from '../worker/images/image-store.js';
 import type { UnmanagedContainers } from '../worker/networks/unmanaged-containers.js';
 
 /** What the API needs of the daemon it runs in: implemented once in src/daemon, and over an in-memory store in unit tests. */
@@ -22,7 +21,7 @@ export interface Backend {
   readonly build: string;
   /** For work outside a cluster. Undefined with a simulated engine. */
   readonly machine?:
-    | { hostname: string; engine: EngineAccess; images: ImageStore; diskReserve: DiskReserve; diagnose?: Diagnose }
+    | { hostname: string; engine: EngineAccess; diskReserve: DiskReserve; diagnose?: Diagnose }
     | undefined;
   local(): LocalNode;
   /** How far this node has come since its daemon started. */

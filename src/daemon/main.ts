@@ -3,11 +3,13 @@ import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'winston';
+import { RegistryLookups } from '../api/engine/registry-lookups.js';
 import type { ApiAddress } from '../api/http/listen.js';
 import { MetricsRegistry } from '../api/metrics/metrics-registry.js';
 import { createApiServer } from '../api/server.js';
 import * as features from '../features/daemon.js';
 import { createBackup } from '../manager/backup/create-backup.js';
+import { registryAuthOf } from '../manager/images/needed-images.js';
 import { systemClock } from '../model/async/clock.js';
 import { StallTolerantClock } from '../model/async/stall-tolerant-clock.js';
 import { installedBuild } from '../model/build.js';
@@ -151,6 +153,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
   const engineSocket = () => engineSocketPath(options.engineSocket.replace(/^unix:\/\//, ''), apiSockets);
   const engine = new DockerEngine(engineSocket, clock, metrics);
   const connectEngine = () => connectEngineSocket(engineSocket());
+  const registries = new RegistryLookups(connectEngine, clock);
   const lostSockets = new LostSockets(connectEngine, log);
   const context = {
     ...runtime,
@@ -169,7 +172,6 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     machine: {
       hostname: options.hostname || hostname(),
       engine: engine.access,
-      images: engine.images,
       diskReserve: options.diskReserve,
       diagnose: startedFeatures.find((one) => one.diagnose)?.diagnose,
     },
@@ -184,6 +186,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
             .manager()
             ?.read()
             .then((view) => createBackup(view, passphrase, clock, daemon.manager()?.uploads)),
+        isInRegistry: (image) => registries.provides(image, registryAuthOf(daemon.manager()?.view, image)),
         usageFromEngine: (id) => engine.usage(id),
         images: {
           store: engine.images,

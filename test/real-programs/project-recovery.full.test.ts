@@ -144,6 +144,11 @@ describe("a project's directories and images, with real engines and restic", fun
     assert.equal((await run('volume backups')).match(/_image\./g)?.length, 2);
     assert.equal(await engine(1, 'images -q by-hand'), '');
     assert.doesNotMatch((await shoal(node(1), 'status')).stdout, /leaves out/);
+    const assets = await engine(2, 'commit base assets:1');
+    await run(
+      `service create -d --no-resolve-image --replicas 0 --name pruned --mount type=image,source=assets:1,target=/assets localhost:1/pruned@sha256:${'0'.repeat(64)}`,
+    );
+    assert.match((await shoal(node(1), 'swarm', 'backup')).stderr, /pruned was not saved: no available node has it/);
     await Promise.all([node(1).crash(), node(2).crash()]);
 
     const restore = `swarm restore --force --repository ${at('repository')} --password-file ${at('password')}`;
@@ -152,6 +157,7 @@ describe("a project's directories and images, with real engines and restic", fun
     assert.match(stdout, /^by-hand:1 +[\da-f]{8}, /m, stderr);
     assert.match(stderr, /attention.\nlicensed needs the host path \/opt\/licence.* on node3.\n$/);
     assert.equal(await read(3), contents);
+    assert.equal(await engine(3, 'images -q --no-trunc assets:1'), assets);
     await onHost(3, 'echo key >/opt/licence');
     assert.equal(await inTask('licensed', 3, 'cat /licence; wc -c </big'), 'key\n30000000');
     assert.match(await run('swarm restore --resume', 3), /The restore is complete/);

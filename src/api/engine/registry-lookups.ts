@@ -52,6 +52,12 @@ export class RegistryLookups {
     });
   }
 
+  /** A digest that was found once is not looked up again. */
+  async provides(image: string, auth: string): Promise<boolean> {
+    if (this.hasSeen(image, image.split('@')[1] ?? '')) return true;
+    return typeof (await this.lookUp(image, auth, registryWait_ms.long)).result === 'string';
+  }
+
   close(): void {
     for (const call of this.#calls) call.abort();
   }

@@ -75,7 +75,7 @@ export interface WorkerMembership extends Pick<NodeWorkerOptions, 'raftSilence_m
 
 export interface WorkerDependencies
   extends Runtime,
-    Pick<NodeHost, 'backUpState'>,
+    Pick<NodeHost, 'backUpState' | 'isInRegistry'>,
     Pick<NodeUsageOptions, 'usageFromEngine'>,
     Pick<NodeWorkerOptions, 'sockets' | 'disks' | 'portProbe'> {
   engine: Engine;

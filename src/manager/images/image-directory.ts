@@ -69,7 +69,8 @@ export class ImageDirectory {
   private async find(nodeID: string, request: FindImageRequest): Promise<FindImageResponseInit> {
     const { Image, RegistryFailed, IsPinned } = request;
     await this.options.store.read(); // a new leader may still have to apply the entry with the task
-    if (!this.needsImage(nodeID, Image))
+    const isForTask = this.needsImage(nodeID, Image);
+    if (!isForTask && !this.backsUpImage(nodeID, Image))
       throw new ShoalError('forbidden', `node ${nodeID} has no task with image ${Image.slice(0, 300)}`);
     const found = await this.search(Image);
     const holders = found.holders.filter(({ node }) => node.ID !== nodeID).sort(compareHolders);
@@ -79,7 +80,7 @@ export class ImageDirectory {
     if (best === undefined || !(best.offer.IsLocal || RegistryFailed)) return {};
     const { ImageID, IsLocal } = best.offer;
     const sources = new Set([
-      ...this.distributions.join(Image, ImageID, nodeID),
+      ...(isForTask ? this.distributions.join(Image, ImageID, nodeID) : []), // a backup keeps nothing to pass on
       ...holders.filter(({ offer }) => offer.ImageID === ImageID).map(({ node }) => node.ID),
     ]);
     const allowed = [...sources].slice(0, holders_max).map(async (sourceID) => {
@@ -97,6 +98,10 @@ export class ImageDirectory {
   private needsImage(nodeID: string, image: string): boolean {
     for (const { Spec, Status } of this.options.view.tasksOfNode(nodeID))
       if (!isFinal(Status?.State ?? '') && imageReferences(Spec).includes(image)) return true;
+    return false;
+  }
+
+  private backsUpImage(nodeID: string, image: string): boolean {
     return [...this.options.view.list('VolumeWork')].some(
       ({ NodeID, Backup }) => NodeID === nodeID && Backup?.Images.some(({ Reference }) => Reference === image),
     );

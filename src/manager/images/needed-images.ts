@@ -1,8 +1,8 @@
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { rowsOn } from '../../model/labels/label-table.js';
 import { diskLabels } from '../../model/node/disk-labels.js';
-import { copyName, normaliseImageName } from '../../model/service/image-name.js';
-import { imageReferences, keyReference } from '../../model/service/image-pin.js';
+import { copyName, isMovableName, normaliseImageName, registryOf } from '../../model/service/image-name.js';
+import { imageNameOf, imageReferences, keyReference, mountedImages } from '../../model/service/image-pin.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { NodeImage, TaskSpec, UnusedImagesResponse } from '../../model/types.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
@@ -37,7 +37,7 @@ function neededReferences(view: View): Set<string> {
   return new Set([...[...specs].flatMap(imageReferences), ...helpers.map((row) => String(row.read(labels)))]);
 }
 
-/** The images that services run and that may come from no registry, the newest first. */
+/** The images that services run or mount, and that may come from no registry, the newest first. */
 export function nodeImagesInUse(view: View): NodeImage[] {
   const specs = [...view.list('Service')].flatMap(({ ID, Spec, CanaryStatus }) => [
     Spec?.TaskTemplate,
@@ -51,6 +51,25 @@ export function nodeImagesInUse(view: View): NodeImage[] {
 }
 
 export function nodeImagesOf(spec: TaskSpec | null | undefined): NodeImage[] {
+  const mounted = mountedImages(spec).filter((image) => image.includes('@') || isMovableName(image));
+  return [
+    ...containerImagesOf(spec),
+    ...mounted.map((image) => ({ Reference: normaliseImageName(image), IsPinned: false })),
+  ];
+}
+
+/** The credentials with which a task would pull the image of a NodeImage, or ''. */
+export function registryAuthOf(view: View | undefined, reference: string): string {
+  const user = [...(view?.list('Service') ?? [])].find(
+    ({ Spec, RegistryAuth }) =>
+      RegistryAuth !== '' &&
+      registryOf(imageNameOf(Spec)) === registryOf(reference) &&
+      nodeImagesOf(Spec?.TaskTemplate).some(({ Reference }) => Reference === reference),
+  );
+  return user?.RegistryAuth ?? '';
+}
+
+export function containerImagesOf(spec: TaskSpec | null | undefined): NodeImage[] {
   const image = spec?.ContainerSpec?.Image ?? '';
   if (image.includes('@')) return [{ Reference: image, IsPinned: false }];
   return (spec?.ImagePin?.Images ?? [])

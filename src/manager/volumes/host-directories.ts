@@ -12,7 +12,7 @@ import { projectPathOf } from '../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../store/view.js';
 import { parentOfRemovedService } from './former-parents.js';
 import { hasRun } from './replica-data.js';
-import { isInRepository } from './repository-directories.js';
+import { repositoryDirectories } from './repository-directories.js';
 
 /** A host path whose data keeps tasks on its node, under the name that `directoryVolumeName` gives it. It may be a single file. */
 export interface DataDirectory {
@@ -37,6 +37,8 @@ export function hostPathOn(view: View, nodeID: string, path: string): HostPath |
 class Derived {
   readonly kinds = new Map<string, Set<HostPath['Kind'] | undefined>>();
   readonly directories = new WeakMap<ServiceSpec, readonly DataDirectory[]>();
+  specsByPath: Record<'mounting' | 'managing', Map<string, ServiceSpec[]>> | undefined;
+  repositories: string[] | undefined;
   stacks: Map<string | undefined, ServiceSpec[]> | undefined;
 
   constructor(readonly index: number) {}
@@ -49,7 +51,7 @@ function derivedFrom(view: View): Derived {
   return derivedByView.get(view)!;
 }
 
-function kindsOf(view: View, path: string) {
+export function kindsOf(view: View, path: string) {
   const read = () => new Set(Array.from(wholeView(view).list('NodePaths'), (one) => byPath(one).get(path)?.Kind));
   return getOrAdd(derivedFrom(view).kinds, path, read);
 }
@@ -86,6 +88,12 @@ function neighboursOf(view: View, { Name, Labels }: ServiceSpec): ServiceSpec[] 
     (one) => one.Labels[stackLabel],
   );
   return (derived.stacks.get(Labels[stackLabel]) ?? []).filter((one) => one.Name !== Name);
+}
+
+function isInRepository(view: View, path: string): boolean {
+  const derived = derivedFrom(view);
+  derived.repositories ??= repositoryDirectories(view);
+  return derived.repositories.some((repository) => isPathWithin(path, repository));
 }
 
 /** What the copier refuses would fail the backups of the service's volumes too. */
@@ -141,6 +149,19 @@ export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefin
 
 export const managedDirectoriesOf = (view: View, spec: ServiceSpec | null | undefined): string[] =>
   hostDirectoriesOf(view, spec).flatMap(({ path, isManaged }) => (isManaged ? path : []));
+
+/** The services that mount each host path, and those that have it as a managed directory. */
+export function specsByPath(view: View) {
+  const derived = derivedFrom(view);
+  if (derived.specsByPath) return derived.specsByPath;
+  const [mounting, managing] = [new Map<string, ServiceSpec[]>(), new Map<string, ServiceSpec[]>()];
+  for (const { Spec } of view.list('Service')) {
+    for (const { path } of hostMountsOf(Spec?.TaskTemplate)) getOrAdd(mounting, path, () => []).push(Spec!);
+    for (const path of managedDirectoriesOf(view, Spec)) getOrAdd(managing, path, () => []).push(Spec!);
+  }
+  derived.specsByPath = { mounting, managing };
+  return derived.specsByPath;
+}
 
 /** Whether the task mounts the directory, a part of it, or a directory that contains it. */
 export const usesDirectory = ({ Spec }: Task, directory: string): boolean =>

@@ -1,4 +1,4 @@
-import { cleanPath, isPathWithin } from '../../model/volume/directories.js';
+import { cleanPath } from '../../model/volume/directories.js';
 import { type View, wholeView } from '../../store/view.js';
 
 /** The host paths of the backup repositories that are directories. */
@@ -10,6 +10,3 @@ export function repositoryDirectories(view: View): string[] {
   ];
   return [...new Set(repositories.flatMap((one) => (one?.Location.startsWith('/') ? cleanPath(one.Location) : [])))];
 }
-
-export const isInRepository = (view: View, path: string): boolean =>
-  repositoryDirectories(view).some((repository) => isPathWithin(path, repository));

@@ -16,15 +16,17 @@ export function keyReference(image: string, key: string): string {
   return `${normaliseImageName(image)}@${key}`;
 }
 
+export const mountedImages = (spec: TaskSpec | null | undefined): string[] =>
+  spec?.ContainerSpec?.Mounts.flatMap(({ Type, Source }) => (Type === 'image' ? Source : [])) ?? [];
+
 /** All names by which the nodes of tasks with this spec may ask for their image, and for those that they mount. */
 export function imageReferences(spec: TaskSpec | null | undefined): string[] {
   if (!spec?.ContainerSpec) return [];
-  const { Image, Mounts } = spec.ContainerSpec;
-  const mounted = Mounts.flatMap(({ Type, Source }) => (Type === 'image' ? Source : []));
+  const { Image } = spec.ContainerSpec;
   return [
     Image,
     digestReference(spec),
-    ...mounted,
+    ...mountedImages(spec),
     ...(spec.ImagePin?.Images ?? []).map(({ Key }) => keyReference(Image, Key)),
   ];
 }

@@ -35,11 +35,8 @@ export class ImageReceiver {
   }
 
   /** The whole archive of an image that another node has, which this node's engine does not get. Undefined if none has it. */
-  async download(
-    image: string,
-    options: Pick<FetchOptions, 'registryFailed' | 'signal'>,
-  ): Promise<ArchiveLease | undefined> {
-    const transfer = await this.start(image, { ...options, needsAllLayers: true, onProgress() {} });
+  async download(image: string, signal: AbortSignal): Promise<ArchiveLease | undefined> {
+    const transfer = await this.start(image, { signal, registryFailed: true, needsAllLayers: true, onProgress() {} });
     return transfer?.downloadArchive();
   }
 

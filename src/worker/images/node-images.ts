@@ -18,11 +18,11 @@ import { ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { Runtime } from '../../model/runtime.js';
 import { copyName } from '../../model/service/image-name.js';
-import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers, NodeImage } from '../../model/types.js';
+import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } from '../../model/types.js';
 import type { Dialer, IdentityOf } from '../../security/identity.js';
 import { UnusedImages, type UnusedImagesOptions } from './expiry/unused-images.js';
 import { FlushedImages } from './flushed-images.js';
-import { ImageArchives } from './image-archives.js';
+import { type ArchiveLease, ImageArchives } from './image-archives.js';
 import { ImageCopies } from './image-copies.js';
 import { ImageNames } from './image-names.js';
 import { ImageReceiver } from './image-receiver.js';
@@ -32,6 +32,14 @@ import { ImageSource } from './image-source.js';
 import type { ImageStore } from './image-store.js';
 import type { FetchOptions } from './image-transfer.js';
 import { PinnedImages } from './pinned-images.js';
+
+export interface LocatedImage {
+  id: string;
+  /** It was built or loaded on a node. */
+  isLocal: boolean;
+  /** Passes it to `read` in the format of `docker save`, under its `copyName`. */
+  readArchive(signal: AbortSignal, read: (archive: Readable) => Promise<unknown>): Promise<void>;
+}
 
 export interface NodeImagesOptions extends Runtime {
   store: ImageStore;
@@ -57,8 +65,8 @@ export interface ClusterImages {
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
   findCopy(image: string): Promise<string | undefined>;
-  /** Passes an image that no registry provides, from any node, to `read`: in the format of `docker save`, under its `copyName`. */
-  readArchive?(image: NodeImage, signal: AbortSignal, read: (archive: Readable) => Promise<unknown>): Promise<void>;
+  /** The image of this name on any available node; undefined if none has it. */
+  locate?(reference: string): Promise<LocatedImage | undefined>;
   /** See PinnedImages. */
   keep(reference: string): Promise<string | undefined>;
   /** The platform and the key of the image with this name; undefined if the node does not have it. */
@@ -116,17 +124,25 @@ export class NodeImages implements ClusterImages {
     return this.receiver.fetch(image, options);
   }
 
-  async readArchive(
-    { Reference: reference, IsPinned }: NodeImage,
-    signal: AbortSignal,
+  async locate(reference: string): Promise<LocatedImage | undefined> {
+    const own = await this.source.findOriginal(reference);
+    const isCurrent = own.ImageID && (reference.includes('@') || !own.IsCopy); // a tag may have moved since it was copied
+    const other = isCurrent ? undefined : await this.options.find({ Image: reference, RegistryFailed: true });
+    const { ImageID, IsLocal } = other?.ImageID ? other : own;
+    if (!ImageID) return undefined;
+    const readArchive: LocatedImage['readArchive'] = async (signal, read) => {
+      const lease =
+        ImageID === own.ImageID ? this.source.exportNamed(reference) : this.receiver.download(reference, signal);
+      await this.#readArchive(reference, await lease, read);
+    };
+    return { id: ImageID, isLocal: Boolean(IsLocal), readArchive };
+  }
+
+  async #readArchive(
+    reference: string,
+    lease: ArchiveLease | undefined,
     read: (archive: Readable) => Promise<unknown>,
   ): Promise<void> {
-    const { ImageID, IsLocal } = await this.source.findOriginal(reference);
-    if (ImageID && !IsLocal && !IsPinned) return;
-    const lease = await (ImageID
-      ? this.source.exportNamed(reference)
-      : this.receiver.download(reference, { registryFailed: IsPinned, signal }));
-    if (lease === undefined && !IsPinned) return;
     if (lease === undefined) throw new ShoalError('not-found', 'no available node has it');
     const packed = lease.archive.pack(copyName(reference)).on('error', () => {}); // reading throws it
     try {

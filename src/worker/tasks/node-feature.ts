@@ -29,6 +29,8 @@ export interface NodeHost extends Runtime {
   engineAccess?: EngineAccess | undefined;
   /** The bytes of a backup of the cluster's state. Undefined while the node is no manager. */
   backUpState?(passphrase: string): Promise<AsyncIterable<Uint8Array>> | undefined;
+  /** Whether tasks could pull the image of a NodeImage. Only a manager has their credentials. */
+  isInRegistry?(reference: string): Promise<boolean>;
   diskReserve: DiskReserve;
   /** Takes the RPC services of features. */
   clusterPort: ServiceHost;

@@ -1,6 +1,7 @@
 // How the cluster's state is stored in a repository.
 
 import { copyName } from '../../../model/service/image-name.js';
+import { sha256Hex } from '../../../model/sha256.js';
 import { decodeText } from '../../../model/text-files.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 
@@ -20,7 +21,7 @@ export function passphraseOf(secret: Uint8Array): string {
 
 /** Under this name a snapshot has the archive of an image. `reference`: as in NodeImage. */
 export const imageSnapshotName = (reference: string): string =>
-  `_image.${copyName(reference)
+  `_image.${copyName(reference.includes('@') ? reference : `${reference}@${sha256Hex(reference)}`)
     .replace(/[^\w.-]/g, '-')
     .slice(-200)}`;
 

@@ -64,7 +64,8 @@ export class CopyVolumes {
       const alias = this.aliases.get(name);
       if (!alias?.Directory) return [];
       const { Directory: path, repositories = [] } = alias;
-      const excluded = repositories
+      // A labelled directory may be listed for the very purpose of copying the repositories in it.
+      const excluded = (alias.ProjectPath ? repositories : [])
         .filter((one) => one.startsWith(`${path}/`))
         .map((one) => one.slice(path.length + 1));
       return { name, path, excluded, isInStackDirectory: isInStackDirectory(alias) };

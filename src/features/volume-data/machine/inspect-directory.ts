@@ -43,9 +43,23 @@ function isEmpty(directory: string): boolean {
   });
 }
 
-/** Leaves a directory with an obstacle as it is: a file system that is mounted inside may be shared. */
+/** The types of statfs(2) that no other machine mounts. */
+const localFileSystems = {
+  ext: 0xef53,
+  xfs: 0x58465342,
+  btrfs: 0x9123683e,
+  zfs: 0x2fc12fc1,
+  f2fs: 0xf2f52010,
+  bcachefs: 0xca451a4e,
+  tmpfs: 0x01021994,
+  overlay: 0x794c7630,
+};
+
+/** Leaves a directory as it is if its file system, or one that is mounted inside, may be shared with the data's new node. */
 export function clearDirectory(path: string): DirectoryState {
-  if (obstacleOf(path, undefined) === undefined) closing(openRootFolder(path), (root) => emptyFolder(root, () => {}));
+  const isLocal = Object.values(localFileSystems).includes(fs.statfsSync(path).type);
+  if (isLocal && obstacleOf(path, undefined) === undefined)
+    closing(openRootFolder(path), (root) => emptyFolder(root, () => {}));
   return inspectDirectory(path, undefined);
 }
 

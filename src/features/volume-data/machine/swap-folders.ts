@@ -25,8 +25,6 @@ export interface Swap {
   lacksAside?: boolean;
   /** If host directories take part, which the caller copies: whether it has `saved` them to the copy `aside`, and then `filled` them. */
   directories?: 'untouched' | 'saved' | 'filled' | undefined;
-  /** Of `set-aside`: some directories are then filled with nothing. */
-  clearsDirectories?: boolean;
   /** Why nothing may move now. It does not count if all has moved. */
   obstacle?: string | undefined;
 }
@@ -64,11 +62,9 @@ export function swapFolders(root: string, { swap, look }: SwapRequest): SwapAnsw
 function swapWithDirectories(folders: DataFolders, swap: Swap): Outcome {
   const { kind, state, directories, obstacle } = swap;
   const outcome = swapOnce(folders, swap);
-  const isFilled = kind === 'install' ? directories !== undefined : swap.clearsDirectories;
-  const marker = kind === 'install' ? 'filled' : 'cleared'; // a copy that was set aside may be installed later
-  if (!isFilled || !('hadData' in outcome)) return outcome;
-  if (directories === 'filled') folders.write(state, marker, '');
-  if (folders.read(state, marker) !== undefined) return outcome;
+  if (kind !== 'install' || directories === undefined || !('hadData' in outcome)) return outcome;
+  if (directories === 'filled') folders.write(state, 'filled', '');
+  if (folders.read(state, 'filled') !== undefined) return outcome;
   return obstacle === undefined ? { needs: 'fill' } : { refusal: obstacle, isHalfDone: true };
 }
 

@@ -11,7 +11,7 @@ export interface VolumeMachine {
 
   /**
    * Says which of these names stand for an anonymous volume or a host directory in later calls. `install` moves the data of the former to a real volume
-   * of its name. `setAside` copies a directory, and empties it only if `isInStackDirectory`. `repositories`: host paths that are no part of any directory.
+   * of its name. `setAside` copies a directory, and empties it only if `isInStackDirectory`. `repositories`: host paths that are no part of any project directory.
    */
   setAliases?(volumes: readonly VolumeDescription[], repositories?: readonly string[]): void;
 

@@ -153,15 +153,7 @@ export class VolumeSwaps {
     for (const volume of existing) requirePlainVolume(volume);
     const copy = await this.volumes.createCopy(copyID, names);
     const moves = existing.map(({ Name }) => ({ from: Name, to: copyVolumeName(copyID, stableNames.get(Name)) }));
-    const cleared = directories.filter((one) => one.isInStackDirectory);
-    const swap: Swap = {
-      kind: 'set-aside',
-      state: aside.state,
-      moves,
-      aside,
-      obstacle,
-      clearsDirectories: cleared.length > 0,
-    };
+    const swap: Swap = { kind: 'set-aside', state: aside.state, moves, aside, obstacle };
     const ask = (directories: Swap['directories']) =>
       this.#run(`swap-${copyID}`, [...copy, ...existing], {
         swap: { ...swap, directories },
@@ -170,11 +162,11 @@ export class VolumeSwaps {
     let answer = await ask(directories.length > 0 ? 'untouched' : undefined);
     if ('needs' in answer && answer.needs === 'save') {
       for (const directory of directories) await this.directories.save(directory, copyID);
+      swap.obstacle = await this.#obstacle(names); // the copying may have taken hours
       answer = await ask('saved');
-    }
-    if ('needs' in answer && answer.needs === 'fill') {
-      for (const directory of cleared) await this.directories.clear(directory);
-      answer = await ask('filled');
+      // Never in a repeated call: by then a directory may have data that the copy lacks.
+      if ('hadData' in answer)
+        for (const directory of directories) if (directory.isInStackDirectory) await this.directories.clear(directory);
     }
     const isUnneeded = 'refusal' in answer ? state === undefined : !accepted(answer).hadData;
     if (isUnneeded && aside.volumes.every((name) => answer.empty.includes(name)))

@@ -1,4 +1,4 @@
-import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
+import { hostDirectoriesOf, kindsOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { VolumeDescription, VolumeWork } from '../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../model/volume/aliases.js';
@@ -42,6 +42,9 @@ export function withDirectory(view: View, volume: VolumeDescription): VolumeDesc
 /** The work as its node gets it. A directory has one path everywhere, but the engine's name of an anonymous volume depends on node and time. */
 export function withCurrentAliases(view: View, work: VolumeWork): VolumeWork {
   const Volumes = work.Volumes.map(({ Alias: stored, ...volume }) => {
+    // A node empties a project directory that it sets aside, and cannot see that it exports it to the data's new node.
+    if (work.Action === 'set-aside' && stored?.ProjectPath && kindsOf(view, stored.Directory).has('shared'))
+      return { ...volume, Alias: { Volume: '', Directory: stored.Directory } };
     const Alias = stored?.Directory ? stored : view.volumeOn(work.NodeID, volume.Name)?.Description?.Alias;
     return { ...volume, ...(Alias && { Alias }) };
   });

@@ -1,5 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { managedDirectoriesOf, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
+import { managedDirectoriesOf, pinsHostPaths, specsByPath } from '../../../manager/volumes/host-directories.js';
 import type { OperationInit, ServiceSpec, VolumeAlias, VolumeChange, VolumeDescription } from '../../../model/types.js';
 import { directoryVolumeName, isInStackDirectory } from '../../../model/volume/aliases.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
@@ -8,14 +8,9 @@ import type { View } from '../../../store/view.js';
 
 /** The alias of a host directory. That of a project directory stays on record when its stack is removed, so it still counts as a volume. */
 export function directoryAlias(view: View, Directory: string): VolumeAlias {
-  const isParent = (path: string) => Directory.startsWith(`${path}/`);
-  const specs = [...view.list('Service')]
-    .flatMap(({ Spec }) => Spec ?? [])
-    .filter(
-      (spec) =>
-        hostMountsOf(spec.TaskTemplate).some(({ path }) => path === Directory) ||
-        managedDirectoriesOf(view, spec).some(isParent),
-    );
+  const { mounting, managing } = specsByPath(view);
+  const parents = Directory.split('/').map((_, at, parts) => parts.slice(0, at).join('/'));
+  const specs = [...(mounting.get(Directory) ?? []), ...parents.flatMap((path) => managing.get(path) ?? [])];
   const [ProjectPath] =
     specs.length === 0
       ? [recordedProjectDirectory(view, directoryVolumeName(Directory))?.ProjectPath]

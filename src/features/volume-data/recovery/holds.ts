@@ -8,9 +8,11 @@ import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import type { LostData, OperationInit, Recovery, ServiceSpec, Task } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
+import { cleanPath } from '../../../model/volume/directories.js';
 import { hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
 import { isExternalVolume } from '../../../model/volume/requests.js';
 import type { View } from '../../../store/view.js';
+import { backupLabels, optedOut } from '../backups/labels.js';
 import { isUnmanagedDirectory, labelledDirectory } from '../mounts/aliased-volumes.js';
 import { futureTask, leftOutMounts } from '../mounts/left-out.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
@@ -23,7 +25,8 @@ export function holdUnsafeServices(view: View, { Data }: Recovery): OperationIni
     const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
     const task = { ...futureTask(spec, 1), NodeID };
     const reasons = leftOutReasons(view, spec, task);
-    if (pinsHostPaths(view, spec.Name)) reasons.push(...volumeReasons(view, task, Data));
+    if (pinsHostPaths(view, spec.Name))
+      reasons.push(...volumeReasons(view, task, Data), ...globalReasons(view, spec, task, Data));
     const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: [...new Set(reasons)].join('; ') };
     return reasons.length === 0 ? [] : updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } });
   });
@@ -55,6 +58,25 @@ function volumeReasons(view: View, task: Task, lost: readonly LostData[]): strin
   return [
     ...unsaved.map((name) => `its snapshot lacks ${labelledDirectory(view, name) ?? name}`),
     ...madeByHand.map(({ Source }) => `the volume ${Source} was created by hand, with a driver or options`),
+  ];
+}
+
+/** Placement makes no global task wait for data. It would also create, empty, a volume that is yet to be restored for another service. */
+function globalReasons(view: View, spec: ServiceSpec, task: Task, lost: readonly LostData[]): string[] {
+  if (!isGlobal(spec.Mode)) return [];
+  const unsaved = backupLabels.times.read(spec.Labels) === optedOut ? [] : leftOutMounts(view, task, []);
+  const restored = lost.flatMap(({ Snapshot }) => Snapshot?.Volumes ?? []);
+  const reasonFor = (what: string, name: string, target: string) => {
+    if (restored.includes(name)) return `${what} must be restored first`;
+    return unsaved.some((one) => one.target === target && one.kind !== 'driver') ? `${what} has no backup` : [];
+  };
+  return [
+    ...namedMountsOf(task.Spec)
+      .filter((mount) => !isExternalVolume(mount, spec.Labels))
+      .flatMap(({ Source, Target }) => reasonFor(`the volume ${Source}`, Source, cleanPath(Target))),
+    ...hostMountsOf(task.Spec)
+      .filter((mount) => !isUnpinned(spec, mount))
+      .flatMap(({ path, target }) => reasonFor(`the host path ${path}`, directoryVolumeName(path), target)),
   ];
 }
 

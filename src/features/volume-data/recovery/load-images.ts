@@ -16,7 +16,7 @@ export async function loadImages(
   const provide = async ({ Reference, Snapshot, IsPinned }: SavedImage) => {
     const [[plain = '', key], name] = [Reference.split('@'), copyName(Reference)];
     const named = await store.find(plain);
-    if (named?.key === key) return;
+    if (IsPinned && named?.key === key) return;
     if (!(await store.find(name))) await loadSnapshot(store, restic, use, Snapshot!);
     const loaded = await store.find(name);
     // The ID of a build differs between kinds of image stores.

@@ -2,9 +2,10 @@
 
 import { readdir } from 'node:fs/promises';
 import type { Api } from '../../../api/http/request-context.js';
-import { nodeImagesOf } from '../../../manager/images/needed-images.js';
-import { repositoryOf } from '../../../model/service/image-name.js';
-import type { RecoveryInfo } from '../../../model/types.js';
+import { containerImagesOf, registryAuthOf } from '../../../manager/images/needed-images.js';
+import { normaliseImageName, repositoryOf } from '../../../model/service/image-name.js';
+import { mountedImages } from '../../../model/service/image-pin.js';
+import type { ImagePin, RecoveryInfo } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { type ImageContent, imageKey } from '../../../worker/engine/image-key.js';
 import { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
@@ -25,28 +26,43 @@ export function localRestic({ backend, clock, log }: Api): ResticMachine {
   });
 }
 
-/** One warning for each service whose image neither the repository, this machine nor its registry has. */
+/** One warning for each image of a service that neither the repository, this machine nor its registry has. */
 export async function findMissingImages(api: Api, view: View, { Images }: RecoveryInfo): Promise<string[]> {
-  const engine = api.backend.machine!.engine;
-  const warnings = [...view.list('Service')].map(async ({ Spec, RegistryAuth }) => {
-    const saved = nodeImagesOf(Spec?.TaskTemplate).map((one) =>
-      Images.some(({ Reference }) => Reference === one.Reference),
-    );
-    if (saved.length > 0 && saved.every(Boolean)) return [];
-    const { ContainerSpec, ImagePin } = Spec?.TaskTemplate ?? {};
-    const name = ContainerSpec?.Image ?? '';
-    const image = ImagePin?.Digest ? `${repositoryOf(name)}@${ImagePin.Digest}` : name;
-    const keys = ImagePin?.Images.map(({ Key }) => Key) ?? [];
-    const found = await engine
-      .request<ImageContent>('an inspect', 'GET', `/images/${encodeURI(image)}/json`)
-      .catch(() => undefined);
-    if (found && (keys.length === 0 || keys.includes(imageKey(found)))) return [];
-    if (keys.length > 0 && !ImagePin?.Digest)
-      return `the image ${name} of ${Spec?.Name} existed only on the lost nodes: load it, or build and deploy it again`;
-    if (typeof (await api.registries.lookUp(image, RegistryAuth)).result === 'string') return [];
-    return `the image ${image} of ${Spec?.Name} is not on this machine, and its registry lacks it or does not respond`;
+  const isSaved = (reference: string) => Images.some(({ Reference }) => Reference === reference);
+  const warnings = [...view.list('Service')].flatMap(({ Spec, RegistryAuth }) => {
+    const { Name, TaskTemplate } = Spec!;
+    const mounted = mountedImages(TaskTemplate)
+      .map(normaliseImageName)
+      .filter((image) => !isSaved(image))
+      .map((image) => checkImage(api, Name, image, registryAuthOf(view, image)));
+    const own = containerImagesOf(TaskTemplate);
+    if (own.length > 0 && own.every(({ Reference }) => isSaved(Reference))) return mounted;
+    return [
+      checkImage(api, Name, TaskTemplate?.ContainerSpec?.Image ?? '', RegistryAuth, TaskTemplate?.ImagePin),
+      ...mounted,
+    ];
   });
-  return (await Promise.all(warnings)).flat();
+  return (await Promise.all(warnings)).flatMap((warning) => warning ?? []);
+}
+
+async function checkImage(
+  api: Api,
+  service: string,
+  name: string,
+  auth: string,
+  pin?: ImagePin | null,
+): Promise<string | undefined> {
+  const { engine } = api.backend.machine!;
+  const image = pin?.Digest ? `${repositoryOf(name)}@${pin.Digest}` : name;
+  const keys = pin?.Images.map(({ Key }) => Key) ?? [];
+  const found = await engine
+    .request<ImageContent>('an inspect', 'GET', `/images/${encodeURI(image)}/json`)
+    .catch(() => undefined);
+  if (found && (keys.length === 0 || keys.includes(imageKey(found)))) return undefined;
+  if (keys.length > 0 && !pin?.Digest)
+    return `the image ${name} of ${service} existed only on the lost nodes: load it, or build and deploy it again`;
+  if (typeof (await api.registries.lookUp(image, auth)).result === 'string') return undefined;
+  return `the image ${image} of ${service} is not on this machine, and its registry lacks it or does not respond`;
 }
 
 /** They may be left from a rehearsal or a first deployment, or be newer than any backup: only the owner knows. */

@@ -93,7 +93,7 @@ async function withLoadedImages(
   const repository = clusterRepository(view);
   const reader = new RepositoryReader(restic, { workID: newID(api.random), signal: context.closed });
   const use = reader.use(repository.Location, accessTo(view, repository)!);
-  return { ...info, Images: await loadImages(api.backend.machine!.images, restic, use, { ...info, Images }) };
+  return { ...info, Images: await loadImages(api.backend.machine!.engine.images, restic, use, { ...info, Images }) };
 }
 
 function readRequest(body: JSONBody, location: string, hostname: string): RecoveryRequest {

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
+import { cli } from '../../../helpers/cli.js';
+import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
 
 describe("the cluster's backup setting", () => {
   let api: BackupCluster;
@@ -142,12 +144,53 @@ describe("the cluster's backup setting", () => {
     assert.ok(Backups[1].Run);
   });
 
+  it('warns of an image that was not saved, until the suggested command has saved it', async () => {
+    await api.label({ 'shoal.volume.backup': 'off' });
+    api.commit({ Action: 'update', Node: { ...api.backend.view.get('Node', api.nodeID('node1')), RaftID: 1 } });
+    api.lead();
+    await api.shoal(
+      'service create -d --no-resolve-image --name web --mount type=image,source=assets,target=/assets web',
+    );
+    const backUp = (line: string, ImageError: string) =>
+      api.shoalWithSteps(line, [
+        () => {
+          api.lead();
+          assert.deepEqual(
+            api.works[0]!.Backup!.Images.map(({ Reference }) => Reference),
+            ['assets:latest'],
+          );
+          api.reportBackup({ ImageError });
+        },
+      ]);
+    const { code, err } = await backUp('swarm backup', 'assets is gone');
+    assert.deepEqual([code, err.includes('assets is gone')], [1, true], err);
+    const [, line] = /lacks images.*?assets is gone.*?\$ shoal ([^\n]*)/s.exec((await api.shoal('status')).out)!;
+    assert.equal((await backUp(line!, '')).code, 0);
+    assert.doesNotMatch((await api.shoal('status')).out, /lacks images/);
+  });
+
   it('keeps a service held after a restore, until its owner says otherwise', async () => {
     const { Spec } = (await api.call('GET', '/services/shop_db')).body;
     await api.shoal('service update -d --label-add shoal.recovery.hold=why shop_db');
     await api.deploy(Spec);
     await api.shoal(/service update .*hold=off.*/.exec((await api.shoal('status')).out)![0]);
     assert.deepEqual((await api.call('GET', '/services/shop_db')).body.Spec.Labels, Spec.Labels);
+  });
+
+  it('fails a restore whose image was not loaded, until the suggested command has loaded it', async () => {
+    const image = { Reference: 'app:1@sha256:1234', Snapshot: {}, Error: 'no space left' };
+    const daemon = await startFakeDaemon({
+      'POST /shoal/recovery': { IsStarted: true, Images: [image] },
+      'GET /*': {},
+    });
+    try {
+      const { code, err } = await cli(daemon, ['swarm', 'restore', '--resume']);
+      const [, line] = /app:1 was not loaded: no space left.*\n +shoal (.*)/.exec(err) ?? assert.fail(err);
+      image.Error = '';
+      assert.deepEqual([code, (await cli(daemon, line!.split(' '))).code], [1, 0]);
+    } finally {
+      await daemon.close();
+    }
   });
 
   it('explains a restore that cannot begin', async () => {

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
+import { withCurrentAliases } from '../../../../src/features/volume-data/mounts/aliased-volumes.js';
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
 import type { HostPathInit } from '../../../../src/model/types.js';
-import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
+import { directoryVolumeName, isInStackDirectory } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { mounting } from '../../../helpers/reported-volumes.js';
 
@@ -98,6 +100,19 @@ describe('the bind mounts of a project', () => {
       ({ Description }) => Description?.Alias?.ProjectPath ?? [],
     );
     assert.deepEqual(paths, ['./data']);
+  });
+
+  it('are not emptied on a node that may export them to another', () => {
+    const Path = '/srv/shoal/shop/project/data';
+    const work = complete('VolumeWork', {
+      Action: 'set-aside',
+      NodeID: 'n2',
+      Volumes: [{ Alias: { Directory: Path, ProjectPath: './data' } }],
+    });
+    const isEmptied = () => isInStackDirectory(withCurrentAliases(api.backend.view, work).Volumes[0]!.Alias);
+    assert.equal(isEmptied(), true);
+    api.commit({ Action: 'create', NodePaths: { ID: 'n3', Paths: [{ Path, Kind: 'shared' }] } });
+    assert.equal(isEmptied(), false);
   });
 
   it('do not move to a node that lacks a mounted file', async () => {

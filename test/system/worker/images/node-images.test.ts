@@ -5,6 +5,10 @@ import { symlinkSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
+import type { RepositoryUse } from '../../../../src/features/volume-data/machine/backup-machine.js';
+import { loadImages } from '../../../../src/features/volume-data/recovery/load-images.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { defaultDiskReserve, parseDiskReserve } from '../../../../src/model/node/disks.js';
 import { type Authority, createAuthority } from '../../../../src/security/certificates/authority.js';
@@ -41,6 +45,31 @@ describe('images between nodes', () => {
     await readsFrom(reader, id, source);
     assert.equal(await reader.images.fetch('app', options), 'app');
     assert.deepEqual(reader.store.images.get('app'), source.store.images.get('app'));
+  });
+
+  it('are backed up from the node where their tag has moved, and restored although other snapshots fail to load', async () => {
+    const [source, manager, { store }] = nodes as [ImageNode, ImageNode, ImageNode];
+    assert.equal(await manager.images.locate('app:1'), undefined);
+    await readsFrom(manager, source.store.add('app:1', [layer()]), source);
+    await manager.images.fetch('app:1', options);
+    await readsFrom(manager, source.store.add('app:1', [layer()]), source);
+    let archive: Buffer;
+    await (await manager.images.locate('app:1'))!.readArchive(
+      options.signal,
+      async (stream) => (archive = await buffer(stream)),
+    );
+    async function streamDump({ onData }: RepositoryUse, id: string) {
+      if (id === 'missing') throw new Error('no such pack');
+      await onData!(id === 'damaged' ? Buffer.alloc(2 ** 20, 'x') : archive);
+    }
+    const Images = ['missing', 'damaged', 'app', 'other'].map((ID) => ({ Reference: `${ID}:1`, Snapshot: { ID } }));
+    const use = { signal: options.signal } as RepositoryUse;
+    const results = await loadImages(store, { streamDump }, use, complete('RecoveryInfo', { Images }));
+    assert.match(
+      results.map((one) => one.Error).join('\n'),
+      /^no such pack\n.+\n\nits snapshot contains a different image$/,
+    );
+    assert.deepEqual(store.images, source.store.images);
   });
 
   it('are passed on by nodes that still receive them, so that the source sends them once', async () => {

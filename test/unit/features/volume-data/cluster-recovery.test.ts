@@ -10,7 +10,7 @@ import { createVolumeDataController } from '../../../../src/features/volume-data
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { recoveryController } from '../../../../src/features/volume-data/recovery/controller.js';
 import { describeRecovery } from '../../../../src/features/volume-data/recovery/describe-recovery.js';
-import { findExistingVolumes } from '../../../../src/features/volume-data/recovery/local-engine.js';
+import { findExistingVolumes, findMissingImages } from '../../../../src/features/volume-data/recovery/local-engine.js';
 import { resumedRecovery } from '../../../../src/features/volume-data/recovery/plan-recovery.js';
 import {
   prepareRecovery,
@@ -286,6 +286,42 @@ describe('the restore of a cluster from its repository', () => {
     await cluster.recover();
     assert.match(cluster.info.Warnings.join(), /leaves out .* of agent: the volume spool/);
     assert.equal(cluster.recovery.IsFinished, true);
+  });
+
+  for (const [defaults, place] of [
+    ['0.4', 'new1'],
+    ['0.5', undefined],
+  ] as const)
+    it(`${place ? 'starts' : 'holds'} a global service that has lost its data, with the defaults of ${defaults}`, async () => {
+      cluster.useDefaults(defaults);
+      const [Mode, Labels] = [{ Global: {} }, { 'shoal.volume.backup': 'off' }];
+      cluster.deploy('db');
+      cluster.save('db.1');
+      cluster.create('agent', 1, mounting([volumeMount('spool')], { Mode }));
+      cluster.create('proxy', 1, mounting([{ Type: 'bind', Source: '/srv/acme', Target: '/acme' }], { Mode }));
+      cluster.create('reader', 1, mounting([{ ...volumeMount('db'), ReadOnly: true }], { Mode, Labels }));
+      cluster.create('cache', 1, mounting([volumeMount('pages')], { Mode, Labels }));
+      cluster.settleNow();
+      await cluster.recover();
+      const placeOf = (name: string) =>
+        cluster.desiredUp(name).find(({ Status }) => Status?.State === 'running')?.NodeID;
+      assert.deepEqual(['agent', 'proxy', 'cache'].map(placeOf), [place, place, 'new1']);
+      assert.equal(/reader is held: the volume db must be restored first/.test(cluster.info.Remaining.join()), !place);
+      cluster.update('agent', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
+      cluster.settleNow();
+      assert.equal(placeOf('agent'), 'new1');
+    });
+
+  it('names a mounted image that the repository lacks', async () => {
+    for (const Source of ['saved', 'lost'])
+      cluster.deploy(Source, { mount: { Type: 'image', Source, Target: '/files' } });
+    const api = {
+      backend: { machine: { engine: { request: async () => undefined } } },
+      registries: { lookUp: async () => ({}) },
+    };
+    const plan = complete('RecoveryInfo', { Images: [{ Reference: 'saved:latest' }] });
+    const warnings = await findMissingImages(api as unknown as Api, cluster.store, plan);
+    assert.deepEqual(warnings.join().match(/image (saved|lost):latest/g), ['image lost:latest']);
   });
 
   it('keeps a rehearsal off network storage, and gives it read-only access to repositories', async () => {

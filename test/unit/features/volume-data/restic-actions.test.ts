@@ -5,7 +5,7 @@ import { listedSnapshots_max } from '../../../../src/features/volume-data/restic
 import { workActions } from '../../../../src/features/volume-data/work/actions.js';
 import type { WorkContext } from '../../../../src/features/volume-data/work/work-context.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import type { BackupSnapshot, NodeImage, VolumeWorkInit } from '../../../../src/model/types.js';
+import type { BackupSnapshot, VolumeWorkInit } from '../../../../src/model/types.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>, more = {}) {
@@ -97,11 +97,13 @@ describe('the backup of a cluster state with images', () => {
       repository = repository.filter(({ ID }) => !ids.includes(ID));
     },
   };
-  async function readArchive({ Reference: reference }: NodeImage, _: unknown, save: () => Promise<unknown>) {
-    if (reference.startsWith('gone')) throw new Error('no available node has it');
-    read.push(reference);
-    await save();
+  let id = 'first';
+  async function locate(reference: string) {
+    if (reference.startsWith('gone')) return undefined;
+    const readArchive = (_: unknown, save: () => Promise<unknown>) => save().then(() => read.push(reference));
+    return { id, isLocal: !reference.includes('public'), readArchive };
   }
+  const host = { async *backUpState() {}, isInRegistry: async (reference: string) => reference.includes('public') };
   const backUp = (Images: string[], cluster = 'here') =>
     statusAfter(
       {
@@ -115,7 +117,7 @@ describe('the backup of a cluster state with images', () => {
         },
       },
       backups,
-      { signal: new AbortController().signal, images: { readArchive }, host: { async *backUpState() {} } },
+      { signal: new AbortController().signal, images: { locate }, host },
     );
   const savedImages = () =>
     repository.flatMap(({ Volumes: [name] }) => /^_image.app-shoal-(.*)/.exec(name!)?.[1] ?? []);
@@ -128,11 +130,22 @@ describe('the backup of a cluster state with images', () => {
     assert.deepEqual([savedImages(), read.length], [['other', 'two'], 3]);
   });
 
+  it('leaves out the images of registries, whether or not a node has them', async () => {
+    const { ImageError } = await backUp(['public@one', 'gone-public@one', 'public:1']);
+    assert.deepEqual([read, ImageError], [[], '']);
+  });
+
+  it('saves a mounted tag again when it has moved, and keeps only its last image', async () => {
+    for (id of ['first', 'first', 'second', 'second']) await backUp(['app:1']);
+    const kept = repository.flatMap(({ Volumes, Images }) => (Volumes[0] === stateName ? [] : Images));
+    assert.deepEqual([read.length, kept], [2, ['second']]);
+  });
+
   it('saves the state and the other images if one is gone, and names that', async () => {
     const { Snapshots, ImageError } = await backUp(['gone@one', 'app@two']);
     assert.deepEqual(
       [Snapshots.length, savedImages(), ImageError],
-      [1, ['two'], 'the image gone was not saved: no available node has it'],
+      [1, ['two'], 'the image gone was not saved: no available node has it, and no registry provides it'],
     );
   });
 });

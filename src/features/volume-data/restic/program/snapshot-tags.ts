@@ -1,5 +1,6 @@
 // What Shoal notes in the tags of a snapshot: `shoal`, `dump`, `stack=NAME`, `suspect=REASON`, `errors=MESSAGES`, and for each volume `volume=NAME`,
-// `room=NAME:BYTES`, `size=NAME:BYTES` and `history=NAME:TIME`. A cluster state has `image=NAME` for each image that it needs.
+// `room=NAME:BYTES`, `size=NAME:BYTES` and `history=NAME:TIME`. A cluster state has `image=NAME` for each image that it needs,
+// and an image has `image=ID`.
 
 import { unescape as decode } from 'node:querystring';
 import type { BackupSnapshot } from '../../../../model/types.js';

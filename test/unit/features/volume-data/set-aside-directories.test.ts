@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Transform } from 'node:stream';
+import { CopyVolumes, type NodeAlias } from '../../../../src/features/volume-data/machine/copy-volumes.js';
+import { clearDirectory } from '../../../../src/features/volume-data/machine/inspect-directory.js';
+import { swapFolders } from '../../../../src/features/volume-data/machine/swap-folders.js';
+import { VolumeSwaps } from '../../../../src/features/volume-data/machine/volume-swaps.js';
+import { copyVolumeName } from '../../../../src/model/volume/copies.js';
+import { ManualClock } from '../../../helpers/manual-clock.js';
+
+const Directory = '/srv/shoal/shop/project/data';
+
+describe('a directory whose data has left its node', () => {
+  let root: string;
+  let isMounted: boolean;
+  const live = () => join(root, 'live');
+  const saved = () => join(root, copyVolumeName('old', 'data'), '_data');
+  const save = async () => fs.cpSync(live(), saved(), { recursive: true });
+
+  beforeEach(() => {
+    [root, isMounted] = [fs.mkdtempSync(join(tmpdir(), 'shoal-aside-')), false];
+    fs.mkdirSync(live());
+    fs.writeFileSync(join(live(), 'rows'), '');
+  });
+  afterEach(() => fs.rmSync(root, { recursive: true }));
+
+  function volumesWith(alias: Partial<NodeAlias>): CopyVolumes {
+    async function request(_what: string, _method: string, path: string, { body = { Name: '' } } = {}) {
+      if (path === '/volumes') return {};
+      if (path === '/containers/json')
+        return isMounted ? [{ Id: 'shell', State: 'running', Mounts: [{ Source: Directory, RW: true }] }] : [];
+      if (path !== '/volumes/create') return undefined;
+      const Mountpoint = join(root, body.Name, '_data');
+      fs.mkdirSync(Mountpoint, { recursive: true });
+      return { ...body, Mountpoint };
+    }
+    return new CopyVolumes({ request } as never, undefined, new Map([['data', { Volume: '', Directory, ...alias }]]));
+  }
+
+  function setAside(steps = {}) {
+    const start = async () => ({
+      channel: new Transform({
+        transform: (line, _, done) => done(null, `${JSON.stringify(swapFolders(root, JSON.parse(line)))}\n`),
+      }),
+    });
+    const directories = { save, clear: async () => clearDirectory(live()), ...steps };
+    const swaps = new VolumeSwaps(
+      volumesWith({ ProjectPath: './data' }),
+      { start } as never,
+      new ManualClock(),
+      directories as never,
+    );
+    return swaps.setAside('old', ['data']);
+  }
+
+  it('is saved and emptied', async () => {
+    await setAside();
+    assert.deepEqual([fs.readdirSync(saved()), fs.readdirSync(live())], [['rows'], []]);
+  });
+
+  it('keeps what was written after a crash between those steps', async () => {
+    await assert.rejects(setAside({ clear: () => assert.fail('crash') }), /crash/);
+    fs.writeFileSync(join(live(), 'later'), '');
+    assert.deepEqual([await setAside(), fs.readdirSync(live())], [{ hadData: true }, ['later', 'rows']]);
+  });
+
+  it('is not emptied under a container that has started while it was saved', async () => {
+    await assert.rejects(setAside({ save: () => save().then(() => (isMounted = true)) }), /running container shell/);
+    assert.deepEqual(fs.readdirSync(live()), ['rows']);
+  });
+
+  it('is not emptied on a network file system', async () => {
+    const [{ statfsSync }, nfs] = [fs, 0x6969];
+    Object.assign(fs, { statfsSync: () => ({ type: nfs }) });
+    syncBuiltinESMExports();
+    try {
+      await setAside();
+    } finally {
+      Object.assign(fs, { statfsSync });
+      syncBuiltinESMExports();
+    }
+    assert.deepEqual(fs.readdirSync(live()), ['rows']);
+  });
+
+  it('is copied with the repositories in it, unless it belongs to a project', () => {
+    const excludedOf = (alias: object) =>
+      volumesWith({ repositories: [`${Directory}/restic`], ...alias }).directories(['data'])[0]!.excluded;
+    assert.deepEqual([{}, { ProjectPath: './data' }].map(excludedOf), [[], ['restic']]);
+  });
+});
