@@ -16,7 +16,7 @@ import type { View } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { addedHostAccess } from './host-access.js';
 import { requireRole } from './permissions.js';
-import { authorizeProject, withoutOwnMounts } from './project-rules.js';
+import { authorizeCodeChange, authorizeNestedMounts, authorizeProject, withoutOwnMounts } from './project-rules.js';
 import { authorizeMounts, authorizeVolumeChange, limitedError, whyNotOwnName } from './volume-rules.js';
 
 /** Throws `forbidden` if the caller may not make a change to the replicated state. `view`: the state before, as it is. */
@@ -48,7 +48,9 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
     return;
   }
   if (operation.Task?.OneOff) {
-    requireStack(caller, view, 'Task', complete('Task', operation.Task));
+    const task = complete('Task', operation.Task);
+    requireStack(caller, view, 'Task', task);
+    if (operation.Action === 'create') authorizeNestedMounts(caller, view, task.Spec, 'running a task with them');
     return;
   }
   const waiting = view.get('Task', operation.Task?.ID ?? '');
@@ -113,6 +115,7 @@ function authorizeService(
   const added = addedHostAccess(before, beyondStack) ?? addedLink(view, before, Spec);
   if (added !== undefined)
     requireRole(caller, 'admin', `adding ${added} to a service, which gives access to its node,`);
+  if (before) authorizeCodeChange(caller, view, before, Spec);
   if (caller.stack === '') return;
   authorizeMounts(caller, view, before, Spec);
   requireOwnNamespaces(caller, view, before, Spec);

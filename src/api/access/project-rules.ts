@@ -1,8 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
+import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
-import type { Mount, OperationInit, ServiceSpec, StackProject } from '../../model/types.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { Mount, OperationInit, ServiceSpec, StackProject, TaskSpec } from '../../model/types.js';
 import { cleanPath, isPathWithin, volumeDirectoriesLabel } from '../../model/volume/directories.js';
-import { checkoutSource, ownPlaceOf, uploadOf } from '../../model/volume/project-mounts.js';
-import type { View } from '../../store/view.js';
+import { checkoutSource, ownPlaceOf, stacksDirectory, uploadOf } from '../../model/volume/project-mounts.js';
+import { type View, wholeView } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { requireRole } from './permissions.js';
 
@@ -17,9 +20,9 @@ export function authorizeProject(caller: Caller, view: View, { ID: stack, Direct
   const before = view.get('StackProject', stack);
   if (Directory !== (before?.Directory ?? ''))
     requireRole(caller, 'admin', `using the directory ${Directory} of a node`);
-  const mounted = [...view.list('Service')]
-    .flatMap((service) => (stackOf(service) === stack ? mountsIn(service.Spec) : []))
-    .flatMap(({ Type, Source }) => (Type === 'bind' ? cleanPath(Source) : []));
+  const mounted = [...view.list('Service')].flatMap((service) =>
+    stackOf(service) === stack ? bindSourcesOf(service.Spec?.TaskTemplate) : [],
+  );
   const own = [...Object.values(Sources), ...mounted].filter((source) => ownPlaceOf(stack, source));
   for (const [path, source] of Object.entries(Sources)) {
     const former = before?.Sources[path] ?? '';
@@ -35,6 +38,43 @@ export function authorizeProject(caller: Caller, view: View, { ID: stack, Direct
         `mounting ${path} in a stack that has or had the mount ${other}, of which one lies inside the other,`,
       );
   }
+}
+
+const bindSourcesOf = (spec: TaskSpec | null | undefined) =>
+  spec?.ContainerSpec?.Mounts.flatMap(({ Type, Source }) => (Type === 'bind' ? cleanPath(Source) : [])) ?? [];
+
+/** While an admin's nested mounts are in use, only admins decide what runs with them. `action`: such as `changing the service web`. */
+export function authorizeNestedMounts(caller: Caller, visible: View, spec: TaskSpec | null, action: string): void {
+  if (caller.role === 'admin') return;
+  const view = wholeView(visible);
+  for (const source of bindSourcesOf(spec)) {
+    const stack = source.slice(stacksDirectory.length).split('/')[1] ?? ''; // not the label, which the caller can change
+    const isOwn = (path: string) => ownPlaceOf(stack, path) === 'checkout';
+    if (!isOwn(source) || !nestedWith(source, Object.values(view.get('StackProject', stack)?.Sources ?? {}))) continue;
+    const inUse = [
+      ...[...view.list('Service')].flatMap(({ Spec }) => bindSourcesOf(Spec?.TaskTemplate)),
+      ...[...view.list('Task')].flatMap(({ Spec, Status }) =>
+        isFinal(Status?.State ?? '') ? [] : bindSourcesOf(Spec),
+      ),
+    ];
+    const other = nestedWith(source, inUse.filter(isOwn));
+    if (other)
+      requireRole(
+        caller,
+        'admin',
+        `the mounts ${source} and ${other} are nested, which gives access to the node, so ${action}`,
+      );
+  }
+}
+
+/** Scaling and restarting change no code. Labels count, because some of them are commands. */
+export function authorizeCodeChange(caller: Caller, view: View, before: ServiceSpec, after: ServiceSpec): void {
+  const codeOf = ({ Labels, TaskTemplate }: ServiceSpec) => [
+    { ...Labels },
+    TaskTemplate && comparableTaskSpec(TaskTemplate).ContainerSpec,
+  ];
+  if (!isDeepStrictEqual(codeOf(before), codeOf(after)))
+    authorizeNestedMounts(caller, view, after.TaskTemplate, `changing the service ${after.Name}`);
 }
 
 const mountsIn = (spec: ServiceSpec | null | undefined) => spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];

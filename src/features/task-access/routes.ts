@@ -3,7 +3,7 @@ import type { Route } from '../../api/http/router.js';
 import { openBrowserShell } from './exec/browser-shell.js';
 import { runExec } from './exec/exec-session.js';
 import { readProcessRequest, serveProcess } from './process/framed-client.js';
-import { reachTask } from './task-target.js';
+import { enterTask } from './task-target.js';
 
 export const execRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/tasks/{id}/exec', access: 'operators', handle: execInTask },
@@ -12,7 +12,7 @@ export const execRoutes: readonly Route[] = [
 
 async function execInTask(api: Api, context: RequestContext): Promise<void> {
   const request = readProcessRequest(context);
-  const target = await reachTask(api, context.params.id!);
+  const target = await enterTask(api, context.caller, context.params.id!);
   await serveProcess(api, context, (client) => {
     const isStarting = target.task.Status?.State === 'starting';
     // Not for scripts, to which standard error is the command's.

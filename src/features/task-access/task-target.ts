@@ -1,3 +1,5 @@
+import type { Caller } from '../../api/access/caller.js';
+import { authorizeNestedMounts } from '../../api/access/project-rules.js';
 import type { Connect } from '../../api/engine/engine-request.js';
 import { type Api, requireManager } from '../../api/http/request-context.js';
 import { codeOf, ShoalError } from '../../model/errors.js';
@@ -25,6 +27,13 @@ export async function reachTask(api: Api, reference: string): Promise<TaskTarget
   const view = await readLastKnown(api);
   const { task, isOneOfSeveral } = selectTask(view, reference);
   return { ...targetOfTask(api, task, view), isOneOfSeveral };
+}
+
+/** The same, to run commands in it or to copy its files. */
+export async function enterTask(api: Api, caller: Caller, reference: string): Promise<TaskTarget> {
+  const target = await reachTask(api, reference);
+  authorizeNestedMounts(caller, requireManager(api).view, target.task.Spec, `access to the task ${target.name}`);
+  return target;
 }
 
 /** Tasks run on without a quorum, and an admin may need to reach them most then. Others wait: their rights may have changed. */

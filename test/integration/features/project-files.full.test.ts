@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { eventually } from '../../helpers/eventually.js';
-import { formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.js';
+import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.js';
 import { type ProjectDirectory, useProjects } from '../../helpers/project-directory.js';
 
 describe('a Compose project on real engines', function () {
@@ -92,5 +92,24 @@ describe('a Compose project on real engines', function () {
     await deploy(project.write({ 'web.conf': 'two ' }), 'blog');
     assert.equal(await inTask('blog_web', 'cat /web.conf /data/db'), 'two row');
     assert.equal((await host.exec(['cat', '/home/blog/web.conf'])).stdout, 'one ');
+  });
+
+  it("keeps its data when Docker's client deploys it from another checkout", async () => {
+    const files = { 'compose.yml': `version: "3.8"\nservices: {web: {${web}, volumes: ["./data:/data"]}}` };
+    await deploy(newProject(files), 'wiki');
+    await inTask('wiki_web', 'echo row >/data/db');
+    const { stderr } = await docker(
+      lab().hosts[0]!,
+      'cluster',
+      'stack',
+      'deploy',
+      '--detach=false',
+      '--resolve-image=never',
+      '-c',
+      newProject(files).file,
+      'wiki',
+    );
+    assert.match(stderr, /keeps \.\/data at \/srv\/shoal\/wiki/);
+    await eventually(async () => void assert.equal(await inTask('wiki_web', 'cat /data/db'), 'row'));
   });
 });

@@ -82,7 +82,7 @@ export class ProjectScanner {
     const uploadOf = (entries: UploadEntry[]) =>
       `${isFile ? 'file' : 'directory'}:${encodeUpload(entries, this.#lists)}`;
     if (stats === undefined || choice === 'data') {
-      const Upload = uploadOf(isFile ? [{ ...emptyFile, mode: stats ? modeOf(stats) : 0o644 }] : []);
+      const Upload = uploadOf(isFile ? [{ ...emptyFile, mode: modeOf(local, stats) }] : []);
       const isNeeded =
         choice !== 'data' &&
         ((isReadOnly && !this.writable.some((one) => isProjectPathWithin(one, path))) || isFile || choice === 'files');
@@ -112,7 +112,8 @@ export class ProjectScanner {
     if (!stats.isFile()) throw new Refusal('is a socket, pipe or device. Mount it by its absolute path on the node.');
     if (!scan.isReadOnly && !scan.isChosen && stats.size > 0) {
       const [directory, name] = [dirname(scan.root), basename(scan.root)];
-      if (this.git.ignores(directory, name) && !this.#isProjectIgnored()) throw unclear(scan, 'git ignores it');
+      if (this.git.orIgnoreFiles(this.directory).ignores(directory, name) && !this.#isProjectIgnored())
+        throw unclear(scan, 'git ignores it');
       if (isBinaryData(scan.root, stats) && !this.git.list(directory)?.get(name))
         throw unclear(scan, 'is a binary file that git does not track');
     }
@@ -125,7 +126,7 @@ export class ProjectScanner {
   }
 
   #addWritableDirectory(scan: Scan): void {
-    const listed = this.#isProjectIgnored() ? undefined : this.#listed(scan.root, '');
+    const listed = this.#isProjectIgnored() ? undefined : this.#listed(scan, '');
     // Without entering it: a local database's directory may belong to another user.
     if (
       listed === undefined &&
@@ -140,18 +141,22 @@ export class ProjectScanner {
     if (scan.isChosen || files.length === 0) return;
     if (listed === undefined)
       throw unclear(scan, 'is not empty. Without a git repository, its files cannot be told from local data');
-    const untracked = files.filter(([inner]) => !listed.get(inner));
+    const untracked = files.filter(([inner]) => !listed.get(inner.normalize()));
     const suspect = untracked.find(
       ([inner, stats]) => untracked.length === files.length || isBinaryData(join(scan.root, inner), stats),
     );
     if (suspect) throw unclear(scan, `git neither tracks nor ignores ${scan.path}/${suspect[0]}`);
   }
 
-  /** What git lists in `inner`, with the directories that lead there. */
-  #listed(root: string, inner: string, listed = new Map<string, boolean>()): Map<string, boolean> | undefined {
-    const files = this.git.list(join(root, inner));
+  /** What git lists in `inner`, with the directories that lead there. In Unicode's composed form: on macOS, git and the disk may differ in that. */
+  #listed(
+    { root, isChosen }: Scan,
+    inner: string,
+    listed = new Map<string, boolean>(),
+  ): Map<string, boolean> | undefined {
+    const files = (isChosen ? this.git.orIgnoreFiles(this.directory) : this.git).list(join(root, inner));
     for (const [name, isTracked] of files ?? []) {
-      const path = posix.join(inner, name);
+      const path = posix.join(inner, name).normalize();
       listed.set(path, isTracked);
       for (let parent = posix.dirname(path); !listed.has(parent); parent = posix.dirname(parent))
         listed.set(parent, true);
@@ -161,12 +166,12 @@ export class ProjectScanner {
 
   #addDirectory(scan: Scan, directory: string, listed: Map<string, boolean> | undefined): void {
     const names = fs.readdirSync(join(scan.root, directory));
-    if (listed && directory !== '' && names.includes('.git')) this.#listed(scan.root, directory, listed);
+    if (listed && directory !== '' && names.includes('.git')) this.#listed(scan, directory, listed);
     for (const name of names) {
       const inner = directory === '' ? name : `${directory}/${name}`;
       if (name === '.git' || !isPlainName(name) || (!scan.isReadOnly && isKeepFile(name))) continue;
       if (this.#choiceFor(`${scan.path}/${inner}`) === 'data') continue;
-      if (listed && !listed.has(inner)) {
+      if (listed && !listed.has(inner.normalize())) {
         scan.hasData = true;
         continue;
       }
@@ -192,12 +197,13 @@ export class ProjectScanner {
     if (stats.isSymbolicLink()) return { path, link: fs.readlinkSync(file) };
     const chunks = chunkDigestsOf(file, stats.size);
     for (const [index, digest] of chunks.entries()) this.#chunks.set(digest, { file, index });
-    return { path, chunks, size: stats.size, mode: modeOf(stats) };
+    return { path, chunks, size: stats.size, mode: modeOf(file, stats) };
   }
 }
 
 /** Independent of the client's umask, which would restart services. Only a mode that its owner must have chosen travels, as for a private key. */
-function modeOf({ mode }: fs.Stats): number {
+function modeOf(file: string, { mode } = { mode: 0o644 }): number {
+  if (basename(file) === 'acme.json') return 0o600; // Traefik rejects any other mode, and git does not store this one
   const usual = mode & 0o100 ? 0o755 : 0o644;
   if ((mode & 0o044) === 0 && (process.umask() & 0o044) !== 0o044) return usual & 0o700;
   return (mode & 0o777) === 0o666 && process.umask() !== 0 ? 0o666 : usual;

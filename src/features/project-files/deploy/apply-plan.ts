@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { compareCodeUnits } from '../../../model/text.js';
-import type { OperationInit, ProjectMount, ProjectPlan, StackService } from '../../../model/types.js';
+import type { OperationInit, ProjectMount, ProjectPlan, ServiceSpec } from '../../../model/types.js';
 import { fail } from '../../../model/validate/check.js';
 import { cleanPath, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { hasOwnPlace, isProjectPath, projectLabels, stacksDirectory } from '../../../model/volume/project-mounts.js';
@@ -20,10 +20,14 @@ export function checkProjectMounts(stack: string, mounts: readonly ProjectMount[
 }
 
 /** Gives the service the planned sources in place of the client's paths, and the labels that describe them. */
-export function withProjectMounts(stack: string, service: StackService, plan: ProjectPlan | null): StackService {
-  const planned = plan?.Mounts.filter(({ Service, Path }) => Path && Service === service.Spec!.Name) ?? [];
-  if (planned.length === 0 || !service.Spec!.TaskTemplate?.ContainerSpec) return service;
-  const Spec = complete('ServiceSpec', service.Spec!);
+export function withPlannedMounts(
+  stack: string,
+  given: ServiceSpec,
+  mounts: readonly ProjectMount[] = [],
+): ServiceSpec {
+  const planned = mounts.filter(({ Service, Path }) => Path && Service === given.Name);
+  if (planned.length === 0 || !given.TaskTemplate?.ContainerSpec) return given;
+  const Spec = complete('ServiceSpec', given);
   const container = Spec.TaskTemplate!.ContainerSpec!;
   // Each service has its own copy, because private files belong to its user, and SELinux may label them for it.
   const copy = blobDigest(`${Spec.Name} ${container.User}`).slice(0, 8);
@@ -46,7 +50,7 @@ export function withProjectMounts(stack: string, service: StackService, plan: Pr
     Spec.Labels[volumeDirectoriesLabel.name] = directories
       .map((path) => moved.get(cleanPath(path.trim())) ?? path)
       .join();
-  return { ...service, Spec };
+  return Spec;
 }
 
 /** Records where the stack's paths lie. Throws `conflict` if another deployment has decided otherwise since the plan. */

@@ -47,15 +47,12 @@ export class FileMerge {
   constructor(
     private readonly tree: ConfinedTree,
     private readonly source: string,
-    record: InstallRecord | undefined,
+    record: Omit<InstallRecord, 'digest'>,
     entries: readonly UploadEntry[],
   ) {
     const byPath = (list: readonly UploadEntry[]) => new Map(list.map((entry) => [entry.path, entry]));
-    const conflicts = new Set(record?.conflicts);
-    const bases = byPath([
-      ...(record?.entries.filter(({ path }) => !conflicts.has(path)) ?? []),
-      ...(record?.bases ?? []),
-    ]);
+    const conflicts = new Set(record.conflicts);
+    const bases = byPath([...record.entries.filter(({ path }) => !conflicts.has(path)), ...record.bases]);
     const wanted = byPath(entries);
     this.#changes = [...new Set([...bases.keys(), ...wanted.keys()])]
       .sort(compareCodeUnits)

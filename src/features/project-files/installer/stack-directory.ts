@@ -8,6 +8,7 @@ import { type InstallRecord, readInstallRecord, recordBeside } from '../../host-
 import { ConfinedTree } from './confined-tree.js';
 import { FileMerge, setPermissions, writeNewFile } from './file-merge.js';
 import { type FetchBlobs, IncomingBlobs, namesAt } from './incoming-blobs.js';
+import { linkUnchangedFiles } from './link-release.js';
 import type { FileOwner, InstallOutcome, OwnMount } from './orders.js';
 
 /** Tasks of any user may write, also after they have dropped root. The stack's own directory keeps the node's users out. */
@@ -107,7 +108,10 @@ export class StackDirectory {
     const claims = owner !== undefined && before?.owner !== 'task' && !(before?.owner && owner.isDefault);
     if (before?.digest === digest && before.conflicts.length === 0 && !claims) return outcomeOf(before);
 
-    const merge = new FileMerge(this.#tree, path, before, entries);
+    // Private files are not shared: the new task's user may be another.
+    const shared = isRelease(mount) && !exists ? entries.filter((entry) => !isPrivate(entry)) : [];
+    const present = before ?? { entries: linkUnchangedFiles(`${this.root}/${path}`, shared), conflicts: [], bases: [] };
+    const merge = new FileMerge(this.#tree, path, present, entries);
     const size = sizeOfAll(merge.written);
     const shortage = size > 0 && spaceShortage(fs.statfsSync(this.root), inheritedReserve(), owner ? size : 2 * size);
     if (shortage) throw new Error(`its disk is too full: ${shortage}`);

@@ -1,5 +1,5 @@
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { ProjectMount, ProjectRequest } from '../../../model/types.js';
+import type { ProjectMount, ProjectRequest, ServiceSpec } from '../../../model/types.js';
 import { cleanPath } from '../../../model/volume/directories.js';
 import { isProjectPathWithin, ownPlaceOf, projectLabels, projectPathOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
@@ -8,21 +8,24 @@ import type { View } from '../../../store/view.js';
 export function deployedMounts(view: View, stack: string): ProjectMount[] {
   return [...view.list('Service')]
     .filter((service) => stackOf(service) === stack)
-    .flatMap(({ Spec }) => {
-      const { Mounts = [], Labels } = Spec!.TaskTemplate?.ContainerSpec ?? {};
-      return Mounts.filter(({ Type }) => Type === 'bind').map(({ Source, ReadOnly, ...mount }) => {
-        const Target = cleanPath(mount.Target);
-        const [Path = '', Upload = ''] = [
-          projectPathOf(Spec!.Labels, Target),
-          projectLabels.files.read(Labels)?.get(Target),
-        ];
-        return { Service: Spec!.Name, Target, Source: cleanPath(Source), ReadOnly, Path, Upload };
-      });
-    });
+    .flatMap(({ Spec }) => bindMountsIn(Spec!));
+}
+
+export function bindMountsIn(spec: ServiceSpec): ProjectMount[] {
+  const { Mounts = [], Labels } = spec.TaskTemplate?.ContainerSpec ?? {};
+  return Mounts.filter(({ Type }) => Type === 'bind').map(({ Source, ReadOnly, ...mount }) => {
+    const Target = cleanPath(mount.Target);
+    const [Path = '', Upload = ''] = [
+      projectPathOf(spec.Labels, Target),
+      projectLabels.files.read(Labels)?.get(Target),
+    ];
+    return { Service: spec.Name, Target, Source: cleanPath(Source), ReadOnly, Path, Upload };
+  });
 }
 
 /** Whether the relative path leads to the source from some checkout. */
-const mayLeadTo = (path: string, source: string) => source.endsWith(path.replace(/^\.\.?(?:\/\.\.)*(?=\/|$)/, ''));
+export const mayLeadTo = (path: string, source: string) =>
+  source.endsWith(path.replace(/^\.\.?(?:\/\.\.)*(?=\/|$)/, ''));
 
 /** Where the stack has its relative paths on nodes. Read-only uploads have no lasting place. */
 export function knownSources(

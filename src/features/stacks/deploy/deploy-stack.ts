@@ -14,7 +14,7 @@ import type {
 } from '../../../model/types.js';
 import { fail, quotedValue } from '../../../model/validate/check.js';
 import { planComposeTakeover, withTakenVolumes } from '../../migration/compose/begin.js';
-import { recordProject, withProjectMounts } from '../../project-files/deploy/apply-plan.js';
+import { recordProject, withPlannedMounts } from '../../project-files/deploy/apply-plan.js';
 import type { WantedStack } from './decide.js';
 import { transact } from './transaction.js';
 
@@ -30,7 +30,10 @@ export async function deployStack(
 ): Promise<DeployResult> {
   checkRequest(stack, request);
   const { Secrets, Configs, Prune, Kept, ResolveImages, Project } = request;
-  const Services = request.Services.map((one) => withProjectMounts(stack, one, Project));
+  const Services = request.Services.map((one) => ({
+    ...one,
+    Spec: withPlannedMounts(stack, one.Spec!, Project?.Mounts),
+  }));
   const networks = request.Networks.map(networkSpecOf);
   const files: WantedStack['files'] = [
     ...Secrets.map((spec) => ({ kind: 'Secret' as const, spec })),

@@ -10,7 +10,7 @@ import { recordActivity } from '../../../api/system/record-activity.js';
 import { ShoalError } from '../../../model/errors.js';
 import { inspectTaskContainer } from '../inspect-container.js';
 import { whileNodeResponds } from '../node-watch.js';
-import { reachTask, type TaskTarget } from '../task-target.js';
+import { enterTask, type TaskTarget } from '../task-target.js';
 import type { PathStat } from './path-stat.js';
 import { describeStorage } from './storage.js';
 
@@ -39,7 +39,7 @@ function atTaskPath(handle: (request: PathRequest) => Promise<void>): Route['han
     const path = context.query.get('path') ?? '';
     if (!path.startsWith('/') || path.includes('\0') || Buffer.byteLength(path) > path_bytes_max)
       throw new ShoalError('invalid-argument', `path: must be an absolute path of at most ${path_bytes_max} bytes`);
-    const target = await reachTask(api, context.params.id!);
+    const target = await enterTask(api, context.caller, context.params.id!);
     await whileNodeResponds(api, target, handle({ api, context, target, path }));
   };
 }

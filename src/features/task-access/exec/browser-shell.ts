@@ -8,7 +8,7 @@ import { messageOf, ShoalError } from '../../../model/errors.js';
 import { ProcessClient, requireTerminalSize } from '../process/process-client.js';
 import { decodeControl, processFrame_bytes_max } from '../process/protocol.js';
 import { hasStartedContainer } from '../select-task.js';
-import { reachTask } from '../task-target.js';
+import { enterTask } from '../task-target.js';
 import { runExec } from './exec-session.js';
 
 // A shell in a task's container, for browsers, which cannot leave HTTP as `docker exec` does. Binary messages are what the terminal reads and
@@ -30,7 +30,8 @@ export async function openBrowserShell(api: Api, context: RequestContext): Promi
   const shell = { command: query.getAll('command'), env: [], user: '', workdir: '', size, hasInput: true };
   const task = resolveReference(await requireManager(api).read(), 'Task', context.params.id!);
   const run = async (client: ProcessClient) => {
-    if (hasStartedContainer(task)) return runExec(api, context.caller, await reachTask(api, task.ID), shell, client);
+    if (hasStartedContainer(task))
+      return runExec(api, context.caller, await enterTask(api, context.caller, task.ID), shell, client);
     return { error: `the task is ${task.Status?.State || 'new'}: a shell needs a running container` };
   };
   const { WebSocketServer } = loadWS();

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import type { Caller } from '../../../../src/api/access/caller.js';
+import { authorizeChange } from '../../../../src/api/access/change-rules.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 import { stackLabels } from '../../../helpers/reported-volumes.js';
 
@@ -74,5 +76,68 @@ describe("a stack's access token and the paths of its project", () => {
 
   it('can neither plan nor upload for another stack', async () => {
     for (const part of ['project', 'files']) assert.equal(await post(`/shoal/stacks/bank/${part}`, {}), 403);
+  });
+
+  it("can scale, but neither change nor enter, services while they have an admin's nested mounts", async () => {
+    const Mounts = [
+      { Service: 'shop_web', Target: '/x', Path: '.', Source: own },
+      { Service: 'shop_db', Target: '/x', Path: './x', Source: `${own}/x` },
+    ];
+    const request = { Services: Mounts.map(({ Service }) => ({ Spec: spec(Service, {}) })), Project: { Mounts } };
+    assert.equal((await api.call('POST', '/shoal/stacks/shop/deploy', request)).status, 200);
+    assert.equal(await post('/shoal/stacks/shop/deploy', request), 200);
+    const update = async (name: string, Image: string) => {
+      const { Spec, Version } = (await api.call('GET', `/services/${name}`)).body;
+      Spec.TaskTemplate.ContainerSpec.Image = Image;
+      return post(`/services/${name}/update?version=${Version.Index}`, {
+        ...Spec,
+        Mode: { Replicated: { Replicas: 0 } },
+      });
+    };
+    for (const { Service } of Mounts)
+      assert.deepEqual([await update(Service, 'web'), await update(Service, 'new')], [200, 403]);
+
+    const { view } = api.backend;
+    const { ID: ServiceID, Spec } = view.byName('Service', 'shop_db')!;
+    const Task = {
+      ID: 'task',
+      ServiceID,
+      ServiceLabels: Spec!.Labels,
+      Spec: Spec!.TaskTemplate,
+      NodeID: api.backend.local().nodeID,
+      DesiredState: 'running',
+      Status: { State: 'running', ContainerStatus: { ContainerID: 'container' } },
+    } as const;
+    await api.backend.manager()!.propose({ Operations: [{ Action: 'create', ID: Task.ID, Task }] });
+    assert.match(
+      (await api.call('GET', '/shoal/tasks/task/stat?path=/x', undefined, headers)).body.message,
+      /are nested/,
+    );
+    const caller = { role: 'operate', stack: '' } as Caller;
+    assert.throws(
+      () => authorizeChange(caller, view, [{ Action: 'create', Task: { ...Task, OneOff: {} } }]),
+      /are nested/,
+    );
+    await api.call('DELETE', '/services/shop_web');
+    assert.equal(await update('shop_db', 'new'), 200);
+  });
+
+  it("keeps its data and uploads when Docker's client deploys another checkout, but not when another path is meant", async () => {
+    const stored = () => api.backend.view.byName('Service', 'shop_web')!;
+    const update = (Source: string) =>
+      api.call(
+        'POST',
+        `/services/shop_web/update?version=${stored().Version!.Index}`,
+        spec('shop_web', { Source, ReadOnly: true }),
+        headers,
+      );
+    for (const place of [{ Source: `${own}/x` }, { Upload: `file:${digest}` }]) {
+      await deploy(place, { mount: { ReadOnly: true } });
+      const { Spec } = stored();
+      assert.match((await update('/other/checkout/x')).body.Warnings.join(), /keeps \.\/x /);
+      assert.deepEqual(stored().Spec, Spec);
+      assert.equal((await update('/mnt/y')).status, 403);
+      assert.equal(await deploy({ Path: '' }, { mount: { Source: '/mnt/x', ReadOnly: true } }), 403);
+    }
   });
 });

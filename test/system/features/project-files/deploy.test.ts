@@ -96,6 +96,7 @@ describe('the relative paths of a project', function () {
   const unclear = {
     'a writable directory without git': () => newProject({ 'x/a': 'a' }),
     'a directory that git neither tracks nor ignores': () => newProject({}).track().write({ 'x/a': 'a' }),
+    'an ignored writable file without a repository': () => newProject({ x: 'a', '.gitignore': 'x' }),
     'an ignored writable file': () => newProject({ x: 'a', '.gitignore': 'x' }).track(),
   };
   for (const [what, create] of Object.entries(unclear))
@@ -187,5 +188,22 @@ describe('the relative paths of a project', function () {
       }),
     );
     assert.equal(spec('web').Labels['shoal.volume.directories'], `${own}/project/notes`);
+  });
+
+  it('leave ignored files out of a declared directory also where git cannot use the repository', async () => {
+    const files = { ...composeWith({ web: ['./x:/x'] }), '.gitignore': '/x/*.db', 'x/a': 'a', 'x/local.db': 'local' };
+    for (const project of [newProject(files), newProject({ ...files, '.git': 'gitdir: ./missing' })]) {
+      choose(project, await deploy(project, 1), 'files');
+      await deploy(project);
+      assert.deepEqual(await cluster.files(stack), { '/x/a': 'a' });
+    }
+  });
+
+  it('include a tracked file whose accents the disk stores decomposed', async () => {
+    const [composed, decomposed] = ['x/caf\u00e9 1', 'x/cafe\u0301 1'];
+    const project = newProject({ ...composeWith({ web: ['./x:/x'] }), [composed]: 'a' }).track();
+    // As on macOS, git then lists only the composed name.
+    await deploy(project.write({ [composed]: undefined, [decomposed]: 'a', '.gitignore': 'x/*' }));
+    assert.deepEqual(await cluster.files(stack), { [`/${decomposed}`]: 'a' });
   });
 });

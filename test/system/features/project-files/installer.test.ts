@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import { inspectPath } from '../../../../src/features/host-paths/inspect-path.js';
 import { GitFiles } from '../../../../src/features/project-files/cli/git-files.js';
 import { ProjectScanner } from '../../../../src/features/project-files/cli/project-scanner.js';
+import { linkedEntries_min } from '../../../../src/features/project-files/installer/link-release.js';
 import { StackDirectory } from '../../../../src/features/project-files/installer/stack-directory.js';
 import { decodeUpload, encodeUpload } from '../../../../src/model/volume/upload-format.js';
 import { type ProjectDirectory, useProjects } from '../../../helpers/project-directory.js';
@@ -126,5 +127,31 @@ describe("a stack's directory on a node", function () {
       [fetched, contents(second.path), fs.existsSync(`${node.path}/${first.path}`)],
       [[], { a: large, b: 'new' }, false],
     );
+  });
+
+  it('shares the unchanged files of a large read-only directory between versions, unless they were edited on the node', async () => {
+    const files = Object.fromEntries(Array.from({ length: linkedEntries_min }, (_, at) => [`x/d/e/${at}`, 'a']));
+    const first = await install({ ...files, 'x/gone': 'a' }, { isReadOnly: true });
+    node.write({ [`${first.path}/d/e/1`]: 'E' });
+    fs.utimesSync(`${node.path}/${first.path}/d/e/1`, 2 ** 31 - 1, 2 ** 31 - 1);
+    const second = await install({ ...files, 'x/d/e/0': 'b' }, { isReadOnly: true });
+    const links = (path: string, name: number) => fs.statSync(`${node.path}/${path}/d/e/${name}`).nlink;
+    assert.deepEqual(
+      [0, 1, 2].map((name) => links(second.path, name)),
+      [1, 1, 2],
+    );
+    assert.equal(contents(first.path)['d/e/0'], 'a');
+    assert.equal(links((await install({ 'x/d/e/2': 'a' }, { isReadOnly: true })).path, 2), 1);
+    second.directory.sweep([second.path]);
+    assert.equal(Object.values(contents(second.path)).sort().join(''), `${'a'.repeat(linkedEntries_min - 1)}b`);
+  });
+
+  it('gets an acme.json that only its owner can read, whether git has checked it out or it is missing', async () => {
+    for (const files of [{ 'acme.json': '' }, {}]) {
+      const scanner = new ProjectScanner(newProject(files).path, { files: [], data: [] }, new GitFiles({}));
+      const read = async (digests: readonly string[]) => new Map(digests.map((one) => [one, scanner.blob(one)]));
+      const { entries } = await decodeUpload(scanner.scan('./acme.json', false).Upload!.split(':')[1]!, read);
+      assert.equal(entries[0]!.mode, 0o600);
+    }
   });
 });
