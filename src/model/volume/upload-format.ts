@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { ShoalError } from '../errors.js';
 import { compareCodeUnits, tryParseJSON } from '../text.js';
 
@@ -27,7 +27,7 @@ export interface UploadEntry {
 /** Resolves with the blobs that it finds, by digest. */
 export type ReadBlobs = (digests: readonly string[]) => Promise<ReadonlyMap<string, Buffer>>;
 
-export const blobDigest = (blob: Uint8Array | string): string => createHash('sha256').update(blob).digest('hex');
+export const blobDigest = (blob: Uint8Array | string): string => hash('sha256', blob);
 export const isBlobDigest = (text: unknown): text is string => typeof text === 'string' && /^[\da-f]{64}$/.test(text);
 
 /** Equal for entries with the same content. */
