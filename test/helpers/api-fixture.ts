@@ -106,10 +106,10 @@ export class ApiFixture {
     return engine;
   }
 
-  /** An engine that lists no networks, and finds nothing else. */
+  /** An engine that lists no networks or containers, and finds nothing else. */
   async addEmptyEngine(): Promise<void> {
     (await this.addEngine()).handle = (request, response) => {
-      const isList = /\/networks(?:\?|$)/.test(request.url ?? '');
+      const isList = /\/(?:networks|containers\/json)(?:\?|$)/.test(request.url ?? '');
       response.writeHead(isList ? 200 : 404, { 'Content-Type': 'application/json' });
       response.end(isList ? '[]' : '{"message":"nothing here"}');
     };

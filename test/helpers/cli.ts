@@ -26,7 +26,7 @@ export interface CliEnvironment {
   /** The width of the terminal; undefined when standard output is no terminal. */
   columns?: number;
   /** Called instead of waiting; the clock advances by the delay. */
-  onSleep?: (delay_ms: number) => void;
+  onSleep?: (delay_ms: number) => unknown;
   /** Receives a function that simulates Ctrl-C. */
   interrupt?: (press: () => void) => void;
   /** Called with each piece of standard output. */
@@ -77,7 +77,7 @@ export async function cli(
       },
       async sleep(delay_ms) {
         elapsed_ms += delay_ms;
-        environment.onSleep?.(delay_ms);
+        await environment.onSleep?.(delay_ms);
       },
       onInterrupt(call) {
         environment.interrupt?.(call);

@@ -26,21 +26,22 @@ export async function getFromEngine<T>({ nodes }: ManagerBackend, node: Node, pa
   return body as T;
 }
 
-/** What the engines of all ready nodes have. `errors`: a sentence for each that did not respond. */
+/** What the engines of all ready nodes have. `errors`: a sentence for each that did not respond. `inTime` may end the wait for a node early. */
 export async function readInventories(
   manager: ManagerBackend,
+  inTime = (reading: Promise<NodeInventory>) => reading,
 ): Promise<{ inventories: NodeInventory[]; errors: string[] }> {
   const [limiter, errors] = [new Limiter(concurrentNodes), [] as string[]];
-  const read = async (node: Node): Promise<NodeInventory[]> => {
-    try {
-      const listed = await getFromEngine<Docker.ContainerInfo[]>(manager, node, '/containers/json?all=1');
-      const containers = listed.map(parseContainerSummary).filter(({ labels }) => !labels[labelNames.specHash]);
-      return [{ node, containers, networks: await getFromEngine(manager, node, '/networks') }];
-    } catch (thrown) {
+  const read = async (node: Node): Promise<NodeInventory> => {
+    const listed = await getFromEngine<Docker.ContainerInfo[]>(manager, node, '/containers/json?all=1');
+    const containers = listed.map(parseContainerSummary).filter(({ labels }) => !labels[labelNames.specHash]);
+    return { node, containers, networks: containers.length > 0 ? await getFromEngine(manager, node, '/networks') : [] };
+  };
+  const tryRead = (node: Node) =>
+    inTime(limiter.run(() => read(node))).catch((thrown) => {
       errors.push(`node ${nodeDisplayName(node)}: its containers cannot be listed: ${messageOf(thrown)}`);
       return [];
-    }
-  };
+    });
   const ready = [...(await manager.read()).list('Node')].filter(({ Status }) => Status?.State === 'ready');
-  return { inventories: (await Promise.all(ready.map((node) => limiter.run(() => read(node))))).flat(), errors };
+  return { inventories: (await Promise.all(ready.map(tryRead))).flat(), errors };
 }

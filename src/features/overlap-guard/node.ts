@@ -12,9 +12,11 @@ import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerMount, ContainerSummary, ListedContainer } from '../../worker/engine/container.js';
 import type { Engine } from '../../worker/engine/engine.js';
 import type { NodeFeature, StartNodeFeature } from '../../worker/tasks/node-feature.js';
-import { type DataUser, isPredecessor, isUnmanaged, unmanagedReason } from './predecessors.js';
+import { type DataUser, guardsAllPredecessors, isPredecessor, isUnmanaged, unmanagedReason } from './predecessors.js';
 
 const pollRange_ms = { least: 100, most: 1_000 };
+/** Longer than the gap in `docker compose restart` or `up`, and than the restart delay of Docker Swarm. */
+const restartGap_s = 10;
 
 export const startOverlapGuard: StartNodeFeature = (node) => new OverlapGuard(node.engine, node);
 
@@ -63,6 +65,11 @@ class OverlapGuard implements NodeFeature {
     const backoff = new Backoff(pollRange_ms.least, pollRange_ms.most, this.runtime.random);
     do await pause(this.runtime.clock, backoff.next_ms(), signal);
     while (!signal.aborted && (await this.engine.inspect(found.container.id))?.phase === 'running');
+    if (isUnmanaged(found.container) && guardsAllPredecessors(task) && !signal.aborted) {
+      const text = `waits ${restartGap_s} seconds in case the container ${found.container.name} starts again`;
+      onWait({ ...heldBackFor(found.container.name, found.volume), text });
+      await pause(this.runtime.clock, restartGap_s * 1_000, signal);
+    }
     return false;
   }
 
@@ -72,10 +79,15 @@ class OverlapGuard implements NodeFeature {
   ): Promise<{ container: ListedContainer; volume: string } | undefined> {
     const all = await this.engine.list({});
     const own = all.find((one) => taskOf(one) === task.ID);
+    if (own === undefined) return undefined;
+    const mayPrecede = (container: ListedContainer) =>
+      own.mounts.some((mount) =>
+        container.mounts.some((theirs) => isPredecessor(task, { container: own, mount }, { container, mount: theirs })),
+      );
     const others = all
       .filter((one) => one.mounts.length > 0 && (one.phase === 'running' || starting.has(taskOf(one))))
-      .filter((one) => isUnmanaged(one) || this.#isReplacedBy(task, one));
-    if (own === undefined || others.length === 0) return undefined;
+      .filter((one) => (isUnmanaged(one) ? mayPrecede(one) : this.#isReplacedBy(task, one)));
+    if (others.length === 0) return undefined; // listing volumes waits for every volume plugin
     const volumes = new Map((await this.engine.volumes.list()).map((volume) => [volume.Name, volume]));
     const located = (mount: ContainerMount) => {
       const volume = task.ExclusivePaths && volumes.get(mount.source);

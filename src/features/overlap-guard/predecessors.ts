@@ -14,6 +14,10 @@ export interface DataUser {
 
 export const isUnmanaged = ({ labels }: ListedContainer): boolean => labels[labelNames.specHash] === undefined;
 
+/** A takeover from Docker Swarm knows each service's counterpart, and its order would deadlock with further waits. */
+export const guardsAllPredecessors = (task: Task): boolean =>
+  Boolean(task.ExclusivePaths) && task.ServiceLabels[takeoverLabel] === undefined;
+
 /**
  * Whether an unmanaged container that shares data with the task is an earlier instance of its service. A backup tool or a file browser shares data on
  * purpose, and differs in both its name and its program.
@@ -23,8 +27,7 @@ export function isPredecessor(task: Task, own: DataUser, other: DataUser): boole
   const [stack, key] = [task.ServiceLabels[stackLabel], serviceKeyOf(other.container)];
   if (labels[labelNames.serviceName] === task.ServiceName) return true;
   if (stackServiceName(labels[composeLabels.project] ?? '', key) === task.ServiceName) return true;
-  // A takeover from Docker Swarm knows each service's counterpart, and its order would deadlock with further waits.
-  if (!task.ExclusivePaths || task.ServiceLabels[takeoverLabel] !== undefined) return false;
+  if (!guardsAllPredecessors(task)) return false;
   const hasSameImage = baseNameOf(image) === baseNameOf(task.Spec?.ContainerSpec?.Image ?? '');
   const runsAlike = own.mount.target === other.mount.target && programOf(command) === programOf(own.container.command);
   if ((stack ? stackServiceName(stack, key) : key) === task.ServiceName) return hasSameImage || runsAlike;

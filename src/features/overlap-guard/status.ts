@@ -1,9 +1,8 @@
 import { type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
 import { hostPathOn } from '../../manager/volumes/host-directories.js';
-import { isHeldNeedlessly } from '../../manager/volumes/overlap.js';
+import { awaitsUnmanagedContainer } from '../../manager/volumes/overlap.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { factsOf, hasReason } from '../../model/reasons/reasons.js';
-import { isDesiredUp } from '../../model/task/task-states.js';
+import { factsOf } from '../../model/reasons/reasons.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import { describeSource, volumeOverlapLabel } from '../../model/volume/overlap.js';
 import type {} from './problem-codes.js';
@@ -12,11 +11,9 @@ const reportCheck_ms = 1_000;
 
 export const overlapStatus: FeatureStatus = {
   judge(found, { view, service, now_ms }) {
-    const task = [...view.tasksOfService(service.ID)].find(
-      (one) => isDesiredUp(one) && hasReason(one.Status, 'unmanaged-predecessor'),
-    );
+    const task = [...view.tasksOfService(service.ID)].find((one) => awaitsUnmanagedContainer(view, one));
     const node = view.get('Node', task?.NodeID ?? '');
-    if (task === undefined || node === undefined || isHeldNeedlessly(view, task)) return found;
+    if (task === undefined || node === undefined) return found;
     const { container = '', volume = '' } = factsOf(task.Status, 'volume-in-use') ?? {};
     // The node's report may yet show that the path is no data.
     if (hostMountsOf(task.Spec).some(({ path }) => path === volume) && !hostPathOn(view, node.ID, volume))

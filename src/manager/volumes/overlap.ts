@@ -3,6 +3,7 @@ import { isEnabled } from '../../model/feature-level.js';
 import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { containerName } from '../../model/task/task-names.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Mount, ServiceSpec, Task } from '../../model/types.js';
 import { cleanPath, hostPathOf } from '../../model/volume/directories.js';
 import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
@@ -76,6 +77,9 @@ export function isHeldNeedlessly(view: View, task: Task): boolean {
     !dataPathsOf(view, task).some(({ source }) => source === awaited)
   );
 }
+
+export const awaitsUnmanagedContainer = (view: View, task: Task): boolean =>
+  isDesiredUp(task) && hasReason(task.Status, 'unmanaged-predecessor') && !isHeldNeedlessly(view, task);
 
 /** The same, where the successor's node has found what the store does not show: a volume that is not reported yet, or one of `volumes_from`. */
 export function reportedOverlapReason(successor: Task, other: Task): string {

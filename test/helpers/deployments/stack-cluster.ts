@@ -127,6 +127,8 @@ export class StackCluster {
   async #addEngine(): Promise<void> {
     const engine = await this.api.addEngine();
     this.engine = engine;
+    const { engines } = this.api.backend;
+    for (const node of ['second', 'third']) engines.set(node, engines.get('')!);
     engine.responseHeaders['Api-Version'] = '1.47';
     engine.handle = ({ url = '' }, response) => {
       const digest = this.digestOf(url);

@@ -14,7 +14,7 @@ import type { ComposeTakeover, DeployRequest, OperationInit, StackService } from
 import { uploadOf } from '../../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { type ComposeProject, describeProject, findProject, isRunning, type ProjectContainer } from './find-project.js';
-import { obstaclesTo, whyLeftBehind } from './obstacles.js';
+import { obstaclesTo, outdatedContainers, whyLeftBehind } from './obstacles.js';
 import { adoptData, dataOf, ownDataOf, projectVolumeNames } from './project-data.js';
 
 const timeout_s_default = 600;
@@ -67,6 +67,7 @@ export async function planComposeTakeover(
         .map(({ Name }) => after.byName('Service', Name)!)
         .filter(({ ID }) => !before.get('Service', ID));
       const obstacles = obstaclesTo(after, stack, project, created, dataLossChoice(context) === 'accept');
+      if (dataLossChoice(context) !== 'accept') obstacles.push(...outdatedContainers(before, project));
       if (obstacles.length > 0)
         refuse(
           `the Compose project ${describeProject(project)} cannot be taken over, and nothing was changed:\n  ${obstacles.join('\n  ')}`,
@@ -106,7 +107,9 @@ function refuse(text: string): never {
 
 function keptDataOf(view: View, project: ComposeProject, container: ProjectContainer): string[] {
   const service = view.byName('Service', container.serviceName);
-  const kept = ownDataOf(view, project, container).filter((mount) => service && !whyLeftBehind(view, service, mount));
+  const kept = ownDataOf(view, project, container).filter(
+    (mount) => service && !whyLeftBehind(view, service, container.slot, mount),
+  );
   return kept
     .filter(({ target }) => !uploadOf(service!.Spec!.TaskTemplate!, target))
     .map(({ source, target }) => `${source}:${target}`)
@@ -125,6 +128,9 @@ function containersOf(view: View, project: ComposeProject) {
     stages.set(name, Math.max(stages.get(name)!, ...servers.map((server) => stageOf(server) + 1)));
     return stages.get(name)!;
   };
+  const awaited = containers
+    .flatMap(({ serviceName }) => dependenciesOf(view.byName('Service', serviceName)?.Spec?.Labels ?? {}))
+    .filter(({ condition }) => condition === 'healthy');
   return containers
     .map((one) => ({
       ID: one.id,
@@ -133,6 +139,7 @@ function containersOf(view: View, project: ComposeProject) {
       Slot: one.slot,
       Stage: stageOf(one.serviceName),
       WasRunning: isRunning(one),
+      IsHealthAwaited: awaited.some(({ service }) => service === one.serviceName),
       RestartPolicy: one.restartPolicy?.Name,
       MaximumRetryCount: one.restartPolicy?.MaximumRetryCount,
       Data: keptDataOf(view, project, one),
@@ -140,7 +147,13 @@ function containersOf(view: View, project: ComposeProject) {
     .sort((a, b) => b.Stage - a.Stage);
 }
 
-/** The services of any deployment, with the volumes that the stack has from a project of another name. Throws during a takeover. */
+export function refuseDuringTakeover(view: View, stack: string): void {
+  const last = wholeView(view).get('ComposeTakeover', stack);
+  if (isTakingOver(last))
+    refuse(`stack ${stack} is taking over the Compose project ${last!.Project}: deploy again when that has ended`);
+}
+
+/** The services of any deployment, with the volumes that the stack has from a project of another name. */
 export function withTakenVolumes(
   view: View,
   stack: string,
@@ -148,8 +161,6 @@ export function withTakenVolumes(
   planned: PlannedTakeover | undefined,
 ): readonly StackService[] {
   const last = wholeView(view).get('ComposeTakeover', stack);
-  if (isTakingOver(last))
-    refuse(`stack ${stack} is taking over the Compose project ${last!.Project}: deploy again when that has ended`);
   const names = new Map(Object.entries(planned?.volumeNames ?? last?.VolumeNames ?? {}));
   if (names.size === 0) return services;
   return services.map((service) => {

@@ -3,6 +3,7 @@ import { isTakingOver } from '../../../manager/reconcile/placement/compose-takeo
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { judgeSpec, type SpecOutcome } from '../../../manager/status/spec-outcome.js';
 import { explainFailure } from '../../../manager/status/task-failures.js';
+import { awaitsUnmanagedContainer } from '../../../manager/volumes/overlap.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { hasTaskFailed } from '../../../model/status/rollout.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
@@ -51,6 +52,8 @@ function advance(view: View, takeover: ComposeTakeover, now_ms: number): Operati
   if (!hasNode || services.length < ServiceIDs.length)
     return undo(view, takeover, `${hasNode ? 'a service' : 'the node'} was removed`);
   if (Phase === 'stopping') return []; // the grace periods of the containers limit it
+  const held = tasksOf(view, ServiceIDs).find((task) => awaitsUnmanagedContainer(view, task));
+  if (held) return undo(view, takeover, `${held.Name} ${held.Status!.Err}`); // the rest of the project is down meanwhile
   const unfinished = services
     .filter(({ ScheduleStatus, Spec }) => ScheduleStatus === null && Spec?.Mode?.Replicated?.Replicas !== 0)
     .map((service) => ({

@@ -15,7 +15,7 @@ export interface ProjectContainer extends ListedContainer {
   /** The replica of the stack that corresponds to it. */
   serviceName: string;
   slot: number;
-  restartPolicy: Docker.HostRestartPolicy | undefined;
+  restartPolicy?: Docker.HostRestartPolicy | undefined;
 }
 
 export interface ComposeProject<Container = ProjectContainer> {
@@ -53,7 +53,7 @@ export async function findProject(
   }
   // The silent node may run the project, and what was found be an old copy.
   if (errors.length > 0 && !found[0]?.containers.some(isRunning)) return errors.join('\n');
-  if (found[0]) return inspectProject(manager, stack, found[0]);
+  if (found[0]) return withRestartPolicies(manager, withReplicas(stack, found[0]));
   const others =
     all.length > 0
       ? `Specify one with --takeover=PROJECT: ${all.map(describeProject).join(', ')}`
@@ -64,7 +64,7 @@ export async function findProject(
 const preferring = <T>(all: T[], isPreferred: (one: T) => boolean) =>
   all.some(isPreferred) ? all.filter(isPreferred) : all;
 
-function projectsOn(host: NodeInventory): ComposeProject<ListedContainer>[] {
+export function projectsOn(host: NodeInventory): ComposeProject<ListedContainer>[] {
   // An image that Compose has built gives its labels to the tasks of a Docker Swarm too.
   const ofCompose = host.containers.filter(({ labels }) => labels[composeLabels.project] && !labels[labelNames.taskID]);
   const byProject = groupBy(
@@ -74,25 +74,26 @@ function projectsOn(host: NodeInventory): ComposeProject<ListedContainer>[] {
   return Array.from(byProject, ([name, containers]) => ({ name, host, containers }));
 }
 
-async function inspectProject(
-  manager: ManagerBackend,
-  stack: string,
-  project: ComposeProject<ListedContainer>,
-): Promise<ComposeProject> {
+export function withReplicas(stack: string, project: ComposeProject<ListedContainer>): ComposeProject {
   const numberOf = ({ labels }: ListedContainer) => Number(labels[composeLabels.number] ?? 1);
   const ordered = project.containers.toSorted(
     (a, b) => Number(isRunning(b)) - Number(isRunning(a)) || numberOf(a) - numberOf(b) || a.name.localeCompare(b.name),
   );
   const containers: ProjectContainer[] = [];
   for (const listed of ordered) {
-    const { HostConfig } = await getFromEngine<Docker.ContainerInspectInfo>(
-      manager,
-      project.host.node,
-      `/containers/${listed.id}/json`,
-    );
     const serviceName = stackServiceName(stack, listed.labels[composeLabels.service] ?? '');
     const slot = containers.filter((one) => one.serviceName === serviceName).length + 1;
-    containers.push({ ...listed, serviceName, slot, restartPolicy: HostConfig.RestartPolicy });
+    containers.push({ ...listed, serviceName, slot });
+  }
+  return { ...project, containers };
+}
+
+async function withRestartPolicies(manager: ManagerBackend, project: ComposeProject): Promise<ComposeProject> {
+  const containers: ProjectContainer[] = [];
+  for (const one of project.containers) {
+    const path = `/containers/${one.id}/json`;
+    const { HostConfig } = await getFromEngine<Docker.ContainerInspectInfo>(manager, project.host.node, path);
+    containers.push({ ...one, restartPolicy: HostConfig.RestartPolicy });
   }
   return { ...project, containers };
 }

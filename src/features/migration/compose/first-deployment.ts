@@ -2,12 +2,13 @@ import { type Api, type RequestContext, requireManager } from '../../../api/http
 import { dataLossChoice } from '../../../api/objects/review-change.js';
 import { withTimeLimit } from '../../../model/async/time-limit.js';
 import { settingOf } from '../../../model/defaults/settings.js';
-import { messageOf, ShoalError } from '../../../model/errors.js';
+import { ShoalError } from '../../../model/errors.js';
 import { reason } from '../../../model/reasons/reasons.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { acceptLossFlagName } from '../../../model/volume/data-loss.js';
 import type { View } from '../../../store/view.js';
-import { describeProject, findProject, isRunning } from './find-project.js';
+import { readInventories } from '../node-engines.js';
+import { type ComposeProject, describeProject, isRunning, projectsOn, withReplicas } from './find-project.js';
 import { isMountedBy, ownDataOf } from './project-data.js';
 
 /** The search asks every engine, and must not hold up a deployment. */
@@ -15,7 +16,7 @@ const limits = { nodes: 64, search_ms: 3_000 };
 
 /**
  * Refuses a stack's first deployment if its services would start empty beside the running Compose project of its name, as with an anonymous volume, or
- * `./data` from another machine. Where they have the same data, their nodes hold them back instead.
+ * `./data` from another machine. Where they have the same data, their nodes hold them back instead. Returns a warning if the search was incomplete.
  */
 export async function checkFirstDeployment(
   api: Api,
@@ -23,13 +24,22 @@ export async function checkFirstDeployment(
   stack: string,
   before: View,
   after: View,
-): Promise<void> {
-  if (dataLossChoice(context) !== 'refuse' || settingOf('data-loss', before.cluster()) !== 'refuse') return;
-  const specsIn = (view: View) => [...view.list('Service')].flatMap((one) => (stackOf(one) === stack ? one.Spec! : []));
-  if (specsIn(before).length > 0 || before.count('Node') > limits.nodes) return;
-  const search = findProject(requireManager(api), stack, [stack], specsIn(after));
-  const project = await withTimeLimit(api.clock, limits.search_ms, search).catch(messageOf);
-  if (typeof project === 'string') return;
+): Promise<string[]> {
+  if (dataLossChoice(context) !== 'refuse' || settingOf('data-loss', before.cluster()) !== 'refuse') return [];
+  if ([...before.list('Service')].some((one) => stackOf(one) === stack)) return [];
+  const { inventories, errors } =
+    before.count('Node') > limits.nodes
+      ? { inventories: [], errors: [`the cluster has more than ${limits.nodes} nodes`] }
+      : await readInventories(requireManager(api), (reading) => withTimeLimit(api.clock, limits.search_ms, reading));
+  for (const project of inventories.flatMap(projectsOn))
+    if (project.name === stack) checkProject(context, after, withReplicas(stack, project));
+  if (errors.length === 0) return [];
+  return [
+    `not all nodes were checked for a running Compose project ${stack}, whose data the stack may lack (${errors.sort().slice(0, 3).join('; ')})`,
+  ];
+}
+
+function checkProject({ caller }: RequestContext, after: View, project: ComposeProject): void {
   const lines = project.containers.filter(isRunning).flatMap((container) => {
     const service = after.byName('Service', container.serviceName);
     return ownDataOf(after, project, container)
@@ -40,9 +50,10 @@ export async function checkFirstDeployment(
       );
   });
   if (lines.length === 0) return;
-  throw new ShoalError(
-    'failed-precondition',
-    `stack ${stack} was not deployed, because the Compose project ${describeProject(project)} is running:\n${lines.slice(0, 10).join('')}To deploy without that data, add --${acceptLossFlagName}`,
-    { reason: reason('unmanaged-predecessor', { project: stack, service: '' }) },
-  );
+  const text = `stack ${project.name} was not deployed, because the Compose project ${describeProject(project)} is running:\n${lines.slice(0, 10).join('')}To deploy without that data, add --${acceptLossFlagName}`;
+  if (caller.role !== 'admin')
+    throw new ShoalError('failed-precondition', `${text}\nTo keep it, ask an admin to deploy once with --takeover`);
+  throw new ShoalError('failed-precondition', text, {
+    reason: reason('unmanaged-predecessor', { project: project.name, service: '' }),
+  });
 }

@@ -8,6 +8,8 @@ import type { NodeContext, NodeFeature, StartNodeFeature } from '../../../worker
 const retry_ms = 500;
 /** A start is refused until the stack has released its published ports. */
 const refusals_max = 40;
+/** After that, the dependents of a restored container start without its health. */
+const health_ms = 120_000;
 
 export const startComposeContainers: StartNodeFeature = (node) => new ComposeContainers(node);
 
@@ -56,16 +58,19 @@ class ComposeContainers implements NodeFeature {
   }
 
   async #restoreContainer(
-    { ID, WasRunning, RestartPolicy, MaximumRetryCount }: ComposeContainer,
+    { ID, WasRunning, IsHealthAwaited, RestartPolicy, MaximumRetryCount }: ComposeContainer,
     serviceIDs: readonly string[],
   ): Promise<void> {
-    const { engine } = this.node;
+    const { engine, clock } = this.node;
     // The leader does not wait for the tasks of a node that was down.
     const running = (await engine.list({})).filter(({ phase }) => phase === 'running');
     if (running.some(({ labels }) => serviceIDs.includes(labels[labelNames.serviceID] ?? '')))
       throw new ShoalError('unavailable', 'a task of the stack still runs');
     await this.#setRestartPolicy(ID, RestartPolicy || 'no', MaximumRetryCount);
     if (WasRunning && !running.some(({ id }) => id === ID)) await engine.start(ID);
+    const [{ signal }, end_ms] = [this.#stopped, clock.monotonic() + (IsHealthAwaited ? health_ms : 0)];
+    while (!signal.aborted && clock.monotonic() < end_ms && (await engine.inspect(ID))?.health === 'starting')
+      await pause(clock, retry_ms, signal);
   }
 
   async #setRestartPolicy(id: string, Name: string, MaximumRetryCount: number): Promise<void> {

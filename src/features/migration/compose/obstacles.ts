@@ -14,7 +14,7 @@ import type { View } from '../../../store/view.js';
 import type { ContainerMount } from '../../../worker/engine/container.js';
 import { isDisposable } from '../../volume-data/mounts/writable-mounts.js';
 import { type ComposeProject, isOneOff, isRunning, type ProjectContainer } from './find-project.js';
-import { isMountedBy, ownDataOf, staysAnonymous } from './project-data.js';
+import { dataOf, isMountedBy, ownDataOf, staysAnonymous } from './project-data.js';
 
 /** What the takeover would break or leave behind, each with its remedy. `view`: the cluster after the deployment, which creates `services`. */
 export function obstaclesTo(
@@ -38,7 +38,9 @@ export function obstaclesTo(
     const data = ownDataOf(view, project, container);
     if (data.length > 0 && nodesSatisfying([node], service.Spec?.TaskTemplate).length === 0)
       return [`the constraints of ${container.serviceName} exclude the node that has its data. Change them`];
-    const losses = acceptsLoss ? [] : data.flatMap((mount) => whyLeftBehind(view, service, mount) ?? []);
+    const losses = acceptsLoss
+      ? []
+      : data.flatMap((mount) => whyLeftBehind(view, service, container.slot, mount) ?? []);
     return losses.map((text) => `${text}. To leave the data behind, add --${acceptLossFlagName}`);
   };
   return [
@@ -47,14 +49,31 @@ export function obstaclesTo(
   ];
 }
 
-export function whyLeftBehind(view: View, service: Service, mount: ContainerMount): string | undefined {
-  const { Name, TaskTemplate } = service.Spec!;
+/** Stopped containers whose services already run, as after a migration by hand. An undone takeover would leave neither running. */
+export function outdatedContainers(before: View, project: ComposeProject): string[] {
+  const runsInStack = ({ serviceName }: ProjectContainer) =>
+    [...before.tasksOfService(before.byName('Service', serviceName)?.ID ?? '')].some(
+      ({ Status }) => Status?.State === 'running',
+    );
+  return project.containers
+    .filter((one) => one.slot === 1 && !isRunning(one) && runsInStack(one))
+    .filter((one) => dataOf(one).length > 0 || !project.containers.some(isRunning))
+    .map(
+      ({ name, serviceName }) =>
+        `container ${name}: it is stopped, while ${serviceName} runs and may have newer data. Deploy without --takeover. To go back to the container's data, add --${acceptLossFlagName}`,
+    );
+}
+
+export function whyLeftBehind(view: View, service: Service, slot: number, mount: ContainerMount): string | undefined {
+  const { Name, TaskTemplate, Mode } = service.Spec!;
   const mounts = TaskTemplate?.ContainerSpec?.Mounts ?? [];
   if (isMountedBy(service, mount)) return undefined;
   const what = `the ${describeSource(mount.source)} at ${mount.target}`;
   if (staysAnonymous(service, mount)) {
     if (!tracksData(service))
       return `${what} is anonymous, and ${Name} keeps no such volumes. Declare it as an external volume, and mount that`;
+    if (slot > Math.max(1, Mode?.Replicated?.Replicas ?? 1))
+      return `${what} is anonymous, and ${Name} has no replica ${slot}. Raise deploy.replicas in the file`;
     if (!isDisposable(view, anonymousVolumeName(Name, 1, mount.target))) return undefined;
     return `${what} is anonymous, and this cluster discards such volumes. Declare it as an external volume, or adopt the newest defaults`;
   }

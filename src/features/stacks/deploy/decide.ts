@@ -58,11 +58,14 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
     );
     decided.operations.push(...(step.Action !== 'none' || isRun ? operations : checksOf(rehearsal, step)));
   }
-  // They are about all services, and follow the last one.
-  const ofSilence = silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!);
-  const last = decided.steps.pop();
-  if (last) decided.steps.push({ ...last, Warnings: [...last.Warnings, ...ofSilence] });
+  addStackWarnings(decided, silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!));
   return decided;
+}
+
+/** Warnings about all services follow the last one. */
+export function addStackWarnings({ steps }: Rehearsed, warnings: readonly string[]): void {
+  const last = steps.pop();
+  if (last) steps.push({ ...last, Warnings: [...last.Warnings, ...warnings] });
 }
 
 async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedStack): Promise<Rehearsed[]> {

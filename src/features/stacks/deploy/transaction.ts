@@ -12,12 +12,13 @@ import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../
 import { fail } from '../../../model/validate/check.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import type { View } from '../../../store/view.js';
+import { refuseDuringTakeover } from '../../migration/compose/begin.js';
 import { checkFirstDeployment } from '../../migration/compose/first-deployment.js';
 import { secureUploads, withChangedFiles } from '../../project-files/deploy/deployed-uploads.js';
 import { recordAsFound, recordDeployment } from '../history/deployments.js';
 import { deploymentsOf } from '../history/entries.js';
 import { sizeRefusal } from '../limits.js';
-import { decideSteps, type WantedStack } from './decide.js';
+import { addStackWarnings, decideSteps, type WantedStack } from './decide.js';
 import { previewSteps } from './preview.js';
 import { asOneTransaction, Rehearsal, type Rehearsed } from './rehearsal.js';
 
@@ -52,13 +53,14 @@ export async function transact(
     const view = await manager.read();
     const applied = deploymentsOf(view, stack).find((one) => RequestID !== '' && one.RequestID === RequestID);
     if (applied !== undefined && !isDryRun(context)) return complete('DeployResult', applied);
+    refuseDuringTakeover(view, stack);
     const wanted = wantedIn(view);
     rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted.restoredImages);
     const asFound = recordAsFound(rehearsal, stack);
     const decided = reviewed(api, context, view, await decideSteps(rehearsal, stack, wanted));
     const begun = wanted.takeover?.begin(rehearsal.before, rehearsal.store);
     if (begun) decided.operations.push(...begun.operations);
-    else await checkFirstDeployment(api, context, stack, rehearsal.before, rehearsal.store);
+    else addStackWarnings(decided, await checkFirstDeployment(api, context, stack, rehearsal.before, rehearsal.store));
     const Fingerprint = fingerprintOf(decided.steps);
     if (agreed !== '' && agreed !== Fingerprint)
       throw new ShoalError('conflict', `stack ${stack} was not deployed: it has changed since the dry run`);

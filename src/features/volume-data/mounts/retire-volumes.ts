@@ -1,3 +1,4 @@
+import { isTakingOver } from '../../../manager/reconcile/placement/compose-takeover.js';
 import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
@@ -48,6 +49,7 @@ export function retireVolumes(planning: MountPlan): OperationInit[] {
     const [volume, service] = [IsKept && volumeAt(view, location), view.byName('Service', ServiceName)];
     if (!volume || volume.IsMissing || !view.get('Node', NodeID) || changing.has(nameOfVolume(volume))) return [];
     if (copies.some((copy) => volumeOfCopy(view, copy) === volume)) return [];
+    if (isTakingOver(view.get('ComposeTakeover', volume.Owner?.Stack ?? ''))) return []; // it may go back to Compose
     const isOver = service
       ? Contents && isReplaced(view, service, location, volume)
       : isDeletedWithService(location, volume);

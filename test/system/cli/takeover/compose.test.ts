@@ -6,6 +6,7 @@ import { complete } from '../../../../src/model/encoding/codec.js';
 import { reason } from '../../../../src/model/reasons/reasons.js';
 import type { FromNodeInit, ToNodeInit } from '../../../../src/model/types.js';
 import { heldBackFor } from '../../../../src/model/volume/overlap.js';
+import { createAuthority, createServerCertificate } from '../../../../src/security/certificates/authority.js';
 import type { NodeContext } from '../../../../src/worker/tasks/node-feature.js';
 import { cli } from '../../../helpers/cli.js';
 import { brokenImage, StackCluster } from '../../../helpers/deployments/stack-cluster.js';
@@ -29,6 +30,8 @@ describe('shoal stack deploy --takeover', () => {
   let containers: ReturnType<typeof containerOf>[];
   /** What the node did to them, each with the states that the stack's tasks had then. */
   let calls: string[];
+  /** How often a restored database is inspected before it is healthy. */
+  let slowChecks: number;
   const tasks = () =>
     [...cluster.store.list('Task')].filter(({ Status }) => ['ready', 'starting', 'running'].includes(Status!.State));
   const database = () => tasks().find(({ ServiceName }) => ServiceName === 'shop_db')!;
@@ -37,7 +40,7 @@ describe('shoal stack deploy --takeover', () => {
   beforeEach(async () => {
     cluster = await new StackCluster(1, { monotonic_ms: () => cluster?.clock.monotonic() ?? 0 }).start();
     containers = [containerOf('db', [volume('old_data', '/data'), volume(anonymous, '/index')]), containerOf('web')];
-    calls = [];
+    [calls, slowChecks] = [[], 0];
     const network = { Id: 'bridge', Name: 'old_default', Labels: { 'com.docker.compose.project': 'old' } };
     const inspected = { HostConfig: { RestartPolicy: { Name: 'always' } } };
     engines = [
@@ -60,7 +63,12 @@ describe('shoal stack deploy --takeover', () => {
     };
     const engine = {
       list: async () => [],
-      inspect: async () => ({}),
+      async inspect(id: string) {
+        if (!calls.includes(`start ${id}`)) return {};
+        const health = slowChecks-- > 0 ? 'starting' : 'healthy';
+        calls.push(`${id} is ${health}`);
+        return { health };
+      },
       stop: setState('stop', 'exited'),
       start: setState('start', 'running'),
     };
@@ -80,18 +88,24 @@ describe('shoal stack deploy --takeover', () => {
   }
 
   /** The leader changes all the time. */
-  function deploy(flags: string, { db = {}, web = {}, interruptAt = '' } = {}) {
+  function deploy(
+    flags: string,
+    { db = {}, web = {}, more = {}, client = {}, interruptAt = '', meanwhile = async () => {} } = {},
+  ) {
     const services = {
       db: { image: 'db:1', volumes: ['data:/data'], ...db },
       web: { image: 'web:1', depends_on: ['db'], ...web },
+      ...more,
     };
     let press = () => {};
-    return cli(cluster, `stack deploy -c - ${flags} shop`.split(/ +/), {
+    return cli({ host: cluster.host, ...client }, `stack deploy -c - ${flags} shop`.split(/ +/), {
       input: JSON.stringify({ services, volumes: { data: {} } }),
+      ...client,
       interrupt: (call) => {
         press = call;
       },
-      onSleep() {
+      async onSleep() {
+        await meanwhile();
         if (phase() === interruptAt && !cluster.store.get('ComposeTakeover', 'shop')?.Err) return press();
         cluster.changeLeader();
         cluster.pass(0.5);
@@ -129,8 +143,7 @@ describe('shoal stack deploy --takeover', () => {
     assert.deepEqual(dataOfDatabase(), ['third', 'shop_data', anonymous]);
   });
 
-  it('is suggested for a task that its node holds back, and replaces that task', async () => {
-    await deploy('--detach');
+  function holdDatabase(): void {
     const { ID } = [...cluster.store.list('Task')].find(({ ServiceName }) => ServiceName === 'shop_db')!;
     const { text: Err, reasons: Reasons } = heldBackFor(
       'old-db-1',
@@ -140,6 +153,11 @@ describe('shoal stack deploy --takeover', () => {
     cluster.api.backend.commit({
       Operations: [{ Action: 'observe', Task: { ID, Status: { State: 'starting', Err, Reasons } } }],
     });
+  }
+
+  it('is suggested for a task that its node holds back, and replaces that task', async () => {
+    await deploy('--detach');
+    holdDatabase();
     const { code, err } = await follow((await deploy('')).err);
     assert.deepEqual([code, calls, dataOfDatabase()], [0, stops, ['third', 'old_data', anonymous]], err);
   });
@@ -174,6 +192,102 @@ describe('shoal stack deploy --takeover', () => {
       assert.deepEqual(dataOfDatabase(), ['third', 'old_data', anonymous]);
     });
   }
+
+  const whileStarting = (act: () => unknown) => async () => {
+    if (phase() === 'starting') await act();
+  };
+
+  it('is undone without a wait if a container of Compose has come back', async () => {
+    const { err } = await deploy('--takeover=old', { meanwhile: whileStarting(holdDatabase) });
+    assert.match(err, /undone: shop_db.1 waits for the container old-db-1/);
+    assert.deepEqual(calls, restarts);
+  });
+
+  it('restores a client only once the server that it depends on is healthy', async () => {
+    slowChecks = 1;
+    const web = { image: brokenImage, depends_on: { db: { condition: 'service_healthy' } } };
+    await deploy('--takeover=old', { web, meanwhile: () => cluster.clock.advance(1) });
+    assert.deepEqual(calls, [...stops, 'start db', 'db is starting', 'db is healthy', 'start web']);
+  });
+
+  it('refuses a rollback meanwhile, and is undone by a removal that schedules no deletion', async () => {
+    let refusal = '';
+    const meanwhile = whileStarting(async () => {
+      refusal = (await cli(cluster, ['stack', 'rollback', 'shop'])).err;
+      await cli(cluster, ['service', 'rm', 'shop_db']);
+    });
+    assert.match((await deploy('--takeover=old', { meanwhile })).err, /undone: a service was removed/);
+    assert.match(refusal, /stack shop is taking over/);
+    cluster.live(60);
+    assert.deepEqual([calls, [...cluster.store.list('VolumeCopy')]], [restarts, []]);
+  });
+
+  it('starts jobs, global services and further replicas', async () => {
+    containers.push({ ...containerOf('migrate'), State: 'exited' }, containerOf('agent'));
+    const more = {
+      migrate: { image: 'web:1', depends_on: ['db'], deploy: { mode: 'replicated-job' } },
+      agent: { image: 'web:1', deploy: { mode: 'global' } },
+    };
+    const web = { depends_on: { migrate: { condition: 'service_completed_successfully' } }, deploy: { replicas: 3 } };
+    const { code, err } = await deploy('--takeover=old', { web, more });
+    assert.deepEqual([code, tasks().length], [0, 7], err);
+    assert.doesNotMatch(calls.join(), /running/);
+  });
+
+  it('names the data of a container that no replica would replace', async () => {
+    containers.push({ ...containerOf('web', [volume('e'.repeat(64), '/spool')]), Id: 'web2', Names: ['/old-web-2'] });
+    assert.match((await deploy('--takeover=old')).err, /old-web-2: .*shop_web has no replica 2/);
+    assert.equal((await deploy('--takeover=old', { web: { deploy: { replicas: 2 } } })).code, 0);
+  });
+
+  it('replaces a running stack with the data of stopped containers only with consent', async () => {
+    containers = [
+      { ...containerOf('db', [volume('shop_data', '/data'), volume(anonymous, '/index')], 'shop'), State: 'exited' },
+    ];
+    await deploy('');
+    assert.match((await deploy('--takeover')).err, /shop-db-1: it is stopped, while shop_db runs/);
+    const { code, err } = await deploy('--takeover --accept-data-loss');
+    assert.equal(code, 0, err);
+  });
+
+  it('is suggested although a node is silent, or has the project too', async () => {
+    containers = [containerOf('db', [volume(anonymous, '/index')], 'shop')];
+    const reachable = cluster.api.backend.engines;
+    reachable.delete('second');
+    assert.match((await deploy('')).err, /would start without the data/);
+    reachable.set('second', reachable.get('third')!);
+    assert.match((await deploy('')).err, /would start without the data/);
+  });
+
+  it('warns of a node that a first deployment could not search in time', async () => {
+    cluster.api.backend.engines.set('third', async () => {
+      await cluster.clock.advance(4_000);
+      throw new Error('too late');
+    });
+    const { code, err } = await deploy('--detach');
+    assert.equal(code, 0, err);
+    assert.match(err, /not all nodes were checked for a running Compose project shop.*node3.*no response within 3 s/);
+  });
+
+  it("is left to an admin, after which the stack's token deploys with the data", async () => {
+    containers = [containerOf('db', [volume('shop_data', '/data'), volume(anonymous, '/index')], 'shop')];
+    const { out } = await cli(cluster, 'token create --role operate --stack shop ci'.split(' '));
+    const now_ms = Date.now();
+    const authority = await createAuthority(now_ms);
+    const issued = await createServerCertificate(authority, ['127.0.0.1'], { now_ms, expiry_ms: 3_600_000 });
+    const tls = { needsToken: true, cert: issued.certificatePEM, key: issued.keyPEM };
+    const address = await cluster.api.server.listen({ host: '127.0.0.1', port: 0, tls });
+    const client = {
+      host: `tcp://127.0.0.1:${'port' in address ? address.port : 0}`,
+      env: { SHOAL_TOKEN: out.trim() },
+      tls: { ca: authority.certificatePEM, rejectUnauthorized: true },
+    };
+    assert.match((await deploy('', { client })).err, /ask an admin to deploy once with --takeover\n$/);
+    assert.match((await deploy('--takeover', { client })).err, /admin/);
+    await deploy('--takeover');
+    const { code, err } = await deploy('', { client, db: { environment: { RELEASE: '2' } } });
+    assert.deepEqual([code, dataOfDatabase()], [0, ['third', 'shop_data', anonymous]], err);
+  });
 
   it('names all that it would break, and changes nothing', async () => {
     containers.push(containerOf('cron'), containerOf('proxy', [], 'edge'));

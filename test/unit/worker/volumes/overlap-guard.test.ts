@@ -153,6 +153,33 @@ describe('a task whose volume another container has', () => {
     });
   }
 
+  async function startUnmanaged(Image: string, Labels: Record<string, string>): Promise<string> {
+    const created = engine.create('old', { Image, Labels, HostConfig: { Mounts: [data as MountConfig] } });
+    void created.then((id) => engine.start(id));
+    await clock.advance(1_000);
+    return created;
+  }
+
+  it('does not start while Compose restarts its predecessor', async () => {
+    const old = await startUnmanaged('web', compose('shop', 'db'));
+    const id = await run(1, data, { ServiceName: 'shop_db', ...guarded });
+    void engine.stop(old, 0);
+    await clock.advance(5_000);
+    assert.equal(node.status(id).Err, 'waits 10 seconds in case the container old starts again');
+    void engine.start(old);
+    await clock.advance(60_000);
+    assert.deepEqual([node.state(id), engine.running().length], ['starting', 1]);
+    void engine.stop(old, 0);
+    await clock.advance(15_000);
+    assert.deepEqual([node.state(id), engine.running().length], ['running', 1]);
+  });
+
+  it('starts beside an unrelated container while a volume plugin hangs', async () => {
+    await startUnmanaged('tool', {});
+    engine.volumes.list = () => new Promise(() => {});
+    assert.equal(node.state(await run(1, data, guarded)), 'running');
+  });
+
   it('starts where the volume is on a file server', async () => {
     engine.volumes.create({ Name: 'data', Options: { type: 'nfs', device: ':/data' } });
     await run(1);
