@@ -33,6 +33,8 @@ export interface Api extends Runtime {
   silentNodes?: Map<string, readonly string[]>;
   /** Its requests are the steps of a deployment, which is reviewed as a whole. */
   isRehearsal?: boolean;
+  /** The deployment's client has said which bind mounts are relative to its project. */
+  hasProjectPlan?: boolean;
   /** Its updates are those of a stack's rollback. `restoredImages`: the services that also lose automatic image updates, by name. */
   stackRollback?: { restoredImages: readonly string[] } | undefined;
 }

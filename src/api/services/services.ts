@@ -149,7 +149,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       now: api.clock.now(),
       before: current,
       given: rollback === '' ? body : undefined,
-      isDeployment: api.isRehearsal,
+      hasProjectPlan: api.hasProjectPlan,
       isRestored: api.stackRollback !== undefined,
       restoresImage: api.stackRollback?.restoredImages.includes(body.Name),
     };

@@ -5,11 +5,12 @@ import { ownPlaceOf, projectLabels } from '../../model/volume/project-mounts.js'
 import { withPlannedMounts } from './deploy/apply-plan.js';
 import { bindMountsIn, mayLeadTo } from './plan/known-paths.js';
 
-/** `docker stack deploy` sends a relative path as one of its own checkout, and drops the labels that `service update` keeps. */
+/** `docker stack deploy` and the client of 0.4 send a relative path as one of their own checkout, and drop the labels that `service update` keeps. */
 export const projectRules: ServiceRules = {
-  updated(after, { before, given, isDeployment }) {
+  updated(after, { before, given, hasProjectPlan, isRestored }) {
     const stack = stackOf(after);
-    if (!given || isDeployment || hasProjectPaths(after.Spec!) || stack !== stackOf(before)) return after;
+    if (!given || hasProjectPlan || isRestored) return after;
+    if (hasProjectPaths(after.Spec!) || stack !== stackOf(before)) return after;
     const isMeant = (had: ProjectMount) =>
       bindMountsIn(after.Spec!).some(
         ({ Target, Source, ReadOnly }) =>
@@ -24,7 +25,7 @@ export const projectRules: ServiceRules = {
       const asked = bindMountsIn(given).find((one) => one.Target === Target)?.Source;
       if (!Path || hasProjectPaths(given) || asked === Source) return [];
       const kept = Upload ? 'as it was last uploaded' : `at ${Source}`;
-      return `service ${Service} keeps ${Path} ${kept}, and does not mount ${asked}. To upload files or to change the path, deploy with Shoal's client`;
+      return `service ${Service} keeps ${Path} ${kept}, and does not mount ${asked}. To upload files or to change the path, deploy with a current Shoal client`;
     }),
 };
 

@@ -8,8 +8,8 @@ export interface ServiceUpdate {
   before: Service;
   /** The spec of the request; undefined for a rollback. */
   given: ServiceSpec | undefined;
-  /** It is a step of a deployment that the daemon carries out. */
-  isDeployment?: boolean | undefined;
+  /** The client has said which bind mounts are relative to its project. */
+  hasProjectPlan?: boolean | undefined;
   /** The spec is one that its stack had before. */
   isRestored?: boolean | undefined;
   /** With the image of that time, even if the leader has updated it since. */

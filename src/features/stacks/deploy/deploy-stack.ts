@@ -40,7 +40,7 @@ export async function deployStack(
     ...Configs.map((spec) => ({ kind: 'Config' as const, spec })),
   ];
   const takeover = await planComposeTakeover(api, context, stack, request);
-  return transact(api, context, stack, request, (view) => ({
+  return transact({ ...api, hasProjectPlan: Project !== null }, context, stack, request, (view) => ({
     networks,
     files,
     project: recordProject(view, stack, Project),

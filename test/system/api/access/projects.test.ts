@@ -122,7 +122,7 @@ describe("a stack's access token and the paths of its project", () => {
     assert.equal(await update('shop_db', 'new'), 200);
   });
 
-  it("keeps its data and uploads when Docker's client deploys another checkout, but not when another path is meant", async () => {
+  it("keeps its data and uploads when Docker's or an older client deploys another checkout, but not when another path is meant", async () => {
     const stored = () => api.backend.view.byName('Service', 'shop_web')!;
     const update = (Source: string) =>
       api.call(
@@ -135,6 +135,9 @@ describe("a stack's access token and the paths of its project", () => {
       await deploy(place, { mount: { ReadOnly: true } });
       const { Spec } = stored();
       assert.match((await update('/other/checkout/x')).body.Warnings.join(), /keeps \.\/x /);
+      assert.deepEqual(stored().Spec, Spec);
+      const Services = [{ Spec: spec('shop_web', { ReadOnly: true }) }];
+      assert.equal(await post('/shoal/stacks/shop/deploy', { Services }), 200);
       assert.deepEqual(stored().Spec, Spec);
       assert.equal((await update('/mnt/y')).status, 403);
       assert.equal(await deploy({ Path: '' }, { mount: { Source: '/mnt/x', ReadOnly: true } }), 403);

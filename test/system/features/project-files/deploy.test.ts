@@ -206,4 +206,11 @@ describe('the relative paths of a project', function () {
     await deploy(project.write({ [composed]: undefined, [decomposed]: 'a', '.gitignore': 'x/*' }));
     assert.deepEqual(await cluster.files(stack), { [`/${decomposed}`]: 'a' });
   });
+
+  it('give way to an absolute path of the same name, also in a rollback', async () => {
+    for (const source of ['./data', '/mnt/data', './data'])
+      await deploy(newProject(composeWith({ db: [`${source}:/data`] })));
+    await cluster.run(`stack rollback -d --to 2 ${stack}`);
+    assert.deepEqual(cluster.sources(stack), { '/data': '/mnt/data' });
+  });
 });

@@ -43,7 +43,7 @@ export async function completeRequest(
     ...deployRequestOf(plan),
     Prune: kept !== undefined,
     Kept: kept,
-    Project: paths,
+    Project: paths ?? {}, // even an empty plan says that the other paths are meant as written
     RunJobs: runsJobs,
     Takeover: takeover,
     ResolveImages: resolve === 'always',
