@@ -85,7 +85,7 @@ export class NodeWorker {
       },
       ...runtimeOf(options, 'agent'),
       report: (reports) => {
-        for (const { status } of reports) this.#disks?.recordStatus(status);
+        for (const { status } of reports) for (const watch of [this.#disks, this.#volumes]) watch?.recordStatus(status);
         this.#session.report(reports);
       },
       tmpfsDirectory: options.tmpfsDirectory,

@@ -1,7 +1,8 @@
 import * as reviews from '../../features/change-reviews.js';
 import { ShoalError } from '../../model/errors.js';
-import type { OperationInit } from '../../model/types.js';
-import { dataLossHeader } from '../../model/volume/data-loss.js';
+import { stackOf } from '../../model/service/stack-label.js';
+import type { OperationInit, Service } from '../../model/types.js';
+import { dataLossHeader, lossScopeHeader } from '../../model/volume/data-loss.js';
 import type { View } from '../../store/view.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import type { ReviewedChange, ReviewRequest } from './change-review.js';
@@ -11,6 +12,15 @@ export function dataLossChoice({ request }: RequestContext): ReviewRequest['onDa
   const choice = request.headers[dataLossHeader.toLowerCase()];
   if (choice === undefined || choice === 'refuse' || choice === 'accept') return choice;
   throw new ShoalError('invalid-argument', `the header ${dataLossHeader} must be refuse or accept`);
+}
+
+/** Clients remove a stack service by service. Throws at the first if a later one would be refused. */
+export function reviewStackRemoval(api: Api, context: RequestContext, view: View, first: Service): void {
+  if (context.request.headers[lossScopeHeader.toLowerCase()] !== 'stack' || stackOf(first) === '') return;
+  const removals = [...view.list('Service')]
+    .filter((service) => stackOf(service) === stackOf(first))
+    .map(({ ID }): OperationInit => ({ Action: 'remove', Kind: 'Service', ID }));
+  reviewChange(api, context, view, removals);
 }
 
 /** The operations to propose, and the warnings for the response. Throws if a feature stops the change. `view`: the caller's. */

@@ -37,7 +37,7 @@ import type { Route } from '../http/router.js';
 import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
-import { dataLossChoice, reviewChange } from '../objects/review-change.js';
+import { dataLossChoice, reviewChange, reviewStackRemoval } from '../objects/review-change.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
 import { imagePinChanges, keepsMixedImages, pinServiceImage } from './image-pins.js';
@@ -227,6 +227,7 @@ async function remove(api: Api, context: RequestContext): Promise<void> {
     ID: service.ID,
     ...(version !== undefined && { ExpectedVersion: version }),
   };
+  reviewStackRemoval(api, context, view, service);
   const warnings = serviceRules.flatMap((one) => one.removalWarnings?.(service, view) ?? []);
   warnings.push(...reviewChange(api, context, view, [operation]).warnings);
   if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);

@@ -19,7 +19,13 @@ import { joinedNames } from '../../model/text.js';
 import type { Service, Task, VolumeContents, VolumeLocation } from '../../model/types.js';
 import { anonymousVolumeName, parseAnonymousName, slotTemplate } from '../../model/volume/aliases.js';
 import { unpinnedLabel } from '../../model/volume/host-mounts.js';
-import { imageIdentitiesOf, isUnpinnedTarget, namedMountAt, suitsImage } from '../../model/volume/kept-volumes.js';
+import {
+  imageIdentitiesOf,
+  isReplaceable,
+  isUnpinnedTarget,
+  namedMountAt,
+  suitsImage,
+} from '../../model/volume/kept-volumes.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { backupLabels, optedOut } from '../volume-data/backups/labels.js';
@@ -40,7 +46,7 @@ interface LostVolume {
   contents: VolumeContents | undefined;
 }
 
-const mayHaveData = ({ contents }: LostVolume) => !['empty', 'image', 'scratch'].includes(contents ?? '');
+const mayHaveData = ({ contents }: LostVolume) => !isReplaceable(contents);
 
 const isServing = (task: Task) => task.Status?.State === 'running' && isDesiredUp(task);
 

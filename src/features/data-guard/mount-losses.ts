@@ -20,12 +20,17 @@ export const mountsOfService = ({ Spec }: Service): readonly Mount[] => Spec?.Ta
 export function mountLosses({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
   const { Name, Labels } = next.Spec!;
   if (volumePlacementOf(Labels) === 'ignore') return [];
-  return mountsOfService(old).flatMap((mount) => {
+  return mountsOfService(old).flatMap((mount): DataLoss | [] => {
     const [Source, Target] = [sourceOfMount(mount), cleanPath(mount.Target)];
     if (mount.ReadOnly || Source === '' || isUnpinnedTarget(next.Spec, Target)) return [];
     const isSame = (one: Mount) => sourceOfMount(one) === Source && subpathOf(one) === subpathOf(mount);
-    if (mountsOfService(next).some(isSame)) return [];
     const successor = mountsOfService(next).find((one) => cleanPath(one.Target) === Target);
+    if (successor && isSame(successor)) return [];
+    const moved = mountsOfService(next).find(isSame);
+    if (moved) {
+      const message = `new tasks of ${Name} have the data of ${Source} in ${moved.Target}, and no longer in ${Target}`;
+      return nodesWithData(before, old, mount).length > 0 ? { services: [Name], message } : [];
+    }
     const reachesIt = (one: Mount) =>
       isSame(one) || (!one.ReadOnly && hostPathOf(mount) && isPathWithin(Source, hostPathOf(one) ?? '-'));
     if (!successor && [...after.list('Service')].flatMap(mountsOfService).some(reachesIt)) return [];

@@ -3,7 +3,7 @@ import { managedDirectoriesOf, pinsHostPaths } from '../../manager/volumes/host-
 import { anonymousLocationOf, tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { isStillMounted } from '../../manager/volumes/lost-data.js';
 import { dataOnlyOn, outlastsNode } from '../../manager/volumes/rejoined-nodes.js';
-import { currentData, dataOfTask } from '../../manager/volumes/replica-data.js';
+import { currentData, dataOfTask, volumeLocationID } from '../../manager/volumes/replica-data.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID, nodeReference } from '../../model/node/node-names.js';
 import { volumePlacementLabel } from '../../model/service/local-volumes.js';
@@ -11,6 +11,7 @@ import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node, Task } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import { volumeDirectoriesLabel } from '../../model/volume/directories.js';
+import { isReplaceable } from '../../model/volume/kept-volumes.js';
 import type { View } from '../../store/view.js';
 import { groupsOn, replicaName } from '../volume-data/changes/group.js';
 import { unmanagedDirectoriesOf } from '../volume-data/mounts/aliased-volumes.js';
@@ -91,7 +92,10 @@ function lossesOfRemoval(view: View, node: Node): DataLoss[] {
       ? 'tasks wait until you recover it from a copy or a backup, as shoal status shows'
       : 'tasks on other nodes start with an empty volume, or with an older one on their node';
     const isNeeded = uses.some(
-      (data) => view.byName('Service', data.replica.serviceName) && isStillMounted(view, data),
+      (data) =>
+        view.byName('Service', data.replica.serviceName) &&
+        isStillMounted(view, data) &&
+        !isReplaceable(view.get('VolumeLocation', volumeLocationID(data.source, data.replica))?.Contents?.Kind),
     );
     return {
       services,

@@ -1,4 +1,5 @@
 import { tracksData } from '../../manager/volumes/implicit-mounts.js';
+import { hasUnreportedVolumes } from '../../manager/volumes/task-volumes.js';
 import { settingOf } from '../../model/defaults/settings.js';
 import { parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { isGlobal } from '../../model/service/service-mode.js';
@@ -21,8 +22,7 @@ export function lossOfRestart(
 ): string | undefined {
   const view = viewAfter(before, [{ Action: 'update', Cluster: cluster }]);
   for (const task of tasks) {
-    const limitations = view.get('Node', task.NodeID)?.Description?.Limitations ?? [];
-    if (limitations.some(({ Code }) => Code === 'volumes-unlisted' || Code === 'too-many-volumes'))
+    if (hasUnreportedVolumes(view.get('Node', task.NodeID)))
       return 'its node does not report all volumes, so anonymous ones could be lost';
     const [lost] = lostAnonymousVolumes(view, service, task);
     if (lost)

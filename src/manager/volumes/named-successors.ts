@@ -4,7 +4,7 @@ import { namedMountAt } from '../../model/volume/kept-volumes.js';
 import { isSameDriver } from '../../model/volume/requests.js';
 import { isGeneratedName, requestedDriverOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
-import { namedMountsOf, volumeNamesByNode } from './task-volumes.js';
+import { hasUnreportedVolumes, namedMountsOf, volumeNamesByNode } from './task-volumes.js';
 
 /** Whether the spec has a new named volume where the replica has kept an anonymous one, and its node can fill it without overwriting anything. */
 export function hasNamedSuccessor(
@@ -17,6 +17,7 @@ export function hasNamedSuccessor(
   if (!mount || mount.VolumeOptions?.Subpath || isGeneratedName(mount.Source)) return false;
   if (!isSameDriver(requestedDriverOf(mount), { Driver: 'local', Options: {} })) return false;
   const { ID, Volume, ServiceName, NodeID, Slot } = location;
+  if (hasUnreportedVolumes(view.get('Node', NodeID))) return false;
   const isSharedWithService = [...view.list('Service')].some(
     ({ Spec }) =>
       Spec?.Name !== ServiceName && namedMountsOf(Spec?.TaskTemplate).some(({ Source }) => Source === mount.Source),

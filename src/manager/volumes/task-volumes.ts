@@ -14,6 +14,11 @@ export function reportsVolumes(view: View, node: Node): boolean {
   return isEnabled('reported-volumes', view.cluster()) && supportedLevelOf(node) >= levelOf('reported-volumes');
 }
 
+/** Whether the node has said that its report lacks volumes. */
+export const hasUnreportedVolumes = (node: Node | undefined): boolean =>
+  node?.Description?.Limitations?.some(({ Code }) => Code === 'volumes-unlisted' || Code === 'too-many-volumes') ??
+  false;
+
 export function namedMountsOf(spec: TaskSpec | null | undefined): Mount[] {
   return spec?.ContainerSpec?.Mounts.filter(isNamedVolume) ?? [];
 }

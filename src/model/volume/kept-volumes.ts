@@ -1,8 +1,12 @@
 import { digestReference } from '../service/image-pin.js';
-import type { KeptContents, Mount, ServiceSpec, Task, TaskSpec } from '../types.js';
+import type { KeptContents, Mount, ServiceSpec, Task, TaskSpec, VolumeContents } from '../types.js';
 import { cleanPath } from './directories.js';
 import { unpinnedLabel } from './host-mounts.js';
 import { isNamedVolume } from './storage.js';
+
+/** Whether a new volume is known to be as good. */
+export const isReplaceable = (contents: VolumeContents | undefined): boolean =>
+  contents === 'empty' || contents === 'image' || contents === 'scratch';
 
 /** The named volume that the spec mounts at `target`. */
 export const namedMountAt = (spec: TaskSpec | null | undefined, target: string): Mount | undefined =>

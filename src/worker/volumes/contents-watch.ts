@@ -2,7 +2,7 @@ import { SerialQueue } from '../../model/async/serial-queue.js';
 import { groupBy } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
-import type { VolumeContents } from '../../model/types.js';
+import type { VolumeContents, VolumeDescription } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { cleanPath } from '../../model/volume/directories.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
@@ -27,9 +27,15 @@ interface Watched {
   container: MountingContainer;
   target: string;
   contents: VolumeContents;
+  isInUse: boolean;
+  /** It was read while no container ran with it. */
+  isSettled: boolean;
   since_ms: number;
   cancel(): void;
 }
+
+const isUnwritten = (contents: VolumeContents) => contents === 'empty' || contents === 'image';
+const isUnsettled = ({ contents, isSettled }: Watched) => isUnwritten(contents) && !isSettled;
 
 /** Finds out what the anonymous volumes of tasks contain, and looks again until the application has written to them. */
 export class ContentsWatch {
@@ -43,8 +49,14 @@ export class ContentsWatch {
     this.#onChange = onChange;
   }
 
-  of(name: string): VolumeContents | undefined {
-    return this.#watched.get(name)?.contents;
+  of(name: string): Pick<VolumeDescription, 'Contents' | 'IsUnsettled'> {
+    const watched = this.#watched.get(name);
+    return watched ? { Contents: watched.contents, ...(isUnsettled(watched) && { IsUnsettled: true }) } : {};
+  }
+
+  /** Whether the start or end of a container can change what is reported. */
+  get awaitsWrites(): boolean {
+    return [...this.#watched.values()].some(({ contents }) => contents === 'unknown' || isUnwritten(contents));
   }
 
   /** `mounts`: those of all tasks, the newest container first. */
@@ -63,24 +75,24 @@ export class ContentsWatch {
       // Other services borrow it, with `volumes_from`.
       const owner = this.#watched.get(name)?.owner ?? serviceOf(all.at(-1)!);
       const newest = all.find((one) => serviceOf(one) === owner);
-      if (newest) this.#watch(name, owner, newest.container!, cleanPath(newest.target));
+      const isInUse = all.some(({ container }) => container!.phase === 'running');
+      if (newest) this.#watch(name, owner, newest.container!, cleanPath(newest.target), isInUse);
     }
   }
 
-  /** Whether it is not looked at until it has another container. */
+  /** Whether it is not looked at until a container starts. */
   isIdle(name: string): boolean {
-    return this.#watched.get(name)?.container.phase === 'exited';
+    return this.#watched.get(name)?.isInUse === false;
   }
 
-  #watch(name: string, owner: string, container: MountingContainer, target: string): void {
+  #watch(name: string, owner: string, container: MountingContainer, target: string, isInUse: boolean): void {
     const known = this.#watched.get(name);
-    if (known?.container.id === container.id && (!this.isIdle(name) || container.phase === 'exited')) {
-      known.container = container;
+    if (known?.container.id === container.id && known.container.phase === container.phase && known.isInUse === isInUse)
       return;
-    }
     known?.cancel();
     const contents = isScratchPath(target) ? 'scratch' : (known?.contents ?? 'unknown');
-    const watched = { owner, container, target, contents, since_ms: this.#options.clock.monotonic(), cancel() {} };
+    const since_ms = this.#options.clock.monotonic();
+    const watched = { owner, container, target, contents, isInUse, isSettled: false, since_ms, cancel() {} };
     this.#watched.set(name, watched);
     if (contents !== 'scratch') void this.#queue.run(() => this.#inspect(name, watched));
   }
@@ -89,14 +101,16 @@ export class ContentsWatch {
     const { engine, clock, log } = this.#options;
     if (this.#watched.get(name) !== watched) return;
     const [{ container, target, contents: former }, start_ms] = [watched, clock.monotonic()];
-    watched.contents = await engine.contentsOf(container, target).catch((error) => {
+    const found = await engine.contentsOf(container, target).catch((error) => {
       log.debug('cannot read an anonymous volume', { volume: name, reason: messageOf(error) });
       this.#onChange(); // it may have another container by now
-      return former; // `unknown` is kept, like data
+      return undefined;
     });
     if (this.#watched.get(name) !== watched) return;
-    if (watched.contents !== former) this.#onChange();
-    if (container.phase === 'exited' || ['data', 'mixed'].includes(watched.contents)) return;
+    watched.contents = found ?? former; // `unknown` is kept, like data
+    watched.isSettled = found !== undefined && !watched.isInUse;
+    if (watched.contents !== former || watched.isSettled) this.#onChange();
+    if (!isUnsettled(watched) && !(watched.contents === 'unknown' && watched.isInUse)) return;
     const now_ms = clock.monotonic();
     const byAge_ms = Math.min(interval_ms.most, (now_ms - watched.since_ms) / 10);
     watched.cancel = clock.after(Math.max(interval_ms.least, byAge_ms, (now_ms - start_ms) * restFactor), () =>

@@ -4,7 +4,8 @@ import { waitAtMost } from '../../model/async/pause.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
-import type { TaskMount, VolumeDescription, VolumeReport } from '../../model/types.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { TaskMount, TaskStatus, VolumeDescription, VolumeReport } from '../../model/types.js';
 import { withinReportLimits } from '../../model/volume/report-limits.js';
 import { isGeneratedName } from '../../model/volume/storage.js';
 import { labelNames, oneOffLabel } from '../container/labels.js';
@@ -51,6 +52,11 @@ export class NodeVolumes {
         reason: reason('volume-missing', { volume: name }),
       });
     }
+  }
+
+  /** Managers let a task leave an empty volume behind only once that was read after the task's end. */
+  recordStatus({ State }: Pick<TaskStatus, 'State'>): void {
+    if ((State === 'running' || isFinal(State)) && this.#contents.awaitsWrites) this.#markStale();
   }
 
   stop(): void {
@@ -117,8 +123,7 @@ export class NodeVolumes {
     const isMounted = ({ Name }: VolumeDescription) => Number(mounts.has(Name));
     return all
       .flatMap((plain) => {
-        const Contents = this.#contents.of(plain.Name);
-        const volume = Contents ? { ...plain, Contents } : plain;
+        const volume = { ...plain, ...this.#contents.of(plain.Name) };
         if (!isGeneratedName(volume.Name)) return volume;
         const Anonymous = mounts.get(volume.Name);
         return Anonymous === undefined ? [] : { ...volume, Anonymous };

@@ -241,8 +241,9 @@ function awaitLostTasks(pair: ServicePair, source: Deployment, now: number): Nex
 function awaitHost({ name, side, cluster, clusterName }: Deployment, host: string): TakeoverStep {
   // Neither cluster removes a manager, not even with --force.
   const demote = nodeOfHost(cluster, host)?.Spec?.Role === 'manager' ? `${side} node demote ${host} && ` : '';
+  const flags = side === 'shoal' ? '--force --accept-data-loss' : '--force';
   return waitStep(
     name,
-    `waiting for ${host}, which is down in ${clusterName} and has its data. If the machine is lost: ${demote}${side} node rm --force ${host}`,
+    `waiting for ${host}, which is down in ${clusterName} and has its data. If the machine is lost: ${demote}${side} node rm ${flags} ${host}`,
   );
 }

@@ -7,6 +7,7 @@ import { CliError } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { checkStackName, stackFilter } from '../../../compose/names.js';
 import type { Config, Secret, Service, Task } from '../../../model/api-types.js';
+import { acceptLossFlagName, lossScopeHeader } from '../../../model/volume/data-loss.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
 
 const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
@@ -28,7 +29,7 @@ export const stackRm: CommandSpec = {
   },
 };
 
-/** Returns false and prints the errors when something could not be removed. */
+/** Returns false and prints the errors when something could not be removed. Throws if the daemon refuses to lose data. */
 async function removeStack(context: CommandContext, stack: string): Promise<boolean> {
   const [services, secrets, configs, networks] = await Promise.all([
     getStackServices(context, stack),
@@ -57,12 +58,13 @@ async function removeAll(
   things: readonly (readonly [string, string])[],
 ): Promise<boolean> {
   let isDone = true;
-  for (const [id, name] of [...things].sort(([, a], [, b]) => (a < b ? -1 : 1))) {
+  for (const [at, [id, name]] of [...things].sort(([, a], [, b]) => (a < b ? -1 : 1)).entries()) {
+    const headers = kind === 'service' && at === 0 ? { [lossScopeHeader]: 'stack' } : undefined;
     context.out.write(`Removing ${kind} ${name}\n`);
     try {
-      printWarnings(context, await context.client.delete(objectPath(`${kind}s`, id)));
+      printWarnings(context, await context.client.delete(objectPath(`${kind}s`, id), { headers }));
     } catch (thrown) {
-      if (!(thrown instanceof CliError)) throw thrown;
+      if (!(thrown instanceof CliError) || thrown.message.includes(`--${acceptLossFlagName}`)) throw thrown;
       context.err.write(`Failed to remove ${kind} ${id}: ${thrown.message}\n`);
       isDone = false;
     }

@@ -38,6 +38,7 @@ import type { Change, View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
+import { waitsForVolumeNode } from './empty-volumes.js';
 import { inheritVolumes } from './inherit-volumes.js';
 import { updateDirectoryAliases } from './project-directories.js';
 import { recordContents } from './record-contents.js';
@@ -121,6 +122,7 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
     }
     case 'Task': {
       const task = object as Task;
+      if (waitsForVolumeNode(task) && differs(waitsForVolumeNode)) return [];
       return differs<Task>(({ Status, DesiredState }) => [Status?.State, DesiredState]) && mayNeedAlias(view, task)
         ? [task.ServiceName]
         : undefined;
@@ -152,8 +154,10 @@ function mayNeedAlias(view: View, task: Task): boolean {
 
 /** Replicas may share a directory, and one transfer may read several volumes. */
 function oncePerObject(operations: readonly OperationInit[]): OperationInit[] {
-  const keyOf = ({ Volume, VolumeWork, VolumeCopy, VolumeLocation, ID }: OperationInit) =>
-    Volume ? `${Volume.NodeID}/${Volume.Description?.Name}` : ((VolumeWork ?? VolumeCopy ?? VolumeLocation)?.ID ?? ID);
+  const keyOf = ({ Volume, VolumeWork, VolumeCopy, VolumeLocation, Task, ID }: OperationInit) =>
+    Volume
+      ? `${Volume.NodeID}/${Volume.Description?.Name}`
+      : ((VolumeWork ?? VolumeCopy ?? VolumeLocation ?? Task)?.ID ?? ID);
   return [...new Map(operations.map((operation) => [keyOf(operation), operation])).values()];
 }
 

@@ -4,11 +4,8 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
-import { dataOfTask, hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
-import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
+import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { isEnabled } from '../../../model/feature-level.js';
-import { isSchedulable } from '../../../model/node/availability.js';
-import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type {
@@ -20,12 +17,14 @@ import type {
   VolumeCopy,
   VolumeLocation,
 } from '../../../model/types.js';
-import { parseAnonymousName, slotTemplate } from '../../../model/volume/aliases.js';
+import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { mountedKeptVolumes } from '../../../model/volume/kept-volumes.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
-import { mayRun, replicaName } from '../changes/group.js';
+import { mayRun } from '../changes/group.js';
+import { mayLeaveBehind, stopBeforeLeaving } from './empty-volumes.js';
+import { MountIndex } from './mount-index.js';
 import { engineNameOf, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
 import { contentsOfVolume, latestTasksOf, writableMountsOf } from './writable-mounts.js';
 
@@ -38,23 +37,25 @@ const leftovers_max = 3;
 /** The next changes that turn the kept volumes which no task gets any more into old copies. */
 export function retireVolumes(planning: MountPlan): OperationInit[] {
   const { view } = planning;
+  const index = new MountIndex(view);
   if (!isEnabled('data-guard', view.cluster())) return [];
   const changing = new Set([...view.list('VolumeChange')].filter(isUnderWay).flatMap(volumeNamesOf));
   const held = [...view.list('VolumeCopy')].filter(({ Retired }) => Retired?.IsHeld);
-  const ended = held.flatMap((copy) => endHold(view, copy, changing));
+  const ended = held.flatMap((copy) => endHold(index, copy, changing));
   if (ended.length > 0) return ended;
   const copies = [...view.list('VolumeCopy')].filter(({ Retired, IsInPlace }) => Retired && IsInPlace);
+  const retired = new Set(copies.map((copy) => volumeOfCopy(view, copy)));
   return implicitLocations(view).flatMap((location) => {
     const { ServiceName, IsKept, Contents, NodeID } = location;
     const [volume, service] = [IsKept && volumeAt(view, location), view.byName('Service', ServiceName)];
     if (!volume || volume.IsMissing || !view.get('Node', NodeID) || changing.has(nameOfVolume(volume))) return [];
-    if (copies.some((copy) => volumeOfCopy(view, copy) === volume)) return [];
+    if (retired.has(volume)) return [];
     if (isTakingOver(view.get('ComposeTakeover', volume.Owner?.Stack ?? ''))) return []; // it may go back to Compose
     const isOver = service
-      ? Contents && isReplaced(view, service, location, volume)
+      ? Contents && (isReplaced(index, service, location, volume) || mayLeaveBehind(index, service, location))
       : isDeletedWithService(location, volume);
-    if (!isOver && !(service && holdsUpInVain(view, service, location))) return [];
-    if (isMountedByName(view, engineNameOf(volume))) return releaseLocation(view, location);
+    if (!isOver) return service ? stopBeforeLeaving(index, service, location) : [];
+    if (index.isMountedByName(engineNameOf(volume))) return releaseLocation(view, location);
     const copy = newCopy(planning, volume, { ServiceName, IsHeld: !service });
     return service ? [copy, releaseLocation(view, location), giveUp(volume)] : copy;
   });
@@ -65,13 +66,13 @@ export const isDeletedWithService = ({ IsKept, Contents }: VolumeLocation, volum
   Boolean(IsKept && (Contents || volume.Description?.Alias?.Volume));
 
 /** Whether the replica has run without the volume, and no rollback is to get it back. */
-function isReplaced(view: View, service: Service, location: VolumeLocation, volume: Volume): boolean {
-  const { ID, Spec, PreviousSpec, UpdateStatus } = service;
+function isReplaced(index: MountIndex, service: Service, location: VolumeLocation, volume: Volume): boolean {
+  const { Spec, PreviousSpec, UpdateStatus } = service;
   if (isUpdating(UpdateStatus) || isPaused(UpdateStatus)) return false;
   const { target } = parseAnonymousName(location.Volume)!;
   const isCovered = hasOtherMountAt(Spec?.TaskTemplate, target);
   if (isCovered && PreviousSpec && !hasOtherMountAt(PreviousSpec.TaskTemplate, target)) return false;
-  const tasks = [...view.tasksOfService(ID)].filter(({ Slot }) => Slot === location.Slot || Slot === 0);
+  const tasks = [location.Slot, 0].flatMap((slot) => index.tasksOfSlot(service, slot));
   const hasIt = (task: Task) =>
     task.CreatedIndex <= location.TaskIndex || mountedKeptVolumes(task).some(({ Target }) => Target === target);
   if (volume.IsGivenUp || tasks.some((task) => mayRun(task) && hasIt(task))) return false;
@@ -79,28 +80,12 @@ function isReplaced(view: View, service: Service, location: VolumeLocation, volu
   return latest !== undefined && !hasIt(latest);
 }
 
-/** Whether only volumes without data keep the replica from leaving a node that is down or drained. */
-function holdsUpInVain(view: View, { ID, Spec }: Service, location: VolumeLocation): boolean {
-  const node = view.get('Node', location.NodeID)!;
-  const isDown = node.Status?.State === 'down';
-  if (!isDown && node.Spec?.Availability !== 'drain') return false;
-  const own = [...view.list('VolumeLocation')].filter(
-    (one) => one.NodeID === node.ID && replicaName(one) === replicaName(location),
-  );
-  if (!own.every(({ Contents }) => ['empty', 'image', 'scratch'].includes(Contents?.Kind ?? ''))) return false;
-  // A backup or copy may be newer than the last report.
-  if (own.some((one) => one.Contents?.Kind === 'empty' && mustNotStartEmpty(view, volumeAt(view, one)))) return false;
-  const tasks = [...view.tasksOfService(ID)].filter(({ Slot, NodeID }) => Slot === location.Slot && NodeID === node.ID);
-  if (tasks.some((task) => (!isDown && mayRun(task)) || dataOfTask(view, task).some(({ isLocal }) => isLocal)))
-    return false;
-  return nodesSatisfying(view.list('Node'), Spec?.TaskTemplate).some(isSchedulable);
-}
-
 /** A volume that is used again stops being a copy. One that is discarded is handed to its node for removal. */
-function endHold(view: View, copy: VolumeCopy, changing: ReadonlySet<string>): OperationInit[] {
+function endHold(index: MountIndex, copy: VolumeCopy, changing: ReadonlySet<string>): OperationInit[] {
+  const { view } = index;
   const [Retired, volume, [name = '']] = [copy.Retired!, volumeOfCopy(view, copy), volumeNamesOf(copy)];
   const isBack = !Retired.TaskIndex && !copy.IsDiscarded && view.byName('Service', Retired.ServiceName);
-  if (isBack || changing.has(name) || isMountedByName(view, volume ? engineNameOf(volume) : name))
+  if (isBack || changing.has(name) || index.isMountedByName(volume ? engineNameOf(volume) : name))
     return [{ Action: 'remove', Kind: 'VolumeCopy', ID: copy.ID, ExpectedVersion: copy.Version?.Index }];
   if (!copy.IsDiscarded) return [];
   const released = updateIfUnchanged('VolumeCopy', { ...copy, Retired: { ...Retired, IsHeld: false } });
@@ -115,6 +100,7 @@ function endHold(view: View, copy: VolumeCopy, changing: ReadonlySet<string>): O
 /** Holds the data that an ended task has left in a volume that was not kept: that of a global service, or one that was written too late to notice. */
 export function retireLeftovers(planning: MountPlan): OperationInit[] {
   const { view } = planning;
+  const index = new MountIndex(view);
   const volumes = [...view.list('Volume')];
   const aliased = new Set(volumes.map(({ Description }) => Description?.Alias?.Volume));
   // After a takeover that was undone, its volumes belong to Compose again.
@@ -124,7 +110,7 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
     const [name, mount] = [nameOfVolume(volume), volume.Description?.Anonymous];
     const task = mount && !aliased.has(name) && view.get('Task', mount.TaskID);
     if (!task || isDesiredUp(task) || task.JobIteration !== null) continue;
-    if (!['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') || isMountedByName(view, name)) continue;
+    if (!['data', 'mixed'].includes(contentsOfVolume(view, task, name) ?? '') || index.isMountedByName(name)) continue;
     const { ServiceName, CreatedIndex: TaskIndex } = task;
     const service = view.get('Service', task.ServiceID);
     if (volumePlacementOf(service?.Spec?.Labels ?? task.ServiceLabels) === 'ignore') continue;
@@ -171,10 +157,3 @@ const releaseLocation = (view: View, location: VolumeLocation) =>
     isLocal: true,
     index: location.TaskIndex,
   });
-
-function isMountedByName(view: View, name: string): boolean {
-  const names = [name, name.replace(/\.\d+\./, `.${slotTemplate}.`)];
-  return [...view.list('Service')].some(({ Spec }) =>
-    namedMountsOf(Spec?.TaskTemplate).some(({ Source }) => names.includes(Source)),
-  );
-}

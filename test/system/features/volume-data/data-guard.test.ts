@@ -36,9 +36,9 @@ describe('the check of data before a change', () => {
     assert.fail('the controller does not come to rest');
   }
 
-  function report(Contents: VolumeContents, name = hex, TaskID = 'task1shop_db'): void {
+  function report(Contents: VolumeContents, name = hex, TaskID = 'task1shop_db', IsUnsettled = false): void {
     const Owner = { Stack: 'shop', ServiceName: view.get('Task', TaskID)!.ServiceName, Slot: 1 };
-    api.addVolume('node2', name, { Anonymous: { TaskID, Target: '/tables' }, Contents }, { Owner });
+    api.addVolume('node2', name, { Anonymous: { TaskID, Target: '/tables' }, Contents, IsUnsettled }, { Owner });
     lead();
   }
 
@@ -172,6 +172,46 @@ describe('the check of data before a change', () => {
     api.observeNode('node2', { Status: { State: 'down' } });
     lead();
     assert.deepEqual([...implicitMounts(view).keys()], ['shop_data']);
+  });
+
+  for (const contents of ['empty', 'data'] as const)
+    it(`holds a drained replica until its node has read the volume again, and found it ${contents}`, async () => {
+      await api.deploy(mounting('shop_app', 'shop', { Target: '/tables' }));
+      api.addTask('shop_app', 'node2');
+      const { ID, Status } = view.get('Task', 'task1shop_app')!;
+      report('empty', hex, ID, true);
+      assert.doesNotMatch(await run('node rm --force node2', 1), /shop_app/);
+      await run('node update --availability drain node2');
+      api.commit({ Action: 'observe', Task: { ID, Status: { ...Status, State: 'shutdown' } } });
+      lead();
+      assert.ok(implicitMounts(view).has('shop_app'));
+      const volume = view.volumeOn('n2', hex)!;
+      const Description = { ...volume.Description, Contents: contents, IsUnsettled: false };
+      api.commit(updateIfUnchanged('Volume', { ...volume, Description }));
+      lead();
+      assert.equal(implicitMounts(view).has('shop_app'), contents === 'data');
+    });
+
+  it('removes nothing of a stack if its last service would lose data', async () => {
+    await api.addService('shop_last', 'shop', 'shop_last', [], { Mode: { Global: {} } });
+    report('data', hex, 'task1shop_last');
+    const { index } = view;
+    assert.match((await api.shoal('stack rm shop')).err, /tasks of shop_last.*--accept-data-loss/s);
+    assert.equal(view.index, index);
+    await run('stack rm --accept-data-loss shop');
+    assert.equal(service(), undefined);
+  });
+
+  it('fills no named volume that the node may have without reporting it', async () => {
+    report('data');
+    const Description = { ...view.get('Node', 'n2')!.Description, Limitations: [{ Code: 'too-many-volumes' }] };
+    api.observeNode('node2', { Description });
+    assert.match(await run('service update --mount-add src=shop_old,dst=/tables shop_db', 1), /another mount replaces/);
+  });
+
+  it('names a volume that moves to another path, without stopping', async () => {
+    const output = await run('service update --mount-rm /data --mount-add src=shop_data,dst=/date shop_db');
+    assert.match(output, /shop_data in \/date, and no longer in \/data/);
   });
 
   it('stops for a dropped volume, a changed directory, erased labels and a removed node, but not with older defaults', async () => {

@@ -173,6 +173,14 @@ describe('the plan of a takeover', function () {
     assert.equal(world.shoal.serving('db')[0]?.NodeID, 'a');
   });
 
+  it('accepts the loss of data in its advice to remove a dead node of Shoal', () => {
+    const world = new SimulatedTakeover([db]);
+    finish(world, forward);
+    while (world.shoal.serving('db').length > 0) world.run(back, 1);
+    world.setState('a', 'down');
+    assert.match(texts(world.run(back)), / shoal node rm --force --accept-data-loss a$/);
+  });
+
   it('says that a lost manager must be demoted before it is removed', () => {
     const world = new SimulatedTakeover([db]);
     while (world.docker.serving('db').length > 0) world.run(forward, 1);

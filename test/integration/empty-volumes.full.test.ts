@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict';
+import { eventually } from '../helpers/eventually.js';
+import { formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
+
+describe('an empty anonymous volume, on real engines', function () {
+  this.timeout(180_000);
+  const lab = useTestLab(2);
+  const run = (line: string, ...rest: string[]) => shoalOutput(lab().hosts[0]!, ...line.split(' '), ...rest);
+  const create = 'service create -q --no-resolve-image --update-monitor 1ms --restart-delay 0s --mount target=/db';
+  const hasTask = (name: string, pattern: RegExp) =>
+    eventually(async () => {
+      const tasks = await run(`service ps --no-trunc ${name} --format`, '{{.Node}} {{.CurrentState}} {{.Error}}');
+      return pattern.test(tasks) ? undefined : tasks;
+    });
+  const isKept = (name: string, node: string) =>
+    eventually(async () => {
+      const volumes = await run('volume ls --no-size --format', '{{.Name}} {{.Node}}');
+      return volumes.includes(`${name}.1.anon.db ${node}`) ? undefined : volumes;
+    });
+  before(() => formCluster(lab(), 1));
+
+  it('lets its task follow a new constraint, and return', async () => {
+    await run(`${create} --name web --constraint node.hostname==node1 shoal/web:1`);
+    for (const [from, to] of [
+      ['node1', 'node2'],
+      ['node2', 'node1'],
+    ] as const) {
+      await isKept('web', from);
+      await run(`service update -d --constraint-rm node.hostname==${from} --constraint-add node.hostname==${to} web`);
+      await hasTask('web', new RegExp(`${to} Running`));
+    }
+    await run('service rm web');
+  });
+
+  it('holds a drained task only if that writes to it while it stops', async () => {
+    await run('node update --availability pause node1');
+    for (const [name, last] of Object.entries({ db: 'echo rows >/db/rows', idle: 'true' })) {
+      await run(
+        `${create} --name ${name} --entrypoint sh shoal/web:1 -c`,
+        `trap '${last}; exit' TERM; sleep 999 & wait`,
+      );
+      await isKept(name, 'node2');
+    }
+    await run('node update --availability active node1');
+    await run('node update --availability drain node2');
+    await hasTask('idle', /node1 Running/);
+    await hasTask('db', /Pending.*node2 Shutdown/s);
+    await run('node update --availability active node2');
+    await hasTask('db', /node2 Running/);
+    assert.match(await run('exec db cat /db/rows'), /^rows/);
+  });
+});
