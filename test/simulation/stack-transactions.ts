@@ -140,8 +140,12 @@ class Scenario {
     } as unknown as Api;
     const connection = new AbortController();
     const caller = connectedCaller({} as never, 'socket');
-    const request = { headers: {} };
-    const context = { request, caller, closed: connection.signal, query: new URLSearchParams() } as RequestContext;
+    const context = {
+      request: { headers: {} },
+      caller,
+      closed: connection.signal,
+      query: new URLSearchParams(),
+    } as RequestContext;
     const ended = async () => {
       while (daemon!.isAlive && !connection.signal.aborted) await this.world.sleep(100);
       throw gone;

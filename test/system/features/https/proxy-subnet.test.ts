@@ -30,7 +30,7 @@ describe('the subnet of the HTTP proxy', () => {
     api.backend.commit({ Operations: [{ Action: 'create', ID: Node.ID, Node }] });
     assert.equal(await warning(await api.tokenOf('ci', 'operate', 'shop')), undefined);
     const { Command } = (await warning())!;
-    assert.match(Command!, / 172\.16\.83\.0\/24$/);
+    assert.match(Command!, / 172\.16\.83\.0\/24 --confirm http-proxy-subnet$/);
     assert.equal((await api.shoal(Command!.replace('shoal ', ''))).code, 0);
     assert.equal(await warning(), undefined);
   });
