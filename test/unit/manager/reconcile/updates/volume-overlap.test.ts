@@ -88,10 +88,7 @@ describe('start-first with a volume', () => {
   }
 
   const bind: MountInit = { Type: 'bind', Source: '/srv/data', Target: '/data' };
-  const reportPath = (Kind: HostPath['Kind']) => {
-    const NodePaths = { ID: 'node1', NodeName: 'node1', Paths: [{ Path: '/srv/data', Kind }] };
-    cluster.commit([{ Action: cluster.store.get('NodePaths', 'node1') ? 'update' : 'create', NodePaths }]);
-  };
+  const reportPath = (kind: HostPath['Kind']) => cluster.hostFiles.set('node1', '/srv/data', kind);
   const hostCases: [string, boolean, HostPath['Kind'], ServiceSpecInit?][] = [
     ['a host directory', false, 'directory'],
     ['a data file', false, 'data-file'],
