@@ -3,6 +3,7 @@ import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { currentData } from '../../../manager/volumes/replica-data.js';
 import { reportsVolumes, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
+import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isActive } from '../../../model/node/availability.js';
@@ -93,6 +94,10 @@ function strandedObstacle(view: View, from: Node, { uses }: MovingGroup): string
   );
   return text;
 }
+
+/** A move would start the tasks on data that may be outdated, and give it a later generation than the newer data has. */
+export const unconfirmedObstacle = (view: View, from: Node, { names }: MovingGroup): string | undefined =>
+  names.map((name) => unconfirmedExclusion(view, view.volumeOn(from.ID, name))?.why.text).find(Boolean);
 
 function kindObstacle({ Name, Driver, Options, Anonymous }: VolumeDescription): string | undefined {
   if (Anonymous !== null) return `${Name} is an anonymous volume, which no other task gets`;

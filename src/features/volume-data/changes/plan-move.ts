@@ -15,11 +15,12 @@ import {
   anonymousObstacle,
   labelObstacle,
   nodeObstacle,
+  pinnedObstacle,
   placementObstacle,
   rivalObstacle,
-  pinnedObstacle,
   sourceObstacle,
   targetObstacle,
+  unconfirmedObstacle,
 } from './obstacles.js';
 import { candidateNodes, firstFit } from './targets.js';
 
@@ -98,6 +99,7 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     nodeObstacle(from) ??
     rivalObstacle(view, from, undefined, group) ??
     sourceObstacle(view, from, group) ??
+    unconfirmedObstacle(view, from, group) ??
     pinnedObstacle(view, group);
   if (obstacle !== undefined) return obstacle;
   const candidates = wanted ? [wanted] : candidateNodes(view, [from.ID, ...(planning.avoided ?? [])], planning.planned);

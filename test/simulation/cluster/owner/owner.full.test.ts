@@ -6,5 +6,7 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps the data with seeds that once failed', () =>
     simulateEach('owner', [52, 53, 120, 174, 181, 210, 236, 246, 1174, 1226], '0.4,shoal.rebalance=off'));
 
+  it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
+
   it('does the same again with the same seed', () => assertRepeatable('owner'));
 });
