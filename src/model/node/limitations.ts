@@ -280,7 +280,7 @@ const rows = {
   },
   'project-file-conflict': {
     effect: 'has kept project files that an application has changed, in place of the deployed versions',
-    fix: "Copy the application's version into the project, and deploy it. To discard that version instead, delete the file on the node, and restart the service.",
+    fix: "Copy the application's version into the project, deploy it unchanged, and only then edit it. To discard that version instead, delete the file on the node, and restart the service.",
     affects: isNamedService,
   },
   'uploads-missing': {

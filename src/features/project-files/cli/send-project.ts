@@ -16,6 +16,7 @@ import { countOf } from '../../../model/wording.js';
 import { statsAt } from '../../host-paths/file-contents.js';
 import { inodeAt, machineIdentity } from '../checkout.js';
 import { GitFiles } from './git-files.js';
+import { mergeAdvice } from './merge-advice.js';
 import { ProjectScanner } from './project-scanner.js';
 
 interface ProjectOptions {
@@ -51,11 +52,14 @@ export async function sendProject(
     );
     const uploader = new Uploader(context, stack, scanner);
     const lacksChunks = (await uploader.sendLists(Contents)).length > 0;
-    plan = await ask({ ...request, Contents });
+    plan = await ask({ ...request, Contents }).catch((thrown) => {
+      if (thrown instanceof DaemonError) thrown.message = mergeAdvice(thrown.message, choices);
+      throw thrown;
+    });
     const used = Contents.filter(({ Upload }) => plan.Mounts?.some((mount) => mount.Upload === Upload));
     if (lacksChunks && !isDryRun) await uploader.sendFiles(used);
   }
-  for (const warning of plan.Warnings ?? []) context.err.write(`${warning}\n`);
+  if (plan.Warnings?.length) context.err.write(`${mergeAdvice(plan.Warnings.join('\n'), choices)}\n`);
   return plan.Mounts?.length ? plan : undefined;
 }
 

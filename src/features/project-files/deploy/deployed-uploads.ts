@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ManagerBackend } from '../../../api/backend.js';
 import type { DeployStep, PreviewChange, ServiceSpec, StackService } from '../../../model/types.js';
+import { formatBytes } from '../../../model/units.js';
 import { projectLabels, projectPathOf, uploadDigestsOf, uploadOf } from '../../../model/volume/project-mounts.js';
 import { checkUploadSize, type UploadEntry } from '../../../model/volume/upload-format.js';
 import { countOf } from '../../../model/wording.js';
@@ -45,10 +46,24 @@ export async function withChangedFiles(
       if (was?.missing.length || is!.missing.length) return step;
       files.push(...changedFiles(projectPathOf(after.Labels, target) ?? target, was?.entries ?? [], is!.entries));
     }
-    return files.length === 0 ? step : { ...step, Changes: [...withoutDigests(step.Changes), ...files] };
+    const paths = changedPaths(before, after);
+    const others = step.Changes.filter(({ Field }) => paths.length === 0 || !Field.includes(projectLabels.paths.name));
+    const named = [...paths, ...files];
+    return named.length === 0 ? step : { ...step, Changes: [...withoutDigests(others), ...named] };
   };
   return Promise.all(steps.map(described));
 }
+
+function changedPaths(...specs: [ServiceSpec, ServiceSpec]): PreviewChange[] {
+  const versions = specs.map(({ Labels }) => projectLabels.paths.read(Labels) ?? new Map<string, string>());
+  return [...new Set(versions.flatMap((paths) => [...paths.keys()]))].flatMap((target) => {
+    const [Before = '', After = ''] = versions.map((paths) => JSON.stringify(paths.get(target)));
+    return Before === After ? [] : { Field: `Project path at ${target}`, Before, After };
+  });
+}
+
+const summaryOf = ({ size, link }: UploadEntry) =>
+  size !== undefined ? formatBytes(size) : link === undefined ? 'directory' : 'symbolic link';
 
 /** A mount whose source changes may be listed as one removal and one addition. */
 function withoutDigests(changes: readonly PreviewChange[]): PreviewChange[] {
@@ -69,12 +84,12 @@ function changedFiles(mounted: string, ...versions: [UploadEntry[], UploadEntry[
   const changes = paths.slice(0, shownFiles_max).map((path) => {
     const [before, after] = [was!.get(path), is!.get(path)];
     const isModeOnly = before?.chunks !== undefined && isDeepStrictEqual(before.chunks, after?.chunks);
-    const shown = (entry: UploadEntry | undefined, age: string) =>
-      entry ? JSON.stringify(isModeOnly ? `mode ${entry.mode!.toString(8)}` : `${age} content`) : '';
+    const shown = (entry: UploadEntry | undefined, note = '') =>
+      entry ? JSON.stringify(isModeOnly ? `mode ${entry.mode!.toString(8)}` : summaryOf(entry) + note) : '';
     return {
       Field: path ? `${mounted}/${path}` : mounted,
-      Before: shown(before, 'earlier'),
-      After: shown(after, 'new'),
+      Before: shown(before),
+      After: shown(after, before && ', edited'),
     };
   });
   const more = paths.length - changes.length;

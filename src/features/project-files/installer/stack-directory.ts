@@ -10,6 +10,7 @@ import { FileMerge, setPermissions, writeNewFile } from './file-merge.js';
 import { type FetchBlobs, IncomingBlobs, namesAt } from './incoming-blobs.js';
 import { linkUnchangedFiles } from './link-release.js';
 import type { FileOwner, InstallOutcome, OwnMount } from './orders.js';
+import { readDecrypted, writeEncrypted } from './record-encryption.js';
 
 /** Tasks of any user may write, also after they have dropped root. The stack's own directory keeps the node's users out. */
 const writableMode = 0o777;
@@ -95,7 +96,7 @@ export class StackDirectory {
     const recordPath = isFile || isRelease(mount) ? recordBeside(path) : `${path}/${reservedPrefix}`;
     const exists = this.#tree.tryAt(path, statsAt) !== undefined;
     const fits = (entries: UploadEntry[]) => entries.every((entry) => (entry.path === '') === isFile);
-    const stored = exists ? this.#tree.tryAt(recordPath, readInstallRecord) : undefined;
+    const stored = exists ? this.#tree.tryAt(recordPath, (at) => readInstallRecord(at, readDecrypted)) : undefined;
     const before = stored && fits([...stored.entries, ...stored.bases]) ? stored : undefined;
     const entries =
       before?.digest === digest ? before.entries : (await decodeUpload(digest, this.#blobs.readAll)).entries;
@@ -142,11 +143,15 @@ export class StackDirectory {
 }
 
 function saveRecord(path: string, record: InstallRecord, owner: FileOwner | undefined): void {
+  const isMounted = posix.basename(path) === reservedPrefix;
   writeNewFile(`${path}.draft`, (file) => {
-    fs.writeFileSync(file, JSON.stringify(record));
+    if (isMounted) writeEncrypted(file, JSON.stringify(record));
+    else fs.writeFileSync(file, JSON.stringify(record));
     fs.fsyncSync(file);
   });
-  setPermissions(`${path}.draft`, 0o644, owner);
+  // The task's user cannot read it, but owns it, so that its `chown -R` succeeds.
+  const hiddenMode = process.getuid?.() === 0 ? 0o200 : 0o600;
+  setPermissions(`${path}.draft`, isMounted ? hiddenMode : 0o644, owner);
   fs.renameSync(`${path}.draft`, path);
 }
 

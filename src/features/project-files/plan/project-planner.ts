@@ -156,7 +156,7 @@ export class ProjectPlanner {
     if (Refusal) this.#refusals.push(Refusal);
     else if (HasData)
       this.#warnings.push(
-        `${Path} is writable, so the files in it that git ignores were not uploaded${HasNoFiles ? '. If they are not local data, mount it with :ro' : ''}`,
+        `${Path} is writable, so the files in it that git ignores were not uploaded${HasNoFiles ? `. ${silenceAdvice(Path)}` : ''}`,
       );
     return HasNoFiles && isInCheckout && !before && Upload.startsWith('directory:') ? '' : Upload;
   }
@@ -246,5 +246,7 @@ const namesIn = (path: string, inner: string[]) =>
   abbreviatedList([...new Set(inner)].map((one) => (one ? `${path}/${one}` : path)));
 const keepAdvice = (path: string) =>
   `To keep what the nodes have, add to the Compose file: x-shoal: {data: [${JSON.stringify(path)}]}`;
+const silenceAdvice = (path: string) =>
+  `That is right for data. To silence this note, add to the Compose file: x-shoal: {data: [${JSON.stringify(path)}]}\n  Only if the application never writes there, as with build output, upload them by mounting it with :ro`;
 const replaceAdvice = (path: string) =>
   `To mount only your version, add to the Compose file: x-shoal: {files: [${JSON.stringify(path)}]}`;

@@ -53,7 +53,7 @@ describe('the relative paths of a project', function () {
     const other = newProject(files);
     assert.doesNotMatch(await deploy(other), /Uploaded|Updating/);
     other.write({ 'site/b': 'new' });
-    const diff = new RegExp(`^~ service ${stack}_web\n  ~ ./site/b: "earlier content" -> "new content"\n[^~+]*$`);
+    const diff = new RegExp(`^~ service ${stack}_web\n  ~ ./site/b: "1 ?B" -> "3 ?B, edited"\n[^~+]*$`);
     assert.match(await cluster.run(`stack diff --resolve-image=never -c ${other.file} ${stack}`), diff);
     const output = await deploy(other);
     assert.match(output, /Uploaded 1 project file \(3 ?B\)/);
@@ -107,6 +107,35 @@ describe('the relative paths of a project', function () {
         await deploy(project);
         assert.equal(Object.values(await cluster.files(stack)).join(), key === 'files' ? 'a' : '');
       });
+
+  it('get one x-shoal entry for several directories, with what the file declares', async () => {
+    const compose = composeWith({ web: ['./a:/a', './html:/html', './data:/data'] });
+    const project = newProject({ ...compose, 'a/a': 'a', 'html/b': 'b', 'data/c': 'c' });
+    appendFileSync(project.file, 'x-shoal: {files: [./a]}');
+    const output = await deploy(project, 1);
+    assert.equal(output.match(/x-shoal:/g)!.length, 1);
+    choose(project.write(compose), output, 'files');
+    await deploy(project);
+    assert.deepEqual(await cluster.files(stack), { '/a/a': 'a', '/html/b': 'b' });
+  });
+
+  it('have no note on ignored data once it is declared as the note says', async () => {
+    const project = newProject({
+      ...composeWith({ db: ['./data:/data'] }),
+      '.gitignore': '/data',
+      'data/a': 'a',
+    }).track();
+    choose(project, await deploy(project), 'data');
+    assert.doesNotMatch(await deploy(project), /uploaded|:ro/);
+  });
+
+  it('show a rename in a diff without labels', async () => {
+    await deploy(newProject({ ...composeWith({ web: ['./a:/x:ro'] }), a: 'a' }));
+    const { file } = newProject({ ...composeWith({ web: ['./b:/x:ro'] }), b: 'a' });
+    const diff = await cluster.run(`stack diff --resolve-image=never -c ${file} ${stack}`);
+    assert.match(diff, /Project path at \/x: ".\/a" -> ".\/b"/);
+    assert.doesNotMatch(diff, /shoal\.project/);
+  });
 
   it('stop at missing files and at the limit, all in one message', async () => {
     const project = newProject({ ...composeWith({ web: ['./a:/a:ro', './b.conf:/b', './c:/c:ro'] }), c: '' });

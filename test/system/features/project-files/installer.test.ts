@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { inspectPath } from '../../../../src/features/host-paths/inspect-path.js';
 import { GitFiles } from '../../../../src/features/project-files/cli/git-files.js';
@@ -65,6 +66,7 @@ describe("a stack's directory on a node", function () {
     await install({ 'x/a': '1', 'x/b': '1' });
     node.write({ 'project/x/a': undefined });
     assert.deepEqual((await install({ 'x/a': '1', 'x/b': '1' })).conflicts, ['project/x/b']);
+    assert.deepEqual((await install({ 'x/a': '1', 'x/b': 'A, edited' })).conflicts, ['project/x/b']);
     assert.deepEqual((await install({ 'x/a': '1', 'x/b': 'A' })).conflicts, []);
     await install({ 'x/a': '1', 'x/b': '2' });
     assert.deepEqual(contents(), { a: '1', b: '2' });
@@ -74,9 +76,16 @@ describe("a stack's directory on a node", function () {
     await install({ 'x/a': '1', 'x/b/c': '1' });
     const { path } = node;
     node = newProject({});
-    fs.cpSync(`${path}/project/x`, `${node.path}/project/x`, { recursive: true });
+    execFileSync('cp', ['-a', `${path}/project`, node.path]);
     await install({ 'x/a/c': '2', 'x/b': '2' });
     assert.deepEqual(contents(), { 'a/c': '2', b: '2' });
+  });
+
+  it('discloses no name in its record, which other users cannot read', async () => {
+    await install({ 'x/unlisted.html': '1' });
+    const record = `${node.path}/project/x/.shoal-files`;
+    assert.doesNotMatch(fs.readFileSync(record, 'latin1'), /unlisted|digest/);
+    assert.equal(fs.statSync(record).mode & 0o077, 0);
   });
 
   it('follows no symbolic link, inside a mount or as its source', async () => {
