@@ -113,6 +113,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const service = createdService(view, { ID: id, Endpoint: {}, ...fields }, api.clock.now(), !!api.stackRollback);
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
+    warnings.push(...reviewChange(api, context, view, [operation]).warnings);
     if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
     Warnings = nullIfEmpty(warnings);
     try {

@@ -1,3 +1,4 @@
+import { hostDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { namedVolumesOf } from '../../manager/volumes/task-volumes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { valuesOf } from '../../model/generated/unions.js';
@@ -5,7 +6,7 @@ import { nodeDisplayName } from '../../model/node/node-names.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task, Volume, VolumeDetails } from '../../model/types.js';
-import { isImplicitName, slotTemplate } from '../../model/volume/aliases.js';
+import { directoryVolumeName, isDirectoryName, isImplicitName, slotTemplate } from '../../model/volume/aliases.js';
 import { differsFromRequest } from '../../model/volume/requests.js';
 import { nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import { type View, wholeView } from '../../store/view.js';
@@ -44,7 +45,9 @@ export class VolumesOfNode {
     for (const { NodeID, Volume, ServiceName, Slot } of this.#all.list('VolumeLocation')) {
       if (NodeID !== nodeID) continue;
       add(this.#recorded, Volume, ServiceName);
-      if (isImplicitName(Volume) && this.#all.byName('Service', ServiceName))
+      const spec = this.#all.byName('Service', ServiceName)?.Spec;
+      const directories = hostDirectoriesOf(this.#all, spec).map(({ path }) => directoryVolumeName(path));
+      if (isDirectoryName(Volume) ? directories.includes(Volume) : spec && isImplicitName(Volume))
         add(this.#implicit, Volume.replace(slotTemplate, String(Slot)), ServiceName);
     }
     for (const { name, taskID, volumes } of usage.containers ?? []) {

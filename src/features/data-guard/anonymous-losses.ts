@@ -18,6 +18,7 @@ import { isDesiredUp } from '../../model/task/task-states.js';
 import { joinedNames } from '../../model/text.js';
 import type { Service, Task, VolumeContents, VolumeLocation } from '../../model/types.js';
 import { anonymousVolumeName, parseAnonymousName, slotTemplate } from '../../model/volume/aliases.js';
+import { volumeNamesOf } from '../../model/volume/copies.js';
 import { unpinnedLabel } from '../../model/volume/host-mounts.js';
 import {
   imageIdentitiesOf,
@@ -138,9 +139,21 @@ export function anonymousOfRemoved({ before, after }: DataChange, service: Servi
       !mayHaveData({ target, contents: location.Contents?.Kind })
     )
       return [];
+    const [name, node] = [nameOfVolume(volume), nodeNameByID(before, location.NodeID)];
+    if (hasOtherMountAt(service.Spec!.TaskTemplate, target)) {
+      const message = `the former anonymous volume at ${target} of ${Name} is deleted from ${node} in ${retired_days} days. This does not affect the mount that replaced it`;
+      return { services: [Name], message };
+    }
+    // The new copy has no ID yet, so only its node can tell it from older ones.
+    const older = [...before.list('VolumeCopy')].filter(
+      (copy) => !copy.IsDiscarded && volumeNamesOf(copy).includes(name),
+    );
+    const advice = older.some(({ NodeID }) => NodeID === location.NodeID)
+      ? ''
+      : `. To delete it now: shoal volume discard ${older.length > 0 ? `--node ${node} ` : ''}${name}`;
     return {
       services: [Name],
-      message: `the data in ${target} of ${Name} stays on ${nodeNameByID(before, location.NodeID)} for ${retired_days} days, for a new service of that name, and is then deleted. To delete it now: shoal volume discard ${nameOfVolume(volume)}`,
+      message: `the data in ${target} of ${Name} stays on ${node} for ${retired_days} days, for a new service of that name, and is then deleted${advice}`,
       remedy:
         renamed && `deploy ${Name} with a named volume at ${target} before you rename it to ${renamed.Spec!.Name}`,
     };

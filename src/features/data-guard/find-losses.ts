@@ -2,7 +2,7 @@ import type { OperationInit, Service } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import { anonymousOfRemoved, anonymousOfUpdate, hiddenRelease } from './anonymous-losses.js';
 import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
-import { mountLosses } from './mount-losses.js';
+import { lossesOfCreated, mountLosses } from './mount-losses.js';
 import { lossesOfNode } from './node-losses.js';
 import { protectionAtRisk, protectionLosses, protectionOfRemoved } from './protection-losses.js';
 
@@ -17,7 +17,11 @@ export function findDataLosses(view: View, operations: readonly OperationInit[],
   const isOfSettings = change.after.cluster() !== before.cluster();
   const services = isOfSettings ? [...before.list('Service')] : ids.flatMap((id) => before.get('Service', id) ?? []);
   const nodes = ids.flatMap((id) => before.get('Node', id) ?? []);
+  const created = ids
+    .flatMap((id) => change.after.get('Service', id) ?? [])
+    .filter(({ Spec }) => !before.byName('Service', Spec!.Name));
   return [
+    ...created.flatMap((service) => lossesOfCreated(change, service)),
     ...services.flatMap((service) => lossesOfService(change, service)),
     ...nodes.flatMap((node) => lossesOfNode(change, node, movesVolumes)),
   ];

@@ -1,13 +1,15 @@
 import { replicaOf } from '../../manager/volumes/changes.js';
 import { dataDirectoriesOf } from '../../manager/volumes/host-directories.js';
-import { hasRun, volumeOfData } from '../../manager/volumes/replica-data.js';
+import { currentData, hasRun, volumeOfData } from '../../manager/volumes/replica-data.js';
 import { abbreviatedList, nodeNameByID } from '../../model/node/node-names.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
+import { stackOf } from '../../model/service/stack-label.js';
 import type { Mount, Service, Task, VolumeLocation } from '../../model/types.js';
-import { directoryVolumeName } from '../../model/volume/aliases.js';
+import { directoryVolumeName, parseAnonymousName } from '../../model/volume/aliases.js';
 import { cleanPath, hostPathOf, isPathWithin } from '../../model/volume/directories.js';
 import { isUnpinnedTarget } from '../../model/volume/kept-volumes.js';
-import { isNamedVolume, storageOf } from '../../model/volume/storage.js';
+import { projectPathOf } from '../../model/volume/project-mounts.js';
+import { isNamedVolume, nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import type { DataChange, DataLoss } from './data-change.js';
 
@@ -41,9 +43,34 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const message = `new tasks of ${Name} start without the data in ${Target}: it stays in ${Source} on ${nodes}${instead ? `, and they get ${instead}` : ''}`;
     const isRepair = old.DataLosses?.Losses.some((loss) => loss.Source === instead && loss.Target === Target);
     const hint = hostPathOf(mount) ? '' : `; in a stack file, give the volume "name: ${Source}"`;
-    const remedy = isRepair ? undefined : `leave ${Source} mounted at ${Target}${hint}`;
+    const path = projectPathOf(old.Spec!.Labels, Target);
+    // The same relative path has another source if the project has moved.
+    const written = path && path !== projectPathOf(Labels, Target) ? path : Source;
+    const remedy = isRepair ? undefined : `leave ${written} mounted at ${Target}${hint}`;
     return { services: [Name], message, remedy, subject: { Source, Target } };
   });
+}
+
+/** The data of a removed service of the same name that nothing mounts. It stops no command: names are reused for unrelated services. */
+export function lossesOfCreated({ before, after }: DataChange, service: Service): DataLoss[] {
+  const { Name, Labels } = service.Spec!;
+  if (volumePlacementOf(Labels) === 'ignore') return [];
+  return [...currentData(before).values()]
+    .flatMap((data): DataLoss | [] => {
+      if (data.replica.serviceName !== Name || !data.isLocal || parseAnonymousName(data.source)) return [];
+      const volume = volumeOfData(before, data);
+      if (!volume || volume.IsMissing || volume.IsGivenUp || !before.get('Node', data.nodeID)) return [];
+      if ((volume.Owner?.Stack || stackOf(service)) !== stackOf(service)) return [];
+      const { Directory, ProjectPath } = volume.Description?.Alias ?? {};
+      const hasIt = (other: Service) =>
+        mountsOfService(other).some((mount) =>
+          [Directory || data.source, nameOfVolume(volume)].includes(sourceOfMount(mount)),
+        ) || dataDirectoriesOf(after, other.Spec!).some(({ path }) => path === Directory);
+      if ([...after.list('Service')].some(hasIt)) return [];
+      const message = `${Name} starts without the data of the removed service of that name: it stays in ${ProjectPath || Directory || nameOfVolume(volume)} on ${nodeNameByID(before, data.nodeID)}. To use it, mount it again`;
+      return { services: [Name], message };
+    })
+    .filter((loss, at, all) => all.findIndex(({ message }) => message === loss.message) === at);
 }
 
 const subpathOf = ({ VolumeOptions }: Mount) => VolumeOptions?.Subpath ?? '';

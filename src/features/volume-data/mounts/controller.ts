@@ -40,7 +40,7 @@ import { liveTasksOf, replicaName } from '../changes/group.js';
 import { workOf } from '../changes/progress.js';
 import { waitsForVolumeNode } from './empty-volumes.js';
 import { inheritVolumes } from './inherit-volumes.js';
-import { updateDirectoryAliases } from './project-directories.js';
+import { isLastRecord, updateDirectoryAliases } from './project-directories.js';
 import { recordContents } from './record-contents.js';
 import { retireLeftovers, retireVolumes } from './retire-volumes.js';
 import { hasBackupsOrCopies, implicitLocations, type MountPlan, trackMounts, volumeAt } from './track-mounts.js';
@@ -210,7 +210,8 @@ function isObsolete(view: View, location: VolumeLocation, service: Service | und
   if (target === undefined)
     return (
       service !== undefined &&
-      !hostDirectoriesOf(view, service.Spec).some(({ path }) => directoryVolumeName(path) === location.Volume)
+      !hostDirectoriesOf(view, service.Spec).some(({ path }) => directoryVolumeName(path) === location.Volume) &&
+      !(node && alias?.ProjectPath && isLastRecord(view, location, alias.Directory))
     );
   // Such a volume is retired instead.
   const isRetirable = location.Contents || (!service && location.IsKept && isEnabled('data-guard', view.cluster()));

@@ -1,7 +1,15 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { managedDirectoriesOf, pinsHostPaths, specsByPath } from '../../../manager/volumes/host-directories.js';
-import type { OperationInit, ServiceSpec, VolumeAlias, VolumeChange, VolumeDescription } from '../../../model/types.js';
+import type {
+  OperationInit,
+  ServiceSpec,
+  VolumeAlias,
+  VolumeChange,
+  VolumeDescription,
+  VolumeLocation,
+} from '../../../model/types.js';
 import { directoryVolumeName, isInStackDirectory } from '../../../model/volume/aliases.js';
+import { isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { projectPathOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
@@ -59,4 +67,13 @@ export function returningDirectories(
       !isInStackDirectory(Alias) &&
       view.volumeOn(FromNodeID, Name)?.FormerNodeIDs.includes(ToNodeID),
   );
+}
+
+/** Whether no service has taken over the directory that the location's service no longer mounts, under its name or that of a nested one. */
+export function isLastRecord(view: View, { Volume }: VolumeLocation, directory: string): boolean {
+  const { managing } = specsByPath(view);
+  const users = managing.get(directory)?.map(({ Name }) => Name);
+  if (users)
+    return ![...view.list('VolumeLocation')].some((one) => one.Volume === Volume && users.includes(one.ServiceName));
+  return ![...managing.keys()].some((path) => isPathWithin(path, directory) || isPathWithin(directory, path));
 }

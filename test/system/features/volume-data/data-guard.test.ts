@@ -132,6 +132,10 @@ describe('the check of data before a change', () => {
       assert.match(await run(`service update --mount-add ${mount},dst=/tables shop_db`, 1), /another mount replaces/);
     await run('service update --mount-add src=shop_tables,dst=/tables shop_db');
     assert.deepEqual(kept(), [hex]);
+    const output = await run('stack rm shop');
+    assert.match(output, /the former anonymous volume at \/tables/);
+    assert.doesNotMatch(output, /the data in|volume discard/);
+    assert.equal(copies().length, 1);
   });
 
   it('protects the anonymous volume of a removed stack, until it is deployed again or the copy expires', async () => {

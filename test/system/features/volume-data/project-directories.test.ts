@@ -84,6 +84,38 @@ describe('the bind mounts of a project', () => {
     assert.equal(api.change.Volumes[0]!.Alias?.Directory, `${project}/data`);
   });
 
+  it('are named as in the stack file when they are dropped, and stay on record as unused', async () => {
+    await runApp([bind('data')], relative('data'));
+    const drop = 'service update -d --mount-rm /data --label-rm shoal.project.paths shop_app';
+    assert.match((await api.shoal(drop)).err, /leave \.\/data mounted at \/data/);
+    const { code, err } = await api.shoal(drop.replace('-d', '-d --accept-data-loss'));
+    assert.equal(code, 0, err);
+    api.commit({ Action: 'remove', Kind: 'Task', ID: 'task1shop_app' });
+    lead();
+    assert.match((await api.shoal('volume ls')).out, /shop\/data +node2 .*Unused/);
+    assert.equal((await api.shoal('service rollback -d shop_app')).code, 0);
+    lead();
+    assert.equal(
+      api.backend.view.get('VolumeLocation', `${directoryVolumeName(`${project}/data`)}/shop_app.1`)?.NodeID,
+      'n2',
+    );
+  });
+
+  it('are named, like volumes, when their service is created again without them', async () => {
+    await runApp([bind('data')], relative('data'));
+    await api.shoal('stack rm shop');
+    lead();
+    const create = 'service create -d --no-resolve-image --label com.docker.stack.namespace=shop';
+    for (const [name, data] of [
+      ['shop_app', './data'],
+      ['shop_db', 'shop_data'],
+    ])
+      for (const flags of ['--dry-run --name', '--name']) {
+        const { code, out, err } = await api.shoal(`${create} ${flags} ${name} lab/bb`);
+        assert.deepEqual([code, (out + err).includes(`it stays in ${data} on node2`)], [0, true], out + err);
+      }
+  });
+
   it('stay one directory when the service with the outer mount is removed', async () => {
     await runApp([bind('data')], relative('data'));
     const { Name, Labels } = mounting('shop_job', 'shop', {});
