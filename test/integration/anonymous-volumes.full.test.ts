@@ -6,13 +6,18 @@ describe('the data in anonymous volumes, on a real engine', function () {
   this.timeout(180_000);
   const lab = useTestLab(1);
   const host = () => lab().hosts[0]!;
-  const wordsOf = (line: string) => line.replace(/^shoal /, '').replaceAll("'", '').split(' ');
+  const wordsOf = (line: string) =>
+    line
+      .replace(/^shoal /, '')
+      .replaceAll("'", '')
+      .split(' ');
   const run = (line: string) => shoalOutput(host(), ...wordsOf(line));
   const said = async (line: string) => {
     const { stdout, stderr } = await shoal(host(), ...wordsOf(line));
     return stdout + stderr;
   };
-  const inTask = async (service: string, script: string) => (await shoalOutput(host(), 'exec', service, 'sh', '-c', script)).trim();
+  const inTask = async (service: string, script: string) =>
+    (await shoalOutput(host(), 'exec', service, 'sh', '-c', script)).trim();
   const create = (name: string, rest: string) =>
     run(`service create -q --no-resolve-image --init --restart-delay 0s --update-monitor 1s --name ${name} ${rest}`);
   const release = (name: string) => `service update -q --no-resolve-image --image app:2 ${name}`;

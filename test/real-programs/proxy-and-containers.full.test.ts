@@ -131,7 +131,9 @@ describe('the HTTP proxy and containers, with a manager and a forwarding worker'
   });
 
   it('switch both settings while tasks run', async () => {
-    await shoal('swarm update --http-proxy-subnet off --http-internal-dns off --confirm http-proxy-subnet,http-internal-dns');
+    await shoal(
+      'swarm update --http-proxy-subnet off --http-internal-dns off --confirm http-proxy-subnet,http-internal-dns',
+    );
     await prints(clients, get('machine.test'), unknown);
     await prints(['overlay'], 'kill -HUP 1', /^$/); // closes keep-alive connections
     await matches(() => visit('overlay.test'), /^246\.196\.0\.1 246\.196\.0\.1$/);

@@ -1,5 +1,5 @@
-import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
 import type { OperationInit, RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';

@@ -33,7 +33,10 @@ export const dataGuardStatus: FeatureStatus = {
         Details: losses.map(({ Message }) => Message).join('; '),
         ...repairOf(view, service, losses.find(({ Label }) => !Label) ?? losses[0]!),
       });
-      const dismissal = { Remedy: 'If that was intended:', Command: `shoal service update --${acceptLossFlagName} ${Name}` };
+      const dismissal = {
+        Remedy: 'If that was intended:',
+        Command: `shoal service update --${acceptLossFlagName} ${Name}`,
+      };
       return { ...problem, Alternatives: [dismissal] };
     }),
 };

@@ -1,9 +1,9 @@
 import { json } from 'node:stream/consumers';
 import { ProgramContainers } from '../../worker/helper-containers/program-containers.js';
 import type { StartNodeFeature } from '../../worker/tasks/node-feature.js';
-import { UploadWatchingReporter } from './upload-watcher.js';
 import type { InspectedPath } from './lost-paths.js';
 import { PathReporter } from './path-reporter.js';
+import { UploadWatchingReporter } from './upload-watcher.js';
 
 /** Looks from a container: the daemon's unit hides /home, and the daemon may itself run in a container. */
 export const startPathReporter: StartNodeFeature = (node) => {

@@ -3,8 +3,8 @@ import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import { isMovableName } from '../../model/service/image-name.js';
 import type { Engine } from '../engine/engine.js';
-import type { FetchOptions } from '../images/image-transfer.js';
 import type { ImageIdentity } from '../images/image-store.js';
+import type { FetchOptions } from '../images/image-transfer.js';
 import type { ClusterImages } from '../images/node-images.js';
 
 interface Pull {
