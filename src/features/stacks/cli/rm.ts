@@ -3,11 +3,11 @@ import { encodeFilters } from '../../../cli/base/client/filter.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { CliError } from '../../../cli/base/errors.js';
+import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { checkStackName, stackFilter } from '../../../compose/names.js';
 import type { Config, Secret, Service, Task } from '../../../model/api-types.js';
-import { acceptLossFlagName, lossScopeHeader } from '../../../model/volume/data-loss.js';
+import { lossScopeHeader } from '../../../model/volume/data-loss.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
 
 const detachFlag = booleanFlag('detach', 'Do not wait for stack removal', { short: 'd', defaultText: 'true' });
@@ -64,7 +64,8 @@ async function removeAll(
     try {
       printWarnings(context, await context.client.delete(objectPath(`${kind}s`, id), { headers }));
     } catch (thrown) {
-      if (!(thrown instanceof CliError) || thrown.message.includes(`--${acceptLossFlagName}`)) throw thrown;
+      const isStackRefused = headers && thrown instanceof DaemonError && thrown.code === 'failed-precondition';
+      if (!(thrown instanceof CliError) || isStackRefused) throw thrown;
       context.err.write(`Failed to remove ${kind} ${id}: ${thrown.message}\n`);
       isDone = false;
     }

@@ -68,6 +68,7 @@ export const serviceScenarios: Scenarios = {
       void response.end(
         JSON.stringify(url.includes('/web/') ? { HostConfig: {} } : url.includes('containers') ? [web] : []),
       );
+    for (const node of ['second', 'third']) cluster.api.backend.engines.delete(node); // they share this engine
     await call('POST /shoal/stacks/shop/takeover/mounts', { Services, Takeover: { Projects: ['shop'] } });
   },
 

@@ -37,6 +37,7 @@ describe('what is up, and what needs attention', () => {
     Object.assign(backend, { state: 'active', isManager: true });
     pages = new AbortController();
     await fixture.addEmptyEngine();
+    for (const node of ['node1', 'node2']) backend.engines.set(node, backend.engines.get('')!);
     await fixture.start();
   }
   afterEach(async () => {
