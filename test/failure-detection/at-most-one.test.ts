@@ -11,7 +11,7 @@ import { useSharedLab } from '../helpers/shared-lab.js';
 describe('shoal.at-most-one on real engines', function () {
   this.timeout(240_000);
   const lab = useSharedLab(3);
-  /** Storage that all hosts share. */
+  /** Storage that all hosts share. It looks like a local disk to them, so a label frees the replicas. */
   let folder: string;
   before(() => {
     folder = mkdtempSync(join(tmpdir(), 'shoal-shared-'));
@@ -37,6 +37,7 @@ describe('shoal.at-most-one on real engines', function () {
     }
     await must(
       'service create --detach --name db --replicas 2 --at-most-one --at-most-one-lease 10s --user 1000:0 ' +
+        '--label shoal.volume.unpinned=/data ' +
         `--stop-grace-period 0s --env TASK={{.Task.ID}} --env SLOT={{.Task.Slot}} --mount type=bind,source=${folder},target=/data shoal/web:1 sh -c`,
       '(while :; do echo $TASK >>/data/$SLOT; sleep 0.1; done) & wait',
     );
