@@ -21,9 +21,9 @@ describe('bind mounts on real engines', function () {
     return stdout.trim();
   }
   /** In a stack, the engine creates missing sources. */
-  const create = (name: string, source: string) =>
+  const create = (name: string, source: string, detaches = false) =>
     run(
-      `service create --no-resolve-image --init --restart-delay 1s --update-monitor 1s --name ${name} --label com.docker.stack.namespace=shop --mount type=bind,source=${source},target=/data shoal/web:1`,
+      `service create --detach=${detaches} --no-resolve-image --init --restart-delay 1s --update-monitor 1s --name ${name} --label com.docker.stack.namespace=shop --mount type=bind,source=${source},target=/data shoal/web:1`,
     );
   const containerOn = async (number: number, service: string) =>
     (await docker(node(number), 'engine', 'ps', '-q', '-f', `name=^${service}\\.`)).stdout.trim();
@@ -72,6 +72,15 @@ describe('bind mounts on real engines', function () {
     await run('node update --availability active node3');
     await reads(3, 'db', '/data/rows');
     for (const number of [1, 2]) await onHost(number, 'test ! -e /home/ada');
+  });
+
+  it('let the owner choose between nodes that have different data', async () => {
+    await onHost(2, 'mkdir /srv/wiki && echo kept >/srv/wiki/page');
+    await onHost(3, 'mkdir /srv/wiki && echo lost >/srv/wiki/page');
+    await create('wiki', '/srv/wiki', true);
+    await statusSays(/\/srv\/wiki has different data on node2.* node3/);
+    await run('service update --constraint-add node.hostname==node2 wiki');
+    await reads(2, 'wiki', '/data/page');
   });
 
   it('put no directory in place of a deleted file, and find the file when another node gets it', async () => {

@@ -18,7 +18,7 @@ const retry_ms = 3_000;
 const nothing: HostPathRequest = { Paths: [], IsAwaited: false };
 
 const awaitsPath = (task: Task | undefined) =>
-  task?.NodeID === '' && isDesiredUp(task) && hasReason(task.Status, 'host-path-missing');
+  task?.NodeID === '' && isDesiredUp(task) && hasReason(task.Status, 'host-path-missing', 'host-path-ambiguous');
 
 function changesRequest({ kind, before, after }: Change): boolean {
   if (kind === 'Task') return awaitsPath(before as Task) !== awaitsPath(after as Task);

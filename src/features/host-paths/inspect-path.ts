@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import type { HostPath } from '../../model/types.js';
 import { contentKey } from '../../model/volume/upload-format.js';
 import { contentAt } from './file-contents.js';
+import { firstEntries } from './fingerprint.js';
 import { readInstallRecord, recordBeside } from './install-record.js';
 
 const sharedTypes =
@@ -49,21 +50,11 @@ export function inspectPath(root: string, path: string, shared: ReadonlySet<stri
     const resolved = resolveOnHost(root, path, shared);
     if (resolved === undefined) return 'shared';
     const stats = fs.lstatSync(resolved);
-    if (stats.isDirectory()) return hasEntries(resolved) ? 'directory' : 'empty';
+    if (stats.isDirectory()) return firstEntries(resolved, 1).length > 0 ? 'directory' : 'empty';
     if (!stats.isFile()) return 'special';
     return (differsFromUpload(resolved) ?? looksLikeData(resolved, stats)) ? 'data-file' : 'file';
   } catch (error) {
     return ['ENOENT', 'ENOTDIR'].includes((error as NodeJS.ErrnoException).code ?? '') ? 'missing' : 'unknown';
-  }
-}
-
-/** It reads two entries at most: a directory may have millions. */
-function hasEntries(path: string): boolean {
-  const directory = fs.opendirSync(path);
-  try {
-    return [directory.readSync(), directory.readSync()].some((entry) => entry && entry.name !== 'lost+found');
-  } finally {
-    directory.closeSync();
   }
 }
 

@@ -1,6 +1,6 @@
 import type { HostPath } from '../../model/types.js';
 
-export type InspectedPath = Pick<HostPath, 'Kind' | 'IsLinked' | 'IsMountPoint'>;
+export type InspectedPath = Omit<HostPath, 'Path' | 'IsLost'>;
 
 /** Whether what was at a path is gone, or no longer mounted. An application may empty its directory. */
 export function isPathLost(before: InspectedPath, now: InspectedPath): boolean {

@@ -1,3 +1,4 @@
+import { DeadlineTimer } from '../../model/async/deadline-timer.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { relabelledMounts } from '../../model/service/container-options/selinux-mounts.js';
@@ -24,34 +25,46 @@ type InspectPaths = (paths: readonly string[]) => Promise<InspectedPath[]>;
 export class PathReporter implements NodeFeature {
   #request: HostPathRequest = { Paths: [], IsAwaited: false };
   /** The assigned tasks that mount host paths. */
-  readonly #tasks = new Map<string, Task>();
+  readonly #tasks = new Map<string, { task: Task; watchEnds: (() => void)[] }>();
   /** Waiting for the next inspection to begin and end. */
   readonly #listeners: ((paths: readonly HostPath[]) => void)[] = [];
-  #next: { at_ms: number; cancel(): void } | undefined;
-  #state: 'idle' | 'inspecting' | 'outdated' | 'stopped' = 'idle';
+  readonly #timer: DeadlineTimer;
+  #state: 'idle' | 'inspecting' | 'outdated' = 'idle';
   #cancelTimeout = () => {};
 
   constructor(
     private readonly node: NodeContext,
     private readonly inspect: InspectPaths,
-  ) {}
+    private readonly watchFile?: (path: string, onChange: () => void) => () => void,
+  ) {
+    this.#timer = new DeadlineTimer(node.clock, () => {
+      this.#state = this.#state === 'idle' ? 'inspecting' : 'outdated';
+      if (this.#state === 'inspecting') void this.#report();
+    });
+  }
 
   receive({ HostPathRequest }: ToNode): void {
     if (!HostPathRequest) return;
     this.#request = HostPathRequest;
-    this.#reportWithin(0);
+    this.#timer.callWithin(0);
   }
 
   add(task: Task): void {
-    if (hostMountsOf(task.Spec).length > 0) this.#tasks.set(task.ID, task);
+    const mounts = hostMountsOf(task.Spec);
+    // An uploaded file keeps its task on this node only once it has changed.
+    const watchEnds = mounts
+      .filter(({ isWritable, upload }) => isWritable && upload?.isFile)
+      .flatMap(({ path }) => this.watchFile?.(path, () => this.#timer.callWithin(0)) ?? []);
+    if (mounts.length > 0) this.#tasks.set(task.ID, { task, watchEnds });
   }
 
   remove(taskID: string): void {
+    for (const end of this.#tasks.get(taskID)?.watchEnds ?? []) end();
     this.#tasks.delete(taskID);
   }
 
   recordStatus(taskID: string, { State }: TaskStatus): void {
-    if (this.#tasks.has(taskID)) this.#reportWithin(isFinal(State) ? delay_ms.afterEnd : delay_ms.afterStart);
+    if (this.#tasks.has(taskID)) this.#timer.callWithin(isFinal(State) ? delay_ms.afterEnd : delay_ms.afterStart);
   }
 
   /** Rejects the task where the engine would not: it takes an empty mount point, and creates what it is to label for SELinux. */
@@ -62,7 +75,7 @@ export class PathReporter implements NodeFeature {
     const found = await new Promise<readonly HostPath[]>((resolve) => {
       signal.addEventListener('abort', () => resolve([]), { once: true });
       this.#listeners.push(resolve);
-      this.#reportWithin(0);
+      this.#timer.callWithin(0);
     });
     const lost = expected.find((one) => found.some((now) => now.Path === one.Path && isPathLost(one, now)));
     if (lost === undefined) return !signal.aborted;
@@ -72,38 +85,25 @@ export class PathReporter implements NodeFeature {
   }
 
   stop(): void {
-    this.#state = 'stopped';
-    this.#next?.cancel();
+    this.#timer.stop();
     this.#cancelTimeout();
-  }
-
-  #reportWithin(time_ms: number): void {
-    const { clock } = this.node;
-    const at_ms = clock.monotonic() + time_ms;
-    if (this.#state === 'stopped' || (this.#next && this.#next.at_ms <= at_ms)) return;
-    this.#next?.cancel();
-    const cancel = clock.after(time_ms, () => {
-      this.#next = undefined;
-      this.#state = this.#state === 'idle' ? 'inspecting' : 'outdated';
-      if (this.#state === 'inspecting') void this.#report();
-    });
-    this.#next = { at_ms, cancel };
+    for (const id of this.#tasks.keys()) this.remove(id);
   }
 
   async #report(): Promise<void> {
     const listeners = this.#listeners.splice(0);
     // After a boot, tasks may arrive before the request.
-    const expected = [...this.#tasks.values()].flatMap((task) => task.ExpectedPaths?.Paths ?? []);
+    const expected = [...this.#tasks.values()].flatMap(({ task }) => task.ExpectedPaths?.Paths ?? []);
     const Paths = [...new Set([...this.#request.Paths, ...expected.map(({ Path }) => Path)])];
     const { found = [], failure } = Paths.length === 0 ? {} : await this.#inspectInTime(Paths);
-    if (this.#state === 'stopped') return;
+    if (this.#timer.isStopped) return;
     this.node.limitations?.set('host-paths-uninspected', failure);
     const report = Paths.map((Path, at): HostPath => ({ Path, Kind: 'unknown', IsLost: false, ...found[at] }));
     this.node.send({ HostPathReport: { Paths: report } });
     for (const listener of listeners) listener(report);
-    if (this.#state === 'outdated') this.#reportWithin(0);
+    if (this.#state === 'outdated') this.#timer.callWithin(0);
     else if (Paths.length > 0)
-      this.#reportWithin(delay_ms[failure ? 'afterFailure' : this.#request.IsAwaited ? 'awaited' : 'routine']);
+      this.#timer.callWithin(delay_ms[failure ? 'afterFailure' : this.#request.IsAwaited ? 'awaited' : 'routine']);
     this.#state = 'idle';
   }
 

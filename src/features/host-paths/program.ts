@@ -2,6 +2,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
+import { fingerprintOf } from './fingerprint.js';
 import { inspectPath, isLinked, resolveOnHost, sharedMountPoints } from './inspect-path.js';
 
 const root = process.argv[2]!;
@@ -9,10 +10,13 @@ createInterface({ input: process.stdin }).once('line', (line) => {
   const shared = sharedMountPoints(readFileSync('/proc/self/mountinfo', 'utf8'));
   const found = (JSON.parse(line) as string[]).map((path) => {
     const Kind = inspectPath(root, path, shared);
-    if (Kind !== 'directory' && Kind !== 'empty') return { Kind };
+    if (!['directory', 'empty', 'data-file'].includes(Kind)) return { Kind };
     const resolved = resolveOnHost(root, path)!;
+    const Fingerprint = fingerprintOf(resolved, shared);
+    if (Kind === 'data-file') return { Kind, Fingerprint };
     return {
       Kind,
+      Fingerprint,
       IsLinked: isLinked(root, path),
       IsMountPoint: statSync(resolved).dev !== statSync(dirname(resolved)).dev,
     };

@@ -29,7 +29,14 @@ export function storeReport(
 function merged(Path: string, before: HostPath | undefined, now: InspectedPath | undefined): HostPath | undefined {
   if (now === undefined || (now.Kind === 'unknown' && before)) return before;
   if (before && isPathLost(before, now)) return { ...before, IsLost: true };
-  const { IsLinked, IsMountPoint } = now;
+  const { IsLinked, IsMountPoint, Fingerprint } = now;
   const Kind = before?.Kind === 'data-file' && now.Kind === 'file' ? before.Kind : now.Kind; // an application has filled it
-  return { Path, Kind, IsLost: false, ...(IsLinked && { IsLinked }), ...(IsMountPoint && { IsMountPoint }) };
+  return {
+    Path,
+    Kind,
+    IsLost: false,
+    ...(IsLinked && { IsLinked }),
+    ...(IsMountPoint && { IsMountPoint }),
+    ...(Fingerprint && { Fingerprint }),
+  };
 }

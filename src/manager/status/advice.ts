@@ -38,6 +38,8 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'volume-unconfirmed': 'Start the nodes that may have newer data. The task then uses the newest data.',
   'host-path-missing':
     'Make a node that has the path available, or put the path on another node; Shoal finds it by itself. If an empty directory will do, list the path in the label shoal.volume.unpinned.',
+  'host-path-ambiguous':
+    'Choose the node with the right data by a placement constraint, or rename the outdated copies. If any copy will do, list the path in the label shoal.volume.unpinned.',
   'project-files-unavailable':
     'Fix the cause; the node tries again by itself. If no manager has the files, deploy the stack again from its project.',
   'volume-external': volumeAdvice,
@@ -80,6 +82,7 @@ export function causeOf(status: HasReasons): ReasonCode | undefined {
   const causes = [
     'volume-unconfirmed',
     'volume-missing',
+    'host-path-ambiguous',
     'host-path-missing',
     'no-space',
     'disk-space',

@@ -1,3 +1,4 @@
+import { DeadlineTimer } from '../../model/async/deadline-timer.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { getOrAdd } from '../../model/collections.js';
 import type { NodeEndpoint } from '../../model/encoding/rpc.js';
@@ -37,8 +38,7 @@ export class ClusterUploads {
   readonly #complete = new Map<string, ReadonlySet<string>>();
   /** Leases do not survive a restart, so nothing is removed at first. */
   #cleanUpAt_ms: number;
-  #next: { at_ms: number; cancel(): void } | undefined;
-  #isStopped = false;
+  readonly #timer: DeadlineTimer;
 
   constructor(
     readonly store: UploadStore,
@@ -46,17 +46,22 @@ export class ClusterUploads {
     private readonly runtime: Pick<Runtime, 'clock' | 'log' | 'limitations'> & { nodeID: string },
   ) {
     this.#cleanUpAt_ms = runtime.clock.monotonic() + lease_ms;
-    this.#reviewWithin(delay_ms.afterChange);
+    this.#timer = new DeadlineTimer(runtime.clock, async () => {
+      const isDone = await this.#reviews
+        .run(() => this.#review())
+        .catch((error) => void runtime.log.debug('uploads were not reviewed', { reason: messageOf(error) }));
+      this.#timer.callWithin(isDone ? delay_ms.routine : delay_ms.afterFailure);
+    });
+    this.#timer.callWithin(delay_ms.afterChange);
   }
 
   recordCommit({ changes }: Commit): void {
     if (this.manager.view.count('StackProject') > 0 && changes.some(({ kind }) => kind === 'Service'))
-      this.#reviewWithin(delay_ms.afterChange);
+      this.#timer.callWithin(delay_ms.afterChange);
   }
 
   stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#next?.cancel();
+    this.#timer.stop();
     this.runtime.limitations?.set('uploads-missing', undefined);
     return this.store.close();
   }
@@ -166,22 +171,7 @@ export class ClusterUploads {
   }
 
   #reviewAgain(stack: string): void {
-    if (this.#complete.delete(stack)) this.#reviewWithin(delay_ms.afterFailure);
-  }
-
-  #reviewWithin(time_ms: number): void {
-    const { clock, log } = this.runtime;
-    const at_ms = clock.monotonic() + time_ms;
-    if (this.#isStopped || (this.#next && this.#next.at_ms <= at_ms)) return;
-    this.#next?.cancel();
-    const cancel = clock.after(time_ms, async () => {
-      this.#next = undefined;
-      const isDone = await this.#reviews
-        .run(() => this.#review())
-        .catch((error) => void log.debug('uploads were not reviewed', { reason: messageOf(error) }));
-      this.#reviewWithin(isDone ? delay_ms.routine : delay_ms.afterFailure);
-    });
-    this.#next = { at_ms, cancel };
+    if (this.#complete.delete(stack)) this.#timer.callWithin(delay_ms.afterFailure);
   }
 
   /** Resolves with whether this manager has all that services use. */
@@ -200,7 +190,7 @@ export class ClusterUploads {
       }
       this.#complete.set(stack, digests);
     }
-    if (!this.#isStopped)
+    if (!this.#timer.isStopped)
       this.runtime.limitations?.set('uploads-missing', [...failures.values()][0], [...failures.keys()]);
     return failures.size === 0;
   }

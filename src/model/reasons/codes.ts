@@ -56,6 +56,8 @@ export interface ReasonFacts {
   'host-paths-awaited': never;
   /** The nodes lack the file, data or shared file system that a node has had at the source of a bind mount. */
   'host-path-missing': 'path';
+  /** The nodes have different data at the source of a bind mount, and no task has used it yet. */
+  'host-path-ambiguous': 'path';
   /** The volume is external and does not exist on the nodes. */
   'volume-external': 'volume';
   /** The volume mounts external storage, such as NFS, on some nodes but not on these nodes. */

@@ -5,10 +5,10 @@ import type { View } from '../../../src/store/view.js';
 
 /** What the nodes of a harness have at host paths. */
 export class HostFiles {
-  readonly #kinds = new Map<string, HostPath['Kind']>();
+  readonly #found = new Map<string, Pick<HostPath, 'Kind' | 'Fingerprint'>>();
 
-  set(nodeID: string, path: string, kind: HostPath['Kind']): void {
-    this.#kinds.set(nodeID + path, kind);
+  set(nodeID: string, path: string, Kind: HostPath['Kind'], Fingerprint = ''): void {
+    this.#found.set(nodeID + path, { Kind, Fingerprint });
   }
 
   /** The news of all nodes that are up. */
@@ -16,7 +16,7 @@ export class HostFiles {
     const paths = [...mountedPaths(view)];
     if (paths.length === 0 || !isEnabled('host-paths', view.cluster())) return [];
     return [...view.list('Node')].flatMap(({ ID, Status }) => {
-      const report = paths.map((Path) => ({ Path, Kind: this.#kinds.get(ID + Path) ?? 'missing' }));
+      const report = paths.map((Path) => ({ Path, Kind: 'missing' as const, ...this.#found.get(ID + Path) }));
       return Status?.State === 'ready' && !silentIDs.has(ID) ? storeReport(view, ID, report, paths) : [];
     });
   }

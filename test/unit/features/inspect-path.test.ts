@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fingerprintOf } from '../../../src/features/host-paths/fingerprint.js';
 import { inspectPath, sharedMountPoints } from '../../../src/features/host-paths/inspect-path.js';
 
 describe("a node's inspection of a host path", () => {
@@ -15,6 +16,25 @@ describe("a node's inspection of a host path", () => {
     for (const [name, target] of Object.entries(links)) symlinkSync(target, join(root, name));
   });
   after(() => rmSync(root, { recursive: true }));
+
+  it('gives equal fingerprints only to small directories with the same files', () => {
+    const fingerprint = (name: string, text: string) => {
+      const path = mkdtempSync(join(root, 'copy-'));
+      mkdirSync(join(path, 'below'));
+      writeFileSync(join(path, 'below', name), text);
+      return fingerprintOf(path, new Set());
+    };
+    assert.equal(fingerprint('a', '1'), fingerprint('a', '1'));
+    const large = 'x'.repeat(5_000_000);
+    const different = [
+      ['a', '1'],
+      ['a', '2'],
+      ['b', '1'],
+      ['a', large],
+      ['a', large],
+    ] as const;
+    assert.equal(new Set(different.map(([name, text]) => fingerprint(name, text))).size, different.length);
+  });
 
   const expected = {
     directory: ['/srv/app', '/absolute', '/up/app'],

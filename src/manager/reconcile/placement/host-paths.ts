@@ -27,6 +27,7 @@ import {
 import { hasRun } from '../../volumes/replica-data.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { parseTime } from '../time.js';
+import { takeoverOf } from './compose-takeover.js';
 
 // The engine creates an empty directory for a missing source, so tasks go only to the nodes that have what they mount.
 
@@ -46,6 +47,7 @@ interface PathNeed {
 }
 
 const reportsPaths = (node: Node) => supportedLevelOf(node) >= levelOf('host-paths');
+const hasData = (found?: HostPath) => found?.IsLost === false && ['directory', 'data-file'].includes(found.Kind);
 const fileKinds = ['file', 'data-file', 'special'] as const;
 
 /** What the nodes' reports of host paths mean for the tasks of a service, in one plan. */
@@ -80,6 +82,8 @@ export class HostPathPlacement {
   }
 
   exclusionsOf(spec: TaskSpec): NodeExclusion[] {
+    const ambiguous = hostMountsOf(spec).flatMap((mount) => this.#ambiguityOf(mount) ?? []);
+    if (ambiguous.length > 0) return ambiguous;
     return this.#needsOf(spec).flatMap(({ path, kinds, noun, holders, isExempt }) => {
       const lacking = [...this.#nodes.values()].filter(({ ID }) => {
         if (isExempt?.(ID)) return false;
@@ -102,6 +106,23 @@ export class HostPathPlacement {
     return this.#needsOf(Spec!)
       .filter(({ isExempt }) => !isExempt || (!isExempt(nodeID) && !VolumeChangeID))
       .map(({ path }) => hostPathOn(this.#view, nodeID, path) ?? { Path: path, Kind: 'unknown', IsLost: false });
+  }
+
+  /** Several nodes have different data, and no record says which is current. The newest may be from an accidental empty start, so the owner chooses. */
+  #ambiguityOf(mount: HostMount): NodeExclusion | undefined {
+    const { path } = mount;
+    const directory = this.#directories.find((one) => isPathWithin(path, one.path));
+    if (!directory || !mount.isWritable || takesAnyContent(this.#spec, mount)) return undefined;
+    if (!replicasShare(this.#spec, path) || takeoverOf(this.reconciler) || this.#homesOf(directory.path))
+      return undefined;
+    const reportOf = ({ ID }: Node) => hostPathOn(this.#view, ID, path);
+    const holders = [...this.#nodes.values()].filter((node) => hasData(reportOf(node)));
+    if (new Set(holders.map((node) => reportOf(node)!.Fingerprint)).size < 2) return undefined;
+    const text = `${path} has different data on ${abbreviatedNodeList(holders)}; choose a node with the placement constraint node.hostname==NAME`;
+    return {
+      nodeIDs: new Set(this.#nodes.keys()),
+      why: explained(text, reason('host-path-ambiguous', { path }, holders)),
+    };
   }
 
   #hasRunOn(nodeID: string, path: string): boolean {

@@ -84,6 +84,28 @@ describe('a service with a bind mount', () => {
     assert.deepEqual(nodes(), ['node3']);
   });
 
+  const choices: [string, () => void][] = [
+    [
+      'adds a constraint',
+      () => cluster.update('db', (spec) => Object.assign(spec.TaskTemplate!, on('node3').TaskTemplate)),
+    ],
+    ['renames the outdated copy', () => put('missing', 'node1')],
+  ];
+  for (const [what, choose] of choices) {
+    for (const kind of ['directory', 'data-file'] as const) {
+      it(`waits while nodes have different data in a ${kind}, until the owner ${what}`, () => {
+        cluster.hostFiles.set('node1', '/srv/db', kind, 'outdated');
+        cluster.hostFiles.set('node3', '/srv/db', kind, 'current');
+        assert.deepEqual(start(), []);
+        assert.match(cluster.reasonsOf('db')[0]!, /\/srv\/db has different data on node1.* node3/);
+        choose();
+        assert.deepEqual(nodes(), ['node3']);
+        cluster.hostFiles.set('node2', '/srv/db', kind, 'other');
+        assert.deepEqual(crash(), ['node3']);
+      });
+    }
+  }
+
   it('prefers the empty directory that the owner has prepared', () => {
     put('empty', 'node3');
     assert.deepEqual(start(), ['node3']);
