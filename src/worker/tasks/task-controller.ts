@@ -463,7 +463,7 @@ export class TaskController {
   /** What the task waits for in a normal start. It has no text, which clients would show as an error. */
   private routineWait(state: TaskState): Explanation | undefined {
     if (state !== 'starting' || this.status.LocalRestarts) return undefined; // a restart has its own reason
-    const checks = this.taskContainer.hasPostStartHooks ? ['post-start'] : [];
+    const checks = this.taskContainer.hasPostStartHooks && !this.hasRunHooks ? ['post-start'] : [];
     if (typeof this.known === 'object' && this.readiness.isAwaited(this.known)) checks.push('health');
     return checks.length > 0 ? explained('', reason('checks-awaited', { checks: checks.join() })) : undefined;
   }
