@@ -9,6 +9,7 @@ import { simulateMoves } from './cluster/moves.js';
 import { simulateOneOffTasks } from './cluster/one-off/scenario.js';
 import { oneOffStories } from './cluster/one-off/stories.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
+import { simulateAnonymousVolume } from './cluster/owner/anonymous-volume.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { readinessStories } from './cluster/readiness/stories.js';
@@ -55,6 +56,7 @@ export const scenarios = {
   'volume-failover': inWorld(simulateVolumeFailover),
   'volume-backups': inWorld(simulateVolumeBackups),
   owner: inWorld(simulateOwner),
+  'owner-anonymous': simulateAnonymousVolume,
   idle: inWorld(simulateIdle),
   far: inWorld(simulateFarApart),
   proxies: inWorld(simulateProxies),

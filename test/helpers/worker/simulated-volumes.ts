@@ -1,7 +1,14 @@
 import { complete } from '../../../src/model/encoding/codec.js';
-import type { VolumeDescription } from '../../../src/model/types.js';
+import { ShoalError } from '../../../src/model/errors.js';
+import type { VolumeContents, VolumeDescription } from '../../../src/model/types.js';
 import type { ContainerMount } from '../../../src/worker/engine/container.js';
-import type { EngineVolumes, EventStream, MountedVolume, VolumeEvent } from '../../../src/worker/engine/engine.js';
+import type {
+  EngineVolumes,
+  EventStream,
+  MountedVolume,
+  MountingContainer,
+  VolumeEvent,
+} from '../../../src/worker/engine/engine.js';
 import type { SimulatedContainer } from './simulated-container.js';
 
 /** The volumes of a SimulatedEngine. */
@@ -10,7 +17,11 @@ export class SimulatedVolumes implements EngineVolumes {
   /** By image: the paths of its VOLUMEs. */
   readonly ofImages = new Map<string, readonly string[]>();
   onStart: (container: SimulatedContainer) => void = () => {};
-  private readonly mounted = new Map<string, (MountedVolume & { isAnonymous: boolean })[]>();
+  /** Undefined: volumes have no files, and their mounts name no container to look into. */
+  readContents: ((name: string) => VolumeContents) | undefined;
+  /** Whether a container that is not simulated mounts the volume. */
+  isProtected: (name: string) => boolean = () => false;
+  private readonly mounted = new Map<string, (MountedVolume & { isAnonymous: boolean; user: SimulatedContainer })[]>();
   private readonly listeners = new Map<(event: VolumeEvent) => void, (reason: string) => void>();
   private made = 0;
 
@@ -27,7 +38,8 @@ export class SimulatedVolumes implements EngineVolumes {
     if (this.all.delete(name)) this.send({ kind: 'destroy', name });
   }
 
-  containerCreated({ id, config, labels }: SimulatedContainer): void {
+  containerCreated(user: SimulatedContainer): void {
+    const { id, config, labels } = user;
     const mounts = config.HostConfig.Mounts ?? [];
     const ofImage = (this.ofImages.get(config.Image) ?? []).filter(
       (path) => !mounts.some(({ Target }) => Target === path),
@@ -38,7 +50,7 @@ export class SimulatedVolumes implements EngineVolumes {
       .map(({ Source, Target, ReadOnly = false, VolumeOptions: { Labels, DriverConfig } = {} }) => {
         const name = Source ?? (++this.made).toString(16).padStart(64, 'a');
         this.create({ Name: name, Labels, Driver: DriverConfig?.Name, Options: DriverConfig?.Options });
-        return { name, target: Target, isReadOnly: ReadOnly, labels, isAnonymous: Source === undefined };
+        return { name, target: Target, isReadOnly: ReadOnly, labels, isAnonymous: Source === undefined, user };
       });
     this.mounted.set(id, volumes);
   }
@@ -61,8 +73,13 @@ export class SimulatedVolumes implements EngineVolumes {
   }
 
   containerRemoved({ id }: SimulatedContainer): void {
-    for (const { name, isAnonymous } of this.mounted.get(id) ?? []) if (isAnonymous) this.remove(name);
+    const own = this.mounted.get(id) ?? [];
     this.mounted.delete(id);
+    for (const { name, isAnonymous } of own) if (isAnonymous && !this.isInUse(name)) this.remove(name);
+  }
+
+  isInUse(name: string): boolean {
+    return this.isProtected(name) || [...this.mounted.values()].flat().some((one) => one.name === name);
   }
 
   disconnect(reason: string): void {
@@ -74,9 +91,12 @@ export class SimulatedVolumes implements EngineVolumes {
     return this.answer(() => [...this.all.values()]);
   }
 
-  /** It has no files, and its mounts name no container to look into. */
-  contentsOf(): Promise<'unknown'> {
-    return this.answer(() => 'unknown' as const);
+  contentsOf({ id }: MountingContainer, target: string): Promise<VolumeContents> {
+    return this.answer(() => {
+      const mount = this.mounted.get(id)?.find((one) => one.target === target);
+      if (mount === undefined) throw new ShoalError('not-found', `No such container: ${id}`);
+      return this.readContents?.(mount.name) ?? 'unknown';
+    });
   }
 
   has(name: string): Promise<boolean> {
@@ -85,7 +105,14 @@ export class SimulatedVolumes implements EngineVolumes {
 
   mounts(labels: Readonly<Record<string, string>>): Promise<MountedVolume[]> {
     const matches = (one: MountedVolume) => Object.entries(labels).every(([name, value]) => one.labels[name] === value);
-    return this.answer(() => [...this.mounted.values()].flat().filter(matches));
+    return this.answer(() =>
+      [...this.mounted.values()].reverse().flatMap((mounts) =>
+        mounts.filter(matches).map(({ user: { id, config, phase }, ...mount }) => {
+          const container = { id, imageID: config.Image, phase, targets: mounts.map(({ target }) => target) };
+          return { ...mount, ...(this.readContents && { container }) };
+        }),
+      ),
+    );
   }
 
   events(call: (event: VolumeEvent) => void): Promise<EventStream> {

@@ -72,7 +72,9 @@ export class VolumeDisk {
   /** By the engine's object: a volume that is removed and created again is empty. */
   private readonly contents = new WeakMap<VolumeDescription, Content>();
 
-  constructor(readonly engine: WatchedEngine) {}
+  constructor(readonly engine: WatchedEngine) {
+    engine.volumes.isProtected = (name) => this.protectedNames.includes(name);
+  }
 
   has(name: string): boolean {
     return isDirectoryName(name) || this.engine.volumes.all.has(name);
@@ -130,11 +132,11 @@ export class VolumeDisk {
   prune(): void {
     this.engine.prune();
     const open = (transfers: Set<OpenTransfer>) => [...transfers].filter((one) => one.isOpen());
-    const names = [...this.protectedNames, ...open(this.outgoing).flatMap(({ volumes }) => volumes)];
+    const names = open(this.outgoing).flatMap(({ volumes }) => volumes);
     const copyIDs = [...this.mountedCopies, ...open(this.incoming).map(({ copyID }) => copyID)];
     for (const { Name, Labels } of this.engine.volumes.all.values()) {
       const isMounted = names.includes(Name) || copyIDs.includes(Labels[copyLabel] ?? '');
-      if (!isMounted && this.usersOf([Name]).length === 0) this.removeVolume(Name);
+      if (!isMounted && !this.engine.volumes.isInUse(Name)) this.removeVolume(Name);
     }
   }
 

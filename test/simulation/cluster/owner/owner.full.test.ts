@@ -1,4 +1,4 @@
-import { assertRepeatable, simulateEach } from '../../run-seeds.js';
+import { assertRepeatable, simulateEach, simulateSeeds } from '../../run-seeds.js';
 
 describe('an owner who does ordinary things in random order', function () {
   this.timeout(3_600_000);
@@ -7,6 +7,9 @@ describe('an owner who does ordinary things in random order', function () {
     simulateEach('owner', [52, 53, 120, 174, 181, 210, 236, 246, 1174, 1226], '0.4,shoal.rebalance=off'));
 
   it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
+
+  it('keeps the data in an anonymous volume, and never has two writers on it', () =>
+    simulateSeeds('owner-anonymous', { short: 1, full: 10 }, ['starts']));
 
   it('does the same again with the same seed', () => assertRepeatable('owner'));
 });
