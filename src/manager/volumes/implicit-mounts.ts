@@ -17,7 +17,8 @@ import { isUnpinnedTarget, suitsImage } from '../../model/volume/kept-volumes.js
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { isUnderWay, replicaOf } from './changes.js';
-import { hostDirectoriesOf } from './host-directories.js';
+import { formerNamesFinder } from './former-parents.js';
+import { hostDirectoriesOf, specsByPath } from './host-directories.js';
 import { hasNamedSuccessor } from './named-successors.js';
 import { volumeLocationID } from './replica-data.js';
 
@@ -56,8 +57,10 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
     if (!hasOtherMountAt(spec, target) || hasNamedSuccessor(view, spec, location))
       add(serviceName, anonymousVolumeName(serviceName, slotTemplate, target), target);
   };
+  const formerNamesOf = formerNamesFinder(view, specsByPath(view).managing);
   for (const { Spec } of view.list('Service'))
-    for (const { path } of hostDirectoriesOf(view, Spec)) add(Spec!.Name, directoryVolumeName(path));
+    for (const { path } of hostDirectoriesOf(view, Spec))
+      for (const name of [directoryVolumeName(path), ...formerNamesOf(Spec!, path)]) add(Spec!.Name, name);
   const located = new Set<Volume | undefined>();
   for (const location of view.list('VolumeLocation')) {
     const { Volume: source, Slot, NodeID, IsKept } = location;

@@ -1,4 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { hasSucceeded } from '../../../manager/volumes/former-parents.js';
 import { managedDirectoriesOf, pinsHostPaths, specsByPath } from '../../../manager/volumes/host-directories.js';
 import type {
   OperationInit,
@@ -19,8 +20,10 @@ export function directoryAlias(view: View, Directory: string): VolumeAlias {
   const { mounting, managing } = specsByPath(view);
   const parents = Directory.split('/').map((_, at, parts) => parts.slice(0, at).join('/'));
   const specs = [...(mounting.get(Directory) ?? []), ...parents.flatMap((path) => managing.get(path) ?? [])];
+  // Until a task has run with a new parent, only this record says where the data is.
+  const awaitsParent = parents.some((path) => managing.has(path) && !hasSucceeded(view, path, Directory));
   const [ProjectPath] =
-    specs.length === 0
+    specs.length === 0 || (awaitsParent && !managing.has(Directory))
       ? [recordedProjectDirectory(view, directoryVolumeName(Directory))?.ProjectPath]
       : specs.flatMap((spec) => projectPathsOf(view, spec, Directory));
   return { Volume: '', Directory, ...(ProjectPath && { ProjectPath }) };
@@ -75,5 +78,6 @@ export function isLastRecord(view: View, { Volume }: VolumeLocation, directory: 
   const users = managing.get(directory)?.map(({ Name }) => Name);
   if (users)
     return ![...view.list('VolumeLocation')].some((one) => one.Volume === Volume && users.includes(one.ServiceName));
-  return ![...managing.keys()].some((path) => isPathWithin(path, directory) || isPathWithin(directory, path));
+  const nested = [...managing.keys()].filter((path) => isPathWithin(path, directory) || isPathWithin(directory, path));
+  return nested.length === 0 || !nested.every((path) => hasSucceeded(view, path, directory));
 }

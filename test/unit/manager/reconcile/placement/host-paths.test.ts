@@ -66,6 +66,45 @@ describe('a service with a bind mount', () => {
     assert.deepEqual(start(bind(), {}, 1, 'renamed'), home);
   });
 
+  describe('of a project whose earlier services had other mounts', () => {
+    const startWith = (path: string, name: string, spec = {}) => {
+      const Source = `/srv/shop${path.slice(1)}`;
+      for (const node of ['node1', 'node2', 'node3']) cluster.hostFiles.set(node, Source, 'directory');
+      return start(bind(Source), { ...spec, Labels: { 'shoal.project.paths': `{"/data":"${path}"}` } }, 1, name);
+    };
+    const leave = (path: string, name: string, node: string) => {
+      startWith(path, name, on(node));
+      cluster.removeService(name);
+      cluster.create(`busy-${name}`, 5, on(node));
+      cluster.settle();
+    };
+
+    for (const [former, path] of [
+      ['./data', '.'],
+      ['.', './data'],
+    ] as const)
+      for (const name of ['db', 'renamed'])
+        it(`finds the data of ${former}, and no stale copy, when ${name} mounts ${path}`, () => {
+          leave(former, 'db', 'node3');
+          assert.deepEqual(startWith(path, name), ['node3']);
+        });
+
+    it('finds the data of ./data when it comes back beside a service that mounts .', () => {
+      leave('./data', 'db', 'node3');
+      cluster.create('app', 1, mounting([bind('/srv/shop')], { Labels: { 'shoal.project.paths': '{"/data":"."}' } }));
+      assert.deepEqual([startWith('./data', 'db'), nodes('app')], [['node3'], ['node3']]);
+    });
+
+    it('waits while the parts of its directory lie on different nodes, until the owner gives them up', () => {
+      leave('./a', 'a', 'node2');
+      leave('./b', 'b', 'node3');
+      assert.deepEqual(startWith('.', 'db'), []);
+      assert.match(cluster.reasonsOf('db')[0]!, /is on node2.* is on node3.*--start-empty db/);
+      cluster.startEmpty('db');
+      assert.equal(nodes().length, 1);
+    });
+  });
+
   it('waits for its lost node and names the path, until the owner gives the data up', () => {
     put('directory', 'node2');
     assert.deepEqual([start(), lose('node2')], [['node2'], []]);
