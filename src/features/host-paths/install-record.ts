@@ -22,13 +22,10 @@ const record_bytes_max = 64 * 1024 ** 2;
 export const recordBeside = (path: string): string => `${dirname(path)}/${reservedPrefix}.${basename(path)}.record`;
 
 /** Undefined if it is missing or malformed. An application can write it, so it is checked like an upload. */
-export function readInstallRecord(
-  path: string,
-  read = (file: number): Buffer => fs.readFileSync(file),
-): InstallRecord | undefined {
+export function readInstallRecord(path: string): InstallRecord | undefined {
   const stats = statsAt(path);
   if (!stats?.isFile() || stats.size > record_bytes_max) return undefined;
-  const record = tryParseJSON(withFile(path, read).toString()) as InstallRecord | undefined;
+  const record = tryParseJSON(withFile(path, (file) => fs.readFileSync(file, 'utf8'))) as InstallRecord | undefined;
   const areEntries = (list: unknown) => Array.isArray(list) && list.every(isUploadEntry);
   return record && areEntries(record.entries) && areEntries(record.bases) && Array.isArray(record.conflicts)
     ? record

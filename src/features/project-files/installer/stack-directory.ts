@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import { posix } from 'node:path';
 import { spaceShortage } from '../../../model/node/disks.js';
@@ -10,13 +11,13 @@ import { FileMerge, setPermissions, writeNewFile } from './file-merge.js';
 import { type FetchBlobs, IncomingBlobs, namesAt } from './incoming-blobs.js';
 import { linkUnchangedFiles } from './link-release.js';
 import type { FileOwner, InstallOutcome, OwnMount } from './orders.js';
-import { readDecrypted, writeEncrypted } from './record-encryption.js';
 
 /** Tasks of any user may write, also after they have dropped root. The stack's own directory keeps the node's users out. */
 const writableMode = 0o777;
 const done: InstallOutcome = { isPending: false, conflicts: [] };
 
 const isRelease = ({ path }: OwnMount) => path.startsWith('releases/');
+const isMountedRecord = (name: string) => name.startsWith(`${reservedPrefix}-`) && !name.endsWith('.draft');
 const isPrivate = ({ mode = 0o644 }: UploadEntry) => (mode & 0o004) === 0;
 
 /** A stack's own place on a node. */
@@ -91,12 +92,18 @@ export class StackDirectory {
     return { ...done, isPending: isNew && !owner };
   }
 
+  /** The name is random, because a web server that runs as root serves any file that a visitor can name. */
+  #recordInside(directory: string): string {
+    const name = this.#tree.tryAt(`${directory}/.`, namesAt)?.find(isMountedRecord);
+    return `${directory}/${name ?? `${reservedPrefix}-${randomUUID()}`}`;
+  }
+
   async #installUpload(mount: OwnMount, owner: FileOwner | undefined): Promise<InstallOutcome> {
     const [{ path }, { digest, isFile }] = [mount, mount.upload!];
-    const recordPath = isFile || isRelease(mount) ? recordBeside(path) : `${path}/${reservedPrefix}`;
+    const recordPath = isFile || isRelease(mount) ? recordBeside(path) : this.#recordInside(path);
     const exists = this.#tree.tryAt(path, statsAt) !== undefined;
     const fits = (entries: UploadEntry[]) => entries.every((entry) => (entry.path === '') === isFile);
-    const stored = exists ? this.#tree.tryAt(recordPath, (at) => readInstallRecord(at, readDecrypted)) : undefined;
+    const stored = exists ? this.#tree.tryAt(recordPath, readInstallRecord) : undefined;
     const before = stored && fits([...stored.entries, ...stored.bases]) ? stored : undefined;
     const entries =
       before?.digest === digest ? before.entries : (await decodeUpload(digest, this.#blobs.readAll)).entries;
@@ -143,10 +150,9 @@ export class StackDirectory {
 }
 
 function saveRecord(path: string, record: InstallRecord, owner: FileOwner | undefined): void {
-  const isMounted = posix.basename(path) === reservedPrefix;
+  const isMounted = isMountedRecord(posix.basename(path));
   writeNewFile(`${path}.draft`, (file) => {
-    if (isMounted) writeEncrypted(file, JSON.stringify(record));
-    else fs.writeFileSync(file, JSON.stringify(record));
+    fs.writeFileSync(file, JSON.stringify(record));
     fs.fsyncSync(file);
   });
   // The task's user cannot read it, but owns it, so that its `chown -R` succeeds.

@@ -41,7 +41,7 @@ describe("a stack's directory on a node", function () {
     Object.fromEntries(
       fs
         .readdirSync(root, { recursive: true, encoding: 'utf8' })
-        .filter((name) => name !== '.shoal-files' && fs.lstatSync(`${root}/${name}`).isFile())
+        .filter((name) => !name.startsWith('.shoal-files') && fs.lstatSync(`${root}/${name}`).isFile())
         .map((name) => [name, fs.readFileSync(`${root}/${name}`, 'utf8')]),
     );
 
@@ -76,16 +76,21 @@ describe("a stack's directory on a node", function () {
     await install({ 'x/a': '1', 'x/b/c': '1' });
     const { path } = node;
     node = newProject({});
-    execFileSync('cp', ['-a', `${path}/project`, node.path]);
+    execFileSync('cp', ['-r', `${path}/project`, node.path]);
     await install({ 'x/a/c': '2', 'x/b': '2' });
     assert.deepEqual(contents(), { 'a/c': '2', b: '2' });
   });
 
-  it('discloses no name in its record, which other users cannot read', async () => {
-    await install({ 'x/unlisted.html': '1' });
-    const record = `${node.path}/project/x/.shoal-files`;
-    assert.doesNotMatch(fs.readFileSync(record, 'latin1'), /unlisted|digest/);
-    assert.equal(fs.statSync(record).mode & 0o077, 0);
+  it('has one record, whose name no visitor of a web server can guess, and which other users cannot read', async () => {
+    const records = () => fs.readdirSync(`${node.path}/project/x`).filter((name) => name !== 'a');
+    await install({ 'x/a': '1' });
+    const [first] = records();
+    await install({ 'x/a': '2' });
+    assert.deepEqual(records(), [first]);
+    assert.equal(fs.statSync(`${node.path}/project/x/${first}`).mode & 0o077, 0);
+    node = newProject({});
+    await install({ 'x/a': '1' });
+    assert.notDeepEqual(records(), [first]);
   });
 
   it('follows no symbolic link, inside a mount or as its source', async () => {
