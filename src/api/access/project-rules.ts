@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { comparableTaskSpec } from '../../model/service/comparable-spec.js';
+import { relabelledMounts, selinuxLabel } from '../../model/service/container-options/selinux-mounts.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Mount, OperationInit, ServiceSpec, StackProject, TaskSpec } from '../../model/types.js';
@@ -14,6 +15,16 @@ import { requireRole } from './permissions.js';
 
 const nestedWith = (source: string, all: readonly string[]) =>
   all.find((other) => other !== source && (isPathWithin(source, other) || isPathWithin(other, source)));
+
+function refuseNested(caller: Caller, sources: [string, string], action: string): void {
+  const paths = sources.map((source) => source.replace(new RegExp(`^${stacksDirectory}/[^/]+/project`), '.'));
+  requireRole(
+    caller,
+    'admin',
+    `${paths.join(' and ')}, which the stack mounts or has mounted, are nested: a symbolic link in place of the inner one would give access to the node. ` +
+      `Mount paths that lie side by side, or use a named volume. Otherwise ${action}`,
+  );
+}
 
 /** Admins' deployments rely on the record, so others may add only what the stack can reach already. */
 export function authorizeProject(caller: Caller, view: View, { ID: stack, Directory, Sources }: StackProject): void {
@@ -31,12 +42,7 @@ export function authorizeProject(caller: Caller, view: View, { ID: stack, Direct
     if (ownPlaceOf(stack, former) || !(isOwn || (mounted.includes(source) && !ownPlaceOf(stack, source))))
       requireRole(caller, 'admin', `mounting ${source} as ${path}, which gives access to its node,`);
     const other = isOwn && nestedWith(source, own);
-    if (other)
-      requireRole(
-        caller,
-        'admin',
-        `mounting ${path} in a stack that has or had the mount ${other}, of which one lies inside the other,`,
-      );
+    if (other) refuseNested(caller, [source, other], `mounting ${path}`);
   }
 }
 
@@ -58,12 +64,7 @@ export function authorizeNestedMounts(caller: Caller, visible: View, spec: TaskS
       ),
     ];
     const other = nestedWith(source, inUse.filter(isOwn));
-    if (other)
-      requireRole(
-        caller,
-        'admin',
-        `the mounts ${source} and ${other} are nested, which gives access to the node, so ${action}`,
-      );
+    if (other) refuseNested(caller, [source, other], action);
   }
 }
 
@@ -79,7 +80,7 @@ export function authorizeCodeChange(caller: Caller, view: View, before: ServiceS
 
 const mountsIn = (spec: ServiceSpec | null | undefined) => spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
 
-/** The spec without the mounts that reach only its stack's own place, and without their entries in the label of data directories. */
+/** The spec without the mounts that reach only its stack's own place, and without the labels that concern only those. */
 export function withoutOwnMounts(view: View, operations: readonly OperationInit[], spec: ServiceSpec): ServiceSpec {
   const stack = spec.Labels[stackLabel] ?? '';
   const record =
@@ -92,10 +93,12 @@ export function withoutOwnMounts(view: View, operations: readonly OperationInit[
     if (ownPlaceOf(stack, Source) !== 'release') return recorded.includes(Source) && !nestedWith(Source, recorded);
     return ReadOnly && Source.includes(`/releases/${uploadOf(template, cleanPath(Target))?.digest}-`);
   };
-  const { [volumeDirectoriesLabel.name]: _, ...otherLabels } = spec.Labels;
   const isOwnData = (path: string) =>
     mountsIn(spec).some((mount) => mount.Source === path && !mount.ReadOnly && isOwn(mount));
-  const Labels = volumeDirectoriesLabel.read(spec.Labels)?.every(isOwnData) ? otherLabels : spec.Labels;
-  const ContainerSpec = { ...template.ContainerSpec, Mounts: mountsIn(spec).filter((mount) => !isOwn(mount)) };
+  const Mounts = mountsIn(spec).filter((mount) => !isOwn(mount));
+  const Labels = { ...spec.Labels };
+  if (volumeDirectoriesLabel.read(Labels)?.every(isOwnData)) delete Labels[volumeDirectoriesLabel.name];
+  if (!Mounts.some(({ Target }) => relabelledMounts(Labels).has(Target))) delete Labels[selinuxLabel];
+  const ContainerSpec = { ...template.ContainerSpec, Mounts };
   return { ...spec, Labels, TaskTemplate: { ...template, ContainerSpec } };
 }

@@ -1,7 +1,7 @@
 import { parseList } from '../../labels/label-values.js';
 import type { ServiceSpec } from '../../types.js';
 
-const label = 'shoal.volumes.selinux';
+export const selinuxLabel = 'shoal.volumes.selinux';
 
 /** Parses `TARGET:z` (a label that containers share) and `TARGET:Z` (one of the container's own). Returns the option by target. */
 export function parseRelabelledMounts(text: string): ReadonlyMap<string, 'z' | 'Z'> {
@@ -16,7 +16,7 @@ export function parseRelabelledMounts(text: string): ReadonlyMap<string, 'z' | '
 
 /** The bind mounts whose folders the engine labels for SELinux, by target. */
 export function relabelledMounts(options: Readonly<Record<string, string>>): ReadonlyMap<string, 'z' | 'Z'> {
-  return options[label] === undefined ? new Map() : parseRelabelledMounts(options[label]);
+  return options[selinuxLabel] === undefined ? new Map() : parseRelabelledMounts(options[selinuxLabel]);
 }
 
 /** Each target needs a bind mount: the folders of volumes have a label that containers may use. */

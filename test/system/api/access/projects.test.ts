@@ -143,4 +143,36 @@ describe("a stack's access token and the paths of its project", () => {
       assert.equal(await deploy({ Path: '' }, { mount: { Source: '/mnt/x', ReadOnly: true } }), 403);
     }
   });
+
+  it('can mount paths that lie side by side, also with SELinux labels, and is told what to do about nested ones', async () => {
+    const deployPaths = (paths: string[]) => {
+      const Mounts = paths.map((Target) => ({ Service: 'shop_web', Target, Path: `.${Target}`, Source: own + Target }));
+      const Spec = smallSpec('shop_web', {
+        Labels: { ...stackLabels('shop'), 'shoal.volumes.selinux': paths.map((path) => `${path}:z`).join() },
+        TaskTemplate: {
+          ContainerSpec: {
+            Image: `web:${paths.length}`,
+            Mounts: paths.map((Target) => ({ Type: 'bind', Source: Target, Target })),
+          },
+        },
+      });
+      const Project = { Mounts, Version: api.backend.view.get('StackProject', 'shop')?.Version?.Index };
+      return api.call('POST', '/shoal/stacks/shop/deploy', { Services: [{ Spec }], Project }, headers);
+    };
+    for (const paths of [
+      ['/data/db', '/data/redis'],
+      ['/data/db', '/data/db2', '/data.conf', '/nginx.conf'],
+    ]) {
+      const { status, text } = await deployPaths(paths);
+      assert.equal(status, 200, text);
+    }
+    assert.match((await deployPaths(['/data'])).body.message, /\.\/data and \.\/data\/db.* are nested.*side by side/s);
+  });
+
+  it('cannot relabel a path that an admin has mounted', async () => {
+    await deploy({ Source: `${own}/x` });
+    const { ID } = (await api.call('POST', '/services/create', spec('shop_b', { Source: '/etc' }))).body;
+    const path = `/services/${ID}/update?version=${api.backend.view.get('Service', ID)!.Version!.Index}`;
+    assert.equal(await post(path, spec('shop_b', { Source: '/etc' }, { 'shoal.volumes.selinux': '/x:z' })), 403);
+  });
 });
