@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { run } from '../../../src/lab/run.js';
+import { composeLabels } from '../../../src/model/service/compose-labels.js';
 import type { Service } from '../../../src/model/types.js';
 import { shoalVersion } from '../../../src/model/version.js';
 import { eventually } from '../eventually.js';
@@ -205,7 +206,32 @@ function record(release: Release): void {
     await shoal('volume check');
     await shoal('exec -T notes true');
     await shoal('run -T blog true');
-    await shoal(`swarm backup --passphrase-file ${directory}/passphrase ${directory}/swarm.backup`);
+  }
+
+  /** A takeover, and then a project with data and two versions of an upload, whose paths nodes report. */
+  async function useLevel6(): Promise<void> {
+    const labels = [`--label=${composeLabels.project}=wiki`, `--label=${composeLabels.service}=web`];
+    const { code, stderr } = await docker(
+      manager(),
+      'engine',
+      'run',
+      '-d',
+      '--name=wiki-web-1',
+      '--network=none',
+      ...labels,
+      'shoal/web:1',
+    );
+    assert.equal(code, 0, stderr);
+    const wiki = (volumes: string) =>
+      file(
+        'wiki.yaml',
+        `services: {web: {image: "shoal/web:1", networks: [back], volumes: [${volumes}]}}\nnetworks: {back: {external: true}}`,
+      );
+    await shoal('stack deploy --takeover -c', wiki(''), 'wiki');
+    for (const version of ['1', '2']) {
+      file('wiki.conf', version);
+      await shoal('stack deploy -c', wiki('"./data:/data", "./wiki.conf:/wiki.conf:ro"'), 'wiki');
+    }
   }
 
   /** Saves what the release's own code reads from the stopped manager. */
@@ -217,7 +243,7 @@ function record(release: Release): void {
         ? new (await load('manager/event-store/event-history.js')).EventHistory(Date.now)
         : undefined;
     const store = await loadStore(stateDirectory(), 'snapshot and log', new Store(undefined, undefined, history));
-    for (const name of ['node.json', 'certificates', 'raft']) {
+    for (const name of ['node.json', 'certificates', 'raft', ...(release.featureLevel >= 6 ? ['uploads'] : [])]) {
       cpSync(join(stateDirectory(), name), join(fixtureOf(release), name), { recursive: true });
     }
     writeFileSync(objectsFileOf(release), `${dumpObjects(store, release).join('\n')}\n`);
@@ -241,6 +267,9 @@ function record(release: Release): void {
     if (release.featureLevel >= 3) await useLevel3();
     if (release.featureLevel >= 4) await useLevel4();
     if (release.featureLevel >= 5) await useLevel5();
+    if (release.featureLevel >= 6) await useLevel6();
+    if (release.featureLevel >= 5)
+      await shoal(`swarm backup --passphrase-file ${directory}/passphrase ${directory}/swarm.backup`);
     await awaitAllKinds('log');
     await shoal('swarm update --snapshot-interval 20');
     await awaitAllKinds('snapshot');
