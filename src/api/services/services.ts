@@ -110,7 +110,14 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const fields = { Spec: spec, RegistryAuth: receivedRegistryAuth(context) };
     if (booleanParameter(context, 'pinImage', true))
       warnings.push(...(await pinServiceImage(api, context, view, fields)));
-    const service = createdService(view, { ID: id, Endpoint: {}, ...fields }, api.clock.now(), !!api.stackRollback);
+    const service = createdService(
+      view,
+      { ID: id, Endpoint: {}, ...fields },
+      api.clock.now(),
+      !!api.stackRollback,
+      api.hasProjectPlan,
+    );
+    warnings.push(...serviceRules.flatMap((one) => one.creationWarnings?.(service, spec) ?? []));
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
     warnings.push(...reviewChange(api, context, view, [operation]).warnings);

@@ -21,7 +21,9 @@ export interface ServiceUpdate {
 /** A feature's part in storing and showing services. src/features/service-writes.ts has their order. */
 export interface ServiceRules {
   /** A new service as it is to be stored. Throws to refuse it. `isRestored`: by a rollback of its stack. */
-  created?(service: Service, now: number, view: View, isRestored?: boolean): Service;
+  created?(service: Service, now: number, view: View, isRestored?: boolean, hasProjectPlan?: boolean): Service;
+  /** For the response to its creation. */
+  creationWarnings?(service: Service, given: ServiceSpec): string[];
   /** The service as it is to be stored. Throws to refuse the update. */
   updated?(after: Service, update: ServiceUpdate): Service;
   /** For the answer to any request that stores the spec. `view`: the caller's; in a deployment it has that one's secrets and configs. */

@@ -14,10 +14,19 @@ import { replacesFailedSpec } from './failed-update.js';
 import type { ServiceUpdate } from './service-rules.js';
 
 /** A new service as it is to be stored. `now`: milliseconds since 1970. */
-export function createdService(view: View, given: ServiceInit, now: number, isRestored = false): Service {
+export function createdService(
+  view: View,
+  given: ServiceInit,
+  now: number,
+  isRestored = false,
+  hasProjectPlan = false,
+): Service {
   const created = complete('Service', given);
   created.JobStatus = nextJobStatus(created.Spec, now);
-  return serviceRules.reduce((service, one) => one.created?.(service, now, view, isRestored) ?? service, created);
+  return serviceRules.reduce(
+    (service, one) => one.created?.(service, now, view, isRestored, hasProjectPlan) ?? service,
+    created,
+  );
 }
 
 /** The service as it is to be stored after an update or a requested rollback. Throws if the spec is invalid, or a rule refuses it. */

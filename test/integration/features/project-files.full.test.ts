@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { run as runProgram } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { eventually } from '../../helpers/eventually.js';
 import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.js';
 import { type ProjectDirectory, useProjects } from '../../helpers/project-directory.js';
+
+const web = 'image: "shoal/web:1", stop_grace_period: 1s';
 
 describe('a Compose project on real engines', function () {
   this.timeout(360_000);
@@ -15,7 +18,6 @@ describe('a Compose project on real engines', function () {
   const deploy = ({ file }: ProjectDirectory, stack: string) =>
     run('stack', 'deploy', '--resolve-image=never', '--wait-timeout=100s', '-c', file, stack);
   const taskOf = (service: string) => run('service', 'ps', '-q', '-f', 'desired-state=running', service);
-  const web = 'image: "shoal/web:1", stop_grace_period: 1s';
 
   it('reaches workers from a separate client, also after a late join and a move, and keeps what a user other than root has written', async () => {
     const common = `${web}, deploy: {placement: {constraints: [node.role==worker]}}`;
@@ -94,22 +96,67 @@ describe('a Compose project on real engines', function () {
     assert.equal((await host.exec(['cat', '/home/blog/web.conf'])).stdout, 'one ');
   });
 
-  it("keeps its data when Docker's client deploys it from another checkout", async () => {
+  it("keeps its data when Docker's client deploys it from another checkout, also after its removal", async () => {
     const files = { 'compose.yml': `version: "3.8"\nservices: {web: {${web}, volumes: ["./data:/data"]}}` };
     await deploy(newProject(files), 'wiki');
     await inTask('wiki_web', 'echo row >/data/db');
-    const { stderr } = await docker(
-      lab().hosts[0]!,
-      'cluster',
-      'stack',
-      'deploy',
-      '--detach=false',
-      '--resolve-image=never',
-      '-c',
-      newProject(files).file,
-      'wiki',
-    );
-    assert.match(stderr, /keeps \.\/data at \/srv\/shoal\/wiki/);
-    await eventually(async () => void assert.equal(await inTask('wiki_web', 'cat /data/db'), 'row'));
+    const deployWithDocker = () =>
+      docker(
+        lab().hosts[0]!,
+        'cluster',
+        'stack',
+        'deploy',
+        '--detach=false',
+        '--resolve-image=never',
+        '-c',
+        newProject(files).file,
+        'wiki',
+      );
+    const awaitData = () => eventually(async () => void assert.equal(await inTask('wiki_web', 'cat /data/db'), 'row'));
+    assert.match((await deployWithDocker()).stderr, /keeps \.\/data at \/srv\/shoal\/wiki/);
+    await awaitData();
+    await run('stack', 'rm', '--detach=false', 'wiki');
+    await eventually(async () => !(await run('network', 'ls')).includes('wiki_default'), 'no network');
+    await deployWithDocker();
+    await awaitData();
+  });
+});
+
+describe('a Compose project on an engine with user namespaces', function () {
+  this.timeout(240_000);
+  const lab = useTestLab(1, { userNamespaces: true });
+  const newProject = useProjects();
+  before(() => formCluster(lab(), 1));
+
+  it("is deployed, changed and rolled back with its stack's token, and keeps its data", async () => {
+    const host = lab().hosts[0]!;
+    const SHOAL_TOKEN = (await shoalOutput(host, 'token', 'create', '--role=operate', '--stack=shop', 'ci')).trim();
+    const asToken = (...args: string[]) =>
+      runProgram(`${packageRoot()}/bin/shoal`, ['-H', `unix://${host.apiSocket}`, ...args], { env: { SHOAL_TOKEN } });
+    await assert.rejects(asToken('swarm', 'join-token', 'worker'), /needs the role admin/);
+    const volumes = [
+      './data/db:/db:Z',
+      './data/redis:/redis',
+      './web.conf:/web.conf',
+      './config:/config',
+      './site:/site:ro,Z',
+    ];
+    const project = newProject({
+      'compose.yml': `services: {web: {${web}, user: web, volumes: ${JSON.stringify(volumes)}}}`,
+      'web.conf': 'w1 ',
+      'config/a': 'c1 ',
+      'site/a': 's1 ',
+    }).track();
+    const deploy = () =>
+      asToken('stack', 'deploy', '--resolve-image=never', '--wait-timeout=100s', '-c', project.file, 'shop');
+    const inTask = async (script: string) => (await asToken('exec', 'shop_web', 'sh', '-c', script)).trim();
+    const state = () => inTask('cat /web.conf /config/a /site/a /db/rows');
+    await deploy();
+    await inTask('echo row >/db/rows && touch /redis/a /config/a /web.conf');
+    project.write({ 'web.conf': 'w2 ', 'config/a': 'c2 ', 'site/a': 's2 ' });
+    await deploy();
+    assert.equal(await state(), 'w2 c2 s2 row');
+    await asToken('stack', 'rollback', 'shop');
+    assert.equal(await state(), 'w1 c1 s1 row');
   });
 });

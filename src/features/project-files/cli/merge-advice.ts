@@ -2,6 +2,8 @@ import type { PathChoices } from '../../../compose/convert/project-paths.js';
 
 const advice = /add to the Compose file: x-shoal: \{(files|data): \[(".*")\]\}/g;
 const dataName = /data|db\b|sql|postgres|redis|mongo|uploads|storage|cache|backup|\blogs?\b/i;
+/** Such as `./initdb`, `./postgres/conf.d` or `./backup.sh`. */
+const codeName = /(?:init|script|migrations|conf\b)[^/]*$|\.(?:sh|py|cnf)$/i;
 
 /** A Compose file can have `x-shoal` only once, so the advice for several paths becomes one entry, with what is declared already. */
 export function mergeAdvice(message: string, declared: PathChoices): string {
@@ -10,7 +12,7 @@ export function mergeAdvice(message: string, declared: PathChoices): string {
   const lines = message.split('\n').map((line) =>
     line.replace(advice, (_, key: string, quoted: string) => {
       const path: string = JSON.parse(quoted);
-      if (line.includes('To upload it') && !dataName.test(path)) uploadable.add(path);
+      if (line.includes('To upload it') && (codeName.test(path) || !dataName.test(path))) uploadable.add(path);
       advised.set(path, uploadable.has(path) ? 'files' : key); // the last choice is the cautious one
       return `list it in x-shoal.${key}`;
     }),

@@ -19,7 +19,8 @@ import type { GitFiles } from './git-files.js';
 
 /** Docker Compose would create a directory for a missing `./app.conf`. */
 const fileName =
-  /\.(?:conf|cnf|cfg|ini|env|json|ya?ml|toml|xml|properties|txt|log|html|php|sh|sql|db|sqlite3?|pem|crt|key)$|\/Caddyfile$/;
+  /\.(?:conf|cnf|cfg|ini|env|json|ya?ml|toml|xml|properties|txt|log|html|php|py|rb|lua|bash|sh|sql|db|sqlite3?|pem|crt|key)$|\/Caddyfile$/;
+const dataFileName = /\.(?:log|db|sqlite3?)$|\/acme\.json$/;
 const hiddenDirectory = /\/\.(?!env$)\w+$/;
 const emptyFile: UploadEntry = { path: '', chunks: [], size: 0, mode: 0o644 };
 
@@ -86,7 +87,9 @@ export class ProjectScanner {
       const isNeeded =
         choice !== 'data' &&
         ((isReadOnly && !this.writable.some((one) => isProjectPathWithin(one, path))) || isFile || choice === 'files');
-      const Refusal = isNeeded ? `${path} does not exist. Create it, or correct the path. ${asData(path)}` : '';
+      // Nothing to paste for a script or a configuration, which would then be empty.
+      const advice = dataFileName.test(path) ? asData(path) : 'Only if it may start empty, list it in x-shoal.data';
+      const Refusal = isNeeded ? `${path} does not exist. Create it, or correct the path. ${advice}` : '';
       return { Upload, IsAbsent: true, HasNoFiles: true, Refusal };
     }
     const root = fs.realpathSync(local);

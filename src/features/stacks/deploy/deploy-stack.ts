@@ -43,7 +43,7 @@ export async function deployStack(
   return transact({ ...api, hasProjectPlan: Project !== null }, context, stack, request, (view) => ({
     networks,
     files,
-    project: recordProject(view, stack, Project),
+    project: recordProject(view, stack, request),
     services: withTakenVolumes(view, stack, Services, takeover).map((one) =>
       withKnownImage(one, view.byName('Service', one.Spec!.Name), ResolveImages),
     ),

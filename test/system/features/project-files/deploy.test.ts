@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, renameSync, truncateSync } from 'node:fs';
 import { defaultsFields } from '../../../../src/model/defaults/versions.js';
+import { relabelledMounts } from '../../../../src/model/service/container-options/selinux-mounts.js';
+import { splitWords } from '../../../../src/model/shell-words.js';
+import { cli } from '../../../helpers/cli.js';
 import { composeWith, ProjectCluster } from '../../../helpers/deployments/project-cluster.js';
 import { type ProjectDirectory, useProjects } from '../../../helpers/project-directory.js';
 
@@ -241,5 +244,58 @@ describe('the relative paths of a project', function () {
       await deploy(newProject(composeWith({ db: [`${source}:/data`] })));
     await cluster.run(`stack rollback -d --to 2 ${stack}`);
     assert.deepEqual(cluster.sources(stack), { '/data': '/mnt/data' });
+  });
+
+  it('are not advised as data if they are scripts, present or missing', async () => {
+    const mounts = ['./start.sh:/a', './run.py:/b', './dist:/c:ro', './initdb:/d', './app.db:/e'];
+    const output = await deploy(newProject({ ...composeWith({ web: mounts }), 'initdb/1.sql': 'a' }), 1);
+    assert.equal(output.match(/does not exist/g)!.length, 4);
+    assert.ok(output.includes('x-shoal: {files: ["./initdb"], data: ["./app.db"]}'), output);
+  });
+
+  it('get a shared SELinux label if they are read-only uploads, whose files outlast a task', async () => {
+    await deploy(newProject({ ...composeWith({ web: ['./a:/a:ro,Z', './data:/data:Z'] }), a: 'a' }));
+    assert.deepEqual(Object.fromEntries(relabelledMounts(spec('web').Labels)), { '/a': 'z', '/data': 'Z' });
+  });
+
+  describe('in a service that a client creates with the paths of its own checkout', () => {
+    const create = (key: string, mount = 'source=/ci/data,target=/data') =>
+      cluster.run(
+        `service create -d --no-resolve-image --replicas 0 --name ${stack}_${key} --label com.docker.stack.namespace=${stack} --mount type=bind,${mount} web`,
+      );
+    const mountOf = (key: string) => spec(key).TaskTemplate!.ContainerSpec!.Mounts[0]!;
+    const status = async () => (await cli(cluster, ['status'])).out;
+    beforeEach(() => deploy(newProject({ ...composeWith({ db: ['./data:/data', './a.conf:/a:ro'] }), 'a.conf': 'a' })));
+
+    it('are the same data if the service had them before it was removed', async () => {
+      await cluster.run(`service rm ${stack}_db`);
+      assert.match(await create('db'), /keeps \.\/data at/);
+      assert.equal(mountOf('db').Source, `${own}/project/data`);
+    });
+
+    it('are not guessed for a new service, which is in the status until the suggested command has run', async () => {
+      assert.match(await create('new'), /mounts \/ci\/data, which is not the stack's \.\/data/);
+      assert.equal(mountOf('new').Source, '/ci/data');
+      const [command] = new RegExp(`service update --mount-add .* ${stack}_new`).exec(await status())!;
+      await cluster.run(`${splitWords(command).join(' ')} -d`);
+      assert.equal(mountOf('new').Source, `${own}/project/data`);
+      assert.ok(!(await status()).includes(`${stack}_new`));
+    });
+
+    it('do not become an empty directory in place of an upload', async () => {
+      await cluster.run(`service rm ${stack}_db`);
+      await create('db', 'source=/ci/a.conf,target=/a,readonly');
+      assert.equal(mountOf('db').BindOptions!.CreateMountpoint, false);
+    });
+
+    it('are not mistaken for a path that the Compose file has made absolute', async () => {
+      assert.doesNotMatch(
+        await deploy(newProject(composeWith({ db: ['/ci/data:/data'], b: ['/mnt/data:/b'] }))),
+        /not the stack's/,
+      );
+      await cluster.run(`service rm ${stack}_db`);
+      await create('db');
+      assert.equal(mountOf('db').Source, '/ci/data');
+    });
   });
 });
