@@ -1,7 +1,7 @@
 import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
 import { levelOf, oldestLevel, supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
 import { canEncrypt } from '../model/network/encrypted-networks.js';
-import { parseConstraints, satisfies } from '../model/node/constraints.js';
+import { constraintMatcher } from '../model/node/constraints.js';
 import { isLowOnDisk } from '../model/node/disks.js';
 import { isPlatform } from '../model/node/platforms.js';
 import { reason } from '../model/reasons/reasons.js';
@@ -257,17 +257,6 @@ function maxReplicas(spec: TaskSpec): PlacementFilter | undefined {
     text: () => 'max replicas per node limit exceed',
     reasons: (nodes) => [reason('max-replicas', { limit: String(limit) }, nodes)],
   };
-}
-
-/** Whether a node satisfies constraints that were stored. Expressions that do not parse match no node (the API refuses them). */
-export function constraintMatcher(expressions: readonly string[]): (node: Node) => boolean {
-  if (expressions.length === 0) return () => true;
-  try {
-    const parsed = parseConstraints(expressions);
-    return (node) => satisfies(node, parsed);
-  } catch {
-    return () => false;
-  }
 }
 
 /** Volume drivers, besides the engine's own, that the task's mounts name. */

@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os';
 import * as clusterWrites from '../../features/cluster-writes.js';
 import { hostCollision, tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
-import { parseDefaultsVersion } from '../../model/defaults/versions.js';
+import { adoptCommand, parseDefaultsVersion } from '../../model/defaults/versions.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
@@ -60,7 +60,7 @@ async function init(api: Api, context: RequestContext): Promise<void> {
   if (defaults && forceNewCluster) {
     throw new ShoalError(
       'invalid-argument',
-      'a forced new cluster keeps its defaults: change them afterwards with "shoal swarm update --defaults latest" (Defaults)',
+      `a forced new cluster keeps its defaults: change them afterwards with "${adoptCommand}" (Defaults)`,
     );
   }
   const request: InitRequest = {

@@ -11,11 +11,12 @@ export const defaultsFlag = valueFlag(
   { defaultText: '"latest"', values: ['latest', ...defaultsVersions], isShoalOnly: true },
 );
 
-/** An older daemon would ignore the version in a request, and report success. */
-export async function requireDefaultsVersions({ client }: CommandContext): Promise<void> {
-  await client.get('/shoal/settings').catch((thrown: unknown) => {
-    // The next request meets any other error too, if it matters.
-    if (isUnknownToDaemon(thrown) && (thrown as DaemonError).code !== 'forbidden')
-      throw new CliError(`${client.host} has no defaults versions: that needs Shoal 0.5.0 or newer`, { cause: thrown });
-  });
+/** An older daemon would ignore the version in a request, and report success. The next request meets any other error too, if it matters. */
+export async function requireDefaultsVersions(context: CommandContext): Promise<void> {
+  await context.client.get('/shoal/settings').catch((thrown) => refuseOldDaemon(context, thrown));
+}
+
+export function refuseOldDaemon({ client }: CommandContext, thrown: unknown): void {
+  if (isUnknownToDaemon(thrown) && (thrown as DaemonError).code !== 'forbidden')
+    throw new CliError(`${client.host} has no defaults versions: that needs Shoal 0.5.0 or newer`, { cause: thrown });
 }

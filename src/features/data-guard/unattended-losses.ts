@@ -1,7 +1,7 @@
 import { tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { hasUnreportedVolumes } from '../../manager/volumes/task-volumes.js';
 import { settingOf } from '../../model/defaults/settings.js';
-import { parseConstraints, satisfies } from '../../model/node/constraints.js';
+import { nodesSatisfying } from '../../model/node/constraints.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import type { Cluster, Service, Task } from '../../model/types.js';
 import { hostPathOf, isSystemPath, labelledDirectoriesOf } from '../../model/volume/directories.js';
@@ -42,9 +42,7 @@ export function lossOfImageUpdate(view: View, service: Service, Image: string): 
 
 function otherFiles(view: View, service: Service, tasks: readonly Task[]): string | undefined {
   const { Mode, Labels, TaskTemplate } = service.Spec!;
-  const constraints = parseConstraints(TaskTemplate?.Placement?.Constraints ?? []);
-  if (isGlobal(Mode) || [...view.list('Node')].filter((node) => satisfies(node, constraints)).length <= 1)
-    return undefined;
+  if (isGlobal(Mode) || nodesSatisfying(view.list('Node'), TaskTemplate).length <= 1) return undefined;
   const paths = (TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap((mount) => hostPathOf(mount) ?? []);
   const volumes = tracksData(service) ? [] : tasks.flatMap((task) => writableMountsOf(view, task));
   const isPinned =

@@ -4,7 +4,7 @@ import { volumeLocationID } from '../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../manager/volumes/task-volumes.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
-import { parseConstraints, satisfies } from '../../model/node/constraints.js';
+import { nodesSatisfying } from '../../model/node/constraints.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { isDesiredUp, isFinal } from '../../model/task/task-states.js';
 import { joinedNames } from '../../model/text.js';
@@ -105,9 +105,7 @@ function chooseNode(view: View, service: Service, replica: Task, givenNodeID: st
     tracksData(service) &&
     (sources.some(isLocated) || (mount.Type === 'volume' && requestedStorageOf(mount) === 'local'));
   const untracked = local.find((mount) => !mount.ReadOnly && !isTracked(mount));
-  const constraints = parseConstraints(TaskTemplate!.Placement?.Constraints ?? []);
-  const nodes = [...view.list('Node')].filter((node) => satisfies(node, constraints));
-  if (untracked === undefined || nodes.length < 2) return '';
+  if (untracked === undefined || nodesSatisfying(view.list('Node'), TaskTemplate).length < 2) return '';
   throw new ShoalError(
     'failed-precondition',
     `${Name} has no task that shows which node has its data in ${untracked.Source}: name that node with --node`,

@@ -1,11 +1,11 @@
 import { serviceProblem } from '../../manager/status/judgement.js';
 import { isSchedulable } from '../../model/node/availability.js';
+import { constraintMatcher } from '../../model/node/constraints.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Service, Task } from '../../model/types.js';
 import { failsOver } from '../../model/volume/failover.js';
-import { constraintMatcher } from '../../scheduler/filters.js';
 import type { View } from '../../store/view.js';
 import { scalePolicyOf } from '../autoscaling/scale-policy.js';
 import { writableMountsOf } from '../volume-data/mounts/writable-mounts.js';

@@ -1,9 +1,9 @@
 import type { FeatureStatus, JudgedService } from '../../manager/status/judgement.js';
 import { isTaskWanted } from '../../manager/status/service-slots.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
+import { constraintMatcher } from '../../model/node/constraints.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import type { Task } from '../../model/types.js';
-import { constraintMatcher } from '../../scheduler/filters.js';
 import { wholeView } from '../../store/view.js';
 import { deploymentLabels } from './labels.js';
 

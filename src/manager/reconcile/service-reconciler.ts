@@ -1,12 +1,12 @@
 import { getOrAdd } from '../../model/collections.js';
 import { newID } from '../../model/ids.js';
+import { constraintMatcher } from '../../model/node/constraints.js';
 import type { LabelledPorts } from '../../model/service/http-backends.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { RestartPolicy } from '../../model/task/restart-policy.js';
 import { restartTotalOf } from '../../model/task/restart-total.js';
 import type { Node, Service, Task, TaskSpec } from '../../model/types.js';
-import { constraintMatcher } from '../../scheduler/filters.js';
 import type { ReconcileContext } from './context.js';
 import { changedHttpPorts, newHttpPorts } from './networking/http-ports.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';

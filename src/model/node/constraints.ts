@@ -106,8 +106,18 @@ function subnetOf(text: string): BlockList | undefined {
   return subnet;
 }
 
+/** Whether a node satisfies constraints that were stored. Expressions that do not parse match no node (the API refuses them). */
+export function constraintMatcher(expressions: readonly string[]): (node: Node) => boolean {
+  if (expressions.length === 0) return () => true;
+  try {
+    const parsed = parseConstraints(expressions);
+    return (node) => satisfies(node, parsed);
+  } catch {
+    return () => false;
+  }
+}
+
 /** Those of the nodes that the spec's constraints allow, whatever their state. */
 export function nodesSatisfying(nodes: Iterable<Node>, spec: TaskSpec | null | undefined): Node[] {
-  const constraints = parseConstraints(spec?.Placement?.Constraints ?? []);
-  return [...nodes].filter((node) => satisfies(node, constraints));
+  return [...nodes].filter(constraintMatcher(spec?.Placement?.Constraints ?? []));
 }

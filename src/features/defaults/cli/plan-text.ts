@@ -1,3 +1,4 @@
+import { section } from '../../../cli/base/output/section.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { defaultOf } from '../../../model/defaults/table.js';
 import { defaultsVersions } from '../../../model/defaults/versions.js';
@@ -9,7 +10,13 @@ const names_max = 10;
 
 /** Empty without lines. */
 export const titledList = (title: string, lines: readonly string[]): string =>
-  lines.length === 0 ? '' : `\n${title}\n${lines.map((line) => `  ${oneLine(line)}\n`).join('')}`;
+  [
+    ...section(
+      `\n${title}`,
+      lines.map((line) => ` ${oneLine(line)}`),
+    ),
+    '',
+  ].join('\n');
 
 const emptyFlag = (name: string) => `--${name} ""`;
 

@@ -1,6 +1,6 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/output/list-format.js';
-import { requireDefaultsVersions } from '../../../cli/swarm/defaults-flag.js';
+import { refuseOldDaemon } from '../../../cli/swarm/defaults-flag.js';
 import { adoptCommand } from '../../../model/defaults/versions.js';
 import { describeKept } from '../describe-kept.js';
 import type { ClusterSettings, Setting } from '../responses.js';
@@ -35,8 +35,10 @@ export const swarmSettings: CommandSpec = {
   usage: '[OPTIONS]',
   flags: [listFormatFlag],
   async run(context, values) {
-    await requireDefaultsVersions(context);
-    const found = await context.client.get<ClusterSettings>('/shoal/settings');
+    const found = await context.client.get<ClusterSettings>('/shoal/settings').catch((thrown) => {
+      refuseOldDaemon(context, thrown);
+      throw thrown;
+    });
     context.out.write(await formatList(listingOf(found), found.Settings, values));
     if (values.get(listFormatFlag)) return;
     context.out.write(titledList('Kept:', describeKept(found.Kept)));

@@ -1,4 +1,5 @@
 import { isEnabled } from '../../../model/feature-level.js';
+import { constraintMatcher } from '../../../model/node/constraints.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import {
@@ -12,7 +13,6 @@ import { isRestarting } from '../../../model/task/local-restarts.js';
 import { completedSlots, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
-import { constraintMatcher } from '../../../scheduler/filters.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';

@@ -1,9 +1,9 @@
+import { constraintMatcher } from '../../../model/node/constraints.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
-import { constraintMatcher } from '../../../scheduler/filters.js';
 import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../volumes/task-volumes.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getOrAdd } from '../../../model/collections.js';
+import { constraintMatcher } from '../../../model/node/constraints.js';
 import { comparableTaskSpec } from '../../../model/service/comparable-spec.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import type { Node, Service, Task, TaskSpec } from '../../../model/types.js';
-import { constraintMatcher } from '../../../scheduler/filters.js';
 import type { ClusterNodes } from '../placement/cluster-nodes.js';
 
 type Difference = 'none' | 'placement' | 'other';

@@ -3,6 +3,7 @@ import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { cli } from '../../../helpers/cli.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { app } from '../../../helpers/image-updates/following-cluster.js';
+import { tokenClient } from '../../../helpers/token-client.js';
 
 describe('a rollback', () => {
   let cluster: ReleasingCluster;
@@ -37,9 +38,9 @@ describe('a rollback', () => {
         Role: 'operate',
         Stack: 'shop',
       });
-      const { code, err } = await cli(cluster, ['stack', 'rollback', '-d', 'shop'], {
-        env: { SHOAL_TOKEN: body.Token },
-      });
+      const client = await tokenClient(cluster.api, body.Token);
+      assert.match((await cli(client, ['token', 'ls'], client)).err, /admin/);
+      const { code, err } = await cli(client, ['stack', 'rollback', '-d', 'shop'], client);
       assert.deepEqual([code, cluster.build], [0, 'good'], err);
     });
 
