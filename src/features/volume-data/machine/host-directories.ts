@@ -87,13 +87,13 @@ export class HostDirectories {
     ]);
   }
 
-  async clear(directory: HostDirectory): Promise<void> {
+  async clear(directory: HostDirectory, copyID: string): Promise<void> {
     await this.requireRealPath(directory);
     const { channel, stop } = await this.#start(
       `clear-${directory.name}`,
       'volume-swap',
       ['clear'],
-      [directory.path],
+      [directory.path, copyVolumeName(copyID, directory.name)],
       directory,
     );
     await json(channel).finally(stop);

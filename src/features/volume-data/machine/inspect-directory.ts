@@ -1,7 +1,15 @@
 import * as fs from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { exclusionOf } from '../copier/excluded-paths.js';
-import { closing, openRootFolder } from '../copier/system-calls.js';
-import { emptyFolder } from '../copier/tree-receiver.js';
+import {
+  closing,
+  errnoCodeOf,
+  namesInFolder,
+  openFolderAt,
+  openRootFolder,
+  statusAt,
+  unlinkAt,
+} from '../copier/system-calls.js';
 import { measureVolume } from '../copier/volume-size.js';
 
 export interface DirectoryState {
@@ -56,11 +64,31 @@ const localFileSystems = {
 };
 
 /** Leaves a directory as it is if its file system, or one that is mounted inside, may be shared with the data's new node. */
-export function clearDirectory(path: string): DirectoryState {
+export function clearDirectory(path: string, copy: string): DirectoryState {
   const isLocal = Object.values(localFileSystems).includes(fs.statfsSync(path).type);
   if (isLocal && obstacleOf(path, undefined) === undefined)
-    closing(openRootFolder(path), (root) => emptyFolder(root, () => {}));
+    closing(openRootFolder(path), (root) => closing(openRootFolder(copy), (saved) => removeSaved(root, saved)));
   return inspectDirectory(path, undefined);
+}
+
+/** Programs on the host are not stopped for a move. What they have written since the copy was made stays. */
+function removeSaved(live: number, saved: number): void {
+  for (const name of namesInFolder(live)) {
+    const [theirs, own] = [statusAt(saved, name), statusAt(live, name)];
+    if (!own || !theirs || own.type !== theirs.type) continue;
+    if (own.type !== fs.constants.S_IFDIR) {
+      if (own.size === theirs.size && isDeepStrictEqual(own.modified, theirs.modified)) unlinkAt(live, name, false);
+      continue;
+    }
+    closing(openFolderAt(live, name), (inner) =>
+      closing(openFolderAt(saved, name), (copy) => removeSaved(inner, copy)),
+    );
+    try {
+      unlinkAt(live, name, true);
+    } catch (error) {
+      if (errnoCodeOf(error) !== 'ENOTEMPTY') throw error;
+    }
+  }
 }
 
 function obstacleOf(path: string, replacement: string | undefined): string | undefined {

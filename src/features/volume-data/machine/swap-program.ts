@@ -1,6 +1,6 @@
 // volume-swap FOLDER: answers each SwapRequest, a line of JSON, with one. It runs in a container that has the engine's folder of volumes.
 // volume-swap inspect DIRECTORY [REPLACEMENT]: prints a DirectoryState.
-// volume-swap clear DIRECTORY: removes its contents, and prints a DirectoryState.
+// volume-swap clear DIRECTORY COPY: removes what the copy has too, and prints a DirectoryState.
 // volume-swap check PATH TOP: prints the result of findNonDirectory.
 // volume-swap empty PATHS_AS_JSON TOP...: prints the results of lacksFiles.
 import { createInterface } from 'node:readline';
@@ -18,7 +18,7 @@ function respond(compute: () => unknown): void {
 
 const [first = '', directory = '', other] = process.argv.slice(2);
 if (first === 'inspect') respond(() => inspectDirectory(directory, other));
-else if (first === 'clear') respond(() => clearDirectory(directory));
+else if (first === 'clear') respond(() => clearDirectory(directory, other!));
 else if (first === 'check') respond(() => findNonDirectory(directory, other!));
 else if (first === 'empty')
   respond(() => process.argv.slice(4).map((top, at) => lacksFiles(JSON.parse(directory)[at], top)));

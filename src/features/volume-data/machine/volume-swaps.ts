@@ -164,9 +164,10 @@ export class VolumeSwaps {
       for (const directory of directories) await this.directories.save(directory, copyID);
       swap.obstacle = await this.#obstacle(names); // the copying may have taken hours
       answer = await ask('saved');
-      // Never in a repeated call: by then a directory may have data that the copy lacks.
+      // Never in a repeated call: by then a directory may be in use again.
       if ('hadData' in answer)
-        for (const directory of directories) if (directory.isInStackDirectory) await this.directories.clear(directory);
+        for (const directory of directories)
+          if (directory.isInStackDirectory) await this.directories.clear(directory, copyID);
     }
     const isUnneeded = 'refusal' in answer ? state === undefined : !accepted(answer).hadData;
     if (isUnneeded && aside.volumes.every((name) => answer.empty.includes(name)))

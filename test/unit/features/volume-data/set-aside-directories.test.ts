@@ -18,12 +18,17 @@ describe('a directory whose data has left its node', () => {
   let isMounted: boolean;
   const live = () => join(root, 'live');
   const saved = () => join(root, copyVolumeName('old', 'data'), '_data');
-  const save = async () => fs.cpSync(live(), saved(), { recursive: true });
+  const save = async () => fs.cpSync(live(), saved(), { recursive: true, preserveTimestamps: true });
+
+  function writeOld(name: string): void {
+    fs.writeFileSync(join(live(), name), 'old');
+    fs.utimesSync(join(live(), name), 1, 1);
+  }
 
   beforeEach(() => {
     [root, isMounted] = [fs.mkdtempSync(join(tmpdir(), 'shoal-aside-')), false];
     fs.mkdirSync(live());
-    fs.writeFileSync(join(live(), 'rows'), '');
+    writeOld('rows');
   });
   afterEach(() => fs.rmSync(root, { recursive: true }));
 
@@ -46,7 +51,7 @@ describe('a directory whose data has left its node', () => {
         transform: (line, _, done) => done(null, `${JSON.stringify(swapFolders(root, JSON.parse(line)))}\n`),
       }),
     });
-    const directories = { save, clear: async () => clearDirectory(live()), ...steps };
+    const directories = { save, clear: async () => clearDirectory(live(), saved()), ...steps };
     const swaps = new VolumeSwaps(
       volumesWith({ ProjectPath: './data' }),
       { start } as never,
@@ -59,6 +64,18 @@ describe('a directory whose data has left its node', () => {
   it('is saved and emptied', async () => {
     await setAside();
     assert.deepEqual([fs.readdirSync(saved()), fs.readdirSync(live())], [['rows'], []]);
+  });
+
+  it('keeps what the host writes between those steps', async () => {
+    for (const name of ['busy', 'idle']) {
+      fs.mkdirSync(join(live(), name));
+      writeOld(`${name}/old`);
+    }
+    const write = () => {
+      for (const name of ['rows', 'busy/new']) fs.writeFileSync(join(live(), name), 'new');
+    };
+    await setAside({ save: () => save().then(write) });
+    assert.deepEqual(fs.readdirSync(live(), { recursive: true }).sort(), ['busy', 'busy/new', 'rows']);
   });
 
   it('keeps what was written after a crash between those steps', async () => {
