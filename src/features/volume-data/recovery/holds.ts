@@ -6,16 +6,18 @@ import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { isSharedByHand } from '../../../manager/volumes/unfit-nodes.js';
 import { isRehearsal, recoveryLabels } from '../../../model/recovery.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
-import type { LostData, OperationInit, Recovery, ServiceSpec, Task } from '../../../model/types.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { LostData, OperationInit, Recovery, Service, ServiceSpec, Task } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { cleanPath } from '../../../model/volume/directories.js';
 import { hostMountsOf, isUnpinned } from '../../../model/volume/host-mounts.js';
+import { isReplaceable } from '../../../model/volume/kept-volumes.js';
 import { isExternalVolume } from '../../../model/volume/requests.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { isUnmanagedDirectory, labelledDirectory } from '../mounts/aliased-volumes.js';
 import { futureTask, leftOutMounts } from '../mounts/left-out.js';
-import { isDisposable } from '../mounts/writable-mounts.js';
+import { contentsOfVolume, isDisposable, keepsByContents, writableMountsOf } from '../mounts/writable-mounts.js';
 import { isStillLost, replacementOf } from './progress.js';
 
 /** Holds the services that nothing else keeps from starting on an empty mount; or, in a rehearsal, on the real cluster's network storage. */
@@ -26,7 +28,11 @@ export function holdUnsafeServices(view: View, { Data }: Recovery): OperationIni
     const task = { ...futureTask(spec, 1), NodeID };
     const reasons = leftOutReasons(view, spec, task);
     if (pinsHostPaths(view, spec.Name))
-      reasons.push(...volumeReasons(view, task, Data), ...globalReasons(view, spec, task, Data));
+      reasons.push(
+        ...volumeReasons(view, task, Data),
+        ...globalReasons(view, spec, task, Data),
+        ...anonymousReasons(view, service),
+      );
     const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: [...new Set(reasons)].join('; ') };
     return reasons.length === 0 ? [] : updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } });
   });
@@ -78,6 +84,17 @@ function globalReasons(view: View, spec: ServiceSpec, task: Task, lost: readonly
       .filter((mount) => !isUnpinned(spec, mount))
       .flatMap(({ path, target }) => reasonFor(`the host path ${path}`, directoryVolumeName(path), target)),
   ];
+}
+
+/** Only its tasks show which anonymous volumes a global service has. */
+function anonymousReasons(view: View, { ID, Spec }: Service): string[] {
+  const { Name, Mode, Labels } = Spec!;
+  if (!Mode?.Global || backupLabels.times.read(Labels) === optedOut || !keepsByContents(view, Name)) return [];
+  return [...view.tasksOfService(ID)].filter(isDesiredUp).flatMap((task) =>
+    writableMountsOf(view, task)
+      .filter(({ kind, source }) => kind === 'anonymous' && !isReplaceable(contentsOfVolume(view, task, source)))
+      .map(({ target }) => `the anonymous volume at ${target} has no backup`),
+  );
 }
 
 /** A directory without a backup belongs on the machine that has its services' volumes, or else on the replacement of its node. The owner provides it there. */

@@ -312,6 +312,21 @@ describe('the restore of a cluster from its repository', () => {
       assert.equal(placeOf('agent'), 'new1');
     });
 
+  for (const Contents of ['data', 'empty', 'image'] as const)
+    it(`${Contents === 'data' ? 'holds' : 'starts'} a global service whose anonymous volume had ${Contents} contents on one node`, async () => {
+      cluster.create('agent', 1, mounting([], { Mode: { Global: {} } }));
+      cluster.settleNow();
+      const { ID: TaskID, NodeID } = cluster.desiredUp('agent')[0]!;
+      const Description = { Name: 'a'.repeat(64), Driver: 'local', Contents, Anonymous: { TaskID, Target: '/spool' } };
+      cluster.commit([{ Action: 'create', Volume: { ID: 'spool', NodeID, Description } }]);
+      await cluster.recover();
+      const isNamed = cluster.info.Remaining.join().includes(
+        'agent is held: the anonymous volume at /spool has no backup',
+      );
+      const waits = cluster.desiredUp('agent').every(({ Status }) => Status?.State !== 'running');
+      assert.deepEqual([isNamed, waits], [Contents === 'data', Contents === 'data']);
+    });
+
   it('names a mounted image that the repository lacks', async () => {
     for (const Source of ['saved', 'lost'])
       cluster.deploy(Source, { mount: { Type: 'image', Source, Target: '/files' } });
