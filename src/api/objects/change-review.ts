@@ -11,7 +11,6 @@ export interface ReviewedChange {
 export interface ReviewRequest {
   view: View;
   now_ms: number;
-  isPreview: boolean;
   /** Undefined for Docker's clients. */
   onDataLoss: 'refuse' | 'accept' | undefined;
   /** Of a drain that has been asked to move them, or not to. */

@@ -6,7 +6,6 @@ import { dataLossHeader, lossScopeHeader } from '../../model/volume/data-loss.js
 import type { View } from '../../store/view.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import type { ReviewedChange, ReviewRequest } from './change-review.js';
-import { isDryRun } from './dry-run.js';
 
 export function dataLossChoice({ request }: RequestContext): ReviewRequest['onDataLoss'] {
   const choice = request.headers[dataLossHeader.toLowerCase()];
@@ -34,7 +33,6 @@ export function reviewChange(
   const request = {
     view,
     now_ms: api.clock.now(),
-    isPreview: isDryRun(context),
     onDataLoss: dataLossChoice(context),
     movesVolumes,
   };

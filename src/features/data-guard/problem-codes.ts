@@ -8,5 +8,15 @@ declare module '../../model/status/problem-codes.js' {
      * @fix Restore the mount or label. If the change was intended, run `shoal service update --accept-data-loss SERVICE`. The warning expires after 7 days.
      */
     'data-loss': 'problem';
+    /**
+     * Tasks have left a node that is down. Their anonymous volumes had no data at the node's last check, but may have some now.
+     * @fix If the services keep data there, bring the node back.
+     */
+    'volumes-unchecked': 'problem';
+    /**
+     * A task was replaced before its first write to an anonymous volume was noticed. The files stay for 7 days.
+     * @fix Run the suggested command to continue with them, or discard them with `shoal volume discard`.
+     */
+    'volume-left-behind': 'problem';
   }
 }

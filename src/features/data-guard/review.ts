@@ -2,34 +2,35 @@ import type { ReviewedChange, ReviewRequest } from '../../api/objects/change-rev
 import { settingOf } from '../../model/defaults/settings.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { acceptLossFlagName } from '../../model/volume/data-loss.js';
 import { wholeView } from '../../store/view.js';
+import type { DataLoss } from './data-change.js';
 import { findDataLosses } from './find-losses.js';
 import { withRecordedLosses } from './recorded-losses.js';
+
+/** The API cuts an error at 1,500 characters, and then drops its reason. */
+const listLength_max = 1_350;
 
 /** Names what a change costs. Shoal's own commands stop for a loss that they have not accepted; that of other clients is stored, for the status. */
 export function guardData(
   change: ReviewedChange,
-  { view, now_ms, isPreview, onDataLoss, movesVolumes }: ReviewRequest,
+  { view, now_ms, onDataLoss, movesVolumes }: ReviewRequest,
 ): ReviewedChange {
   const losses = findDataLosses(view, change.operations, movesVolumes);
   const grave = settingOf('data-loss', view.cluster()) === 'refuse' ? losses.filter(({ remedy }) => remedy) : [];
-  const stops = onDataLoss === 'refuse' && grave.length > 0;
-  if (stops && !isPreview) {
-    const lines = grave.map(({ message, remedy }) => `  ${message}\n    To keep it, ${remedy}\n`);
-    const text = `the change was refused, because data would be lost or unprotected:\n${lines.join('')}To continue anyway, add --${acceptLossFlagName}`;
-    throw new ShoalError('failed-precondition', text);
-  }
-  const findings = losses.flatMap((loss) => {
-    const advice = {
-      ...loss,
-      message: `the command stops for this, unless you add --${acceptLossFlagName}. To keep it, ${loss.remedy}`,
-    };
-    return stops && loss.remedy ? [loss, advice] : loss;
-  });
+  if (onDataLoss === 'refuse' && grave.length > 0) throw refusalOf(grave);
   const unaccepted = onDataLoss === undefined && isEnabled('data-guard', view.cluster()) ? grave : [];
   return {
     operations: withRecordedLosses(wholeView(view), change.operations, unaccepted, now_ms),
-    findings: [...change.findings, ...findings],
+    findings: [...change.findings, ...losses],
   };
+}
+
+function refusalOf(losses: readonly DataLoss[]): ShoalError {
+  const lines = losses.map(({ message, remedy }) => `  ${message}\n    To keep it, ${remedy}\n`);
+  const shown = lines.filter((_, at) => lines.slice(0, at + 1).join('').length <= listLength_max);
+  if (shown.length < lines.length) shown.push(`  ${lines.length - shown.length} more, not shown\n`);
+  const text = `the change was refused, because data would be lost or unprotected:\n${shown.join('')}To continue anyway, add --${acceptLossFlagName}`;
+  return new ShoalError('failed-precondition', text, { reason: reason('data-at-risk', {}) });
 }

@@ -9,37 +9,40 @@ import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { endedBackups } from '../volume-data/backups/ended-backups.js';
 import { backupLabels } from '../volume-data/backups/labels.js';
+import { lateWriteProblems } from './late-writes.js';
 import type {} from './problem-codes.js';
 import { openLosses } from './recorded-losses.js';
 
 export const dataGuardStatus: FeatureStatus = {
-  problems: (view, now_ms) =>
-    [...view.list('Service')].flatMap((service) => {
-      if (!service.DataLosses) return [];
-      const { Name } = service.Spec!;
-      // That problem also covers automatic rollbacks.
-      const hasEnded = endedBackups(view, now_ms).some(({ ServiceName }) => ServiceName === Name);
-      const backupSettings = [backupLabels.times.name, clusterBackupLabels.times.name];
-      const losses = openLosses(view, service, now_ms).filter(
-        ({ Label }) => !(hasEnded && backupSettings.includes(Label)),
-      );
-      if (losses.length === 0) return [];
-      const isOfLabels = losses.every(({ Label }) => Label);
-      const problem = serviceProblem('data-loss', service, {
-        Severity: 'warning',
-        Message: isOfLabels
-          ? `A change has disabled backups or copies of ${Name}`
-          : `A change has left data of ${Name} behind`,
-        Details: losses.map(({ Message }) => Message).join('; '),
-        ...repairOf(view, service, losses.find(({ Label }) => !Label) ?? losses[0]!),
-      });
-      const dismissal = {
-        Remedy: 'If that was intended:',
-        Command: `shoal service update --${acceptLossFlagName} ${Name}`,
-      };
-      return { ...problem, Alternatives: [dismissal] };
-    }),
+  problems: (view, now_ms) => [...recordedProblems(view, now_ms), ...lateWriteProblems(view)],
 };
+
+const recordedProblems = (view: View, now_ms: number) =>
+  [...view.list('Service')].flatMap((service) => {
+    if (!service.DataLosses) return [];
+    const { Name } = service.Spec!;
+    // That problem also covers automatic rollbacks.
+    const hasEnded = endedBackups(view, now_ms).some(({ ServiceName }) => ServiceName === Name);
+    const backupSettings = [backupLabels.times.name, clusterBackupLabels.times.name];
+    const losses = openLosses(view, service, now_ms).filter(
+      ({ Label }) => !(hasEnded && backupSettings.includes(Label)),
+    );
+    if (losses.length === 0) return [];
+    const isOfLabels = losses.every(({ Label }) => Label);
+    const problem = serviceProblem('data-loss', service, {
+      Severity: 'warning',
+      Message: isOfLabels
+        ? `A change has disabled backups or copies of ${Name}`
+        : `A change has left data of ${Name} behind`,
+      Details: losses.map(({ Message }) => Message).join('; '),
+      ...repairOf(view, service, losses.find(({ Label }) => !Label) ?? losses[0]!),
+    });
+    const dismissal = {
+      Remedy: 'If that was intended:',
+      Command: `shoal service update --${acceptLossFlagName} ${Name}`,
+    };
+    return { ...problem, Alternatives: [dismissal] };
+  });
 
 function repairOf(
   view: View,

@@ -233,6 +233,8 @@ export interface ReasonFacts {
 
   /** The field at this path has an invalid value. `problem` is a human-readable explanation. */
   'invalid-field': 'field' | 'problem';
+  /** The change would lose data or end its backups, and the request has `Shoal-Data-Loss: refuse`. */
+  'data-at-risk': never;
 }
 
 export type ReasonCode = keyof ReasonFacts;

@@ -7,6 +7,7 @@ import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { checkStackName, stackFilter } from '../../../compose/names.js';
 import type { Config, Secret, Service, Task } from '../../../model/api-types.js';
+import { hasReason } from '../../../model/reasons/reasons.js';
 import { lossScopeHeader } from '../../../model/volume/data-loss.js';
 import { getStackConfigs, getStackNetworks, getStackSecrets, getStackServices } from './apply/stack-objects.js';
 
@@ -64,8 +65,8 @@ async function removeAll(
     try {
       printWarnings(context, await context.client.delete(objectPath(`${kind}s`, id), { headers }));
     } catch (thrown) {
-      const isStackRefused = headers && thrown instanceof DaemonError && thrown.code === 'failed-precondition';
-      if (!(thrown instanceof CliError) || isStackRefused) throw thrown;
+      if (!(thrown instanceof CliError) || (thrown instanceof DaemonError && hasReason(thrown, 'data-at-risk')))
+        throw thrown;
       context.err.write(`Failed to remove ${kind} ${id}: ${thrown.message}\n`);
       isDone = false;
     }

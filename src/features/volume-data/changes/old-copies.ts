@@ -40,7 +40,12 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   }
   if (State !== 'done') return [];
   if (!IsInPlace) return forget;
-  return [update({ IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
+  // The time for which its node was down does not count: nobody could recover the data then.
+  const kept_ms = Date.parse(ExpiresAt) - Date.parse(copy.StateAt);
+  const expiry = copy.Retired?.IsUnexpected && {
+    ExpiresAt: new Date(Date.parse(work.UpdatedAt) + kept_ms).toISOString(),
+  };
+  return [update({ ...expiry, IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
 }
 
 /** Whether no node that is up has one of its volumes. While their heir has one, others of its name are those of other replicas. */

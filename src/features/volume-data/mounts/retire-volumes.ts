@@ -9,6 +9,7 @@ import { isEnabled } from '../../../model/feature-level.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type {
+  KeptContents,
   OperationInit,
   RetiredVolumeInit,
   Service,
@@ -19,7 +20,7 @@ import type {
 } from '../../../model/types.js';
 import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import { mountedKeptVolumes } from '../../../model/volume/kept-volumes.js';
+import { isReplaceable, isUnpinnedTarget, mountedKeptVolumes, suitsImage } from '../../../model/volume/kept-volumes.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { mayRun } from '../changes/group.js';
@@ -56,9 +57,20 @@ export function retireVolumes(planning: MountPlan): OperationInit[] {
       : isDeletedWithService(location, volume);
     if (!isOver) return service ? stopBeforeLeaving(index, service, location) : [];
     if (index.isMountedByName(engineNameOf(volume))) return releaseLocation(view, location);
-    const copy = newCopy(planning, volume, { ServiceName, IsHeld: !service });
+    const mayHaveData =
+      !isReplaceable(Contents?.Kind) ||
+      (Contents?.Kind === 'empty' && view.get('Node', NodeID)!.Status?.State === 'down');
+    const IsUnexpected = mayHaveData && wouldKeep(service, parseAnonymousName(location.Volume)?.target ?? '', Contents);
+    const copy = newCopy(planning, volume, { ServiceName, IsHeld: !service, IsUnexpected });
     return service ? [copy, releaseLocation(view, location), giveUp(volume)] : copy;
   });
+}
+
+/** Whether the service's next task is meant to get such a volume. Any other loss was named when the service was changed. */
+export function wouldKeep(service: Service | undefined, target: string, contents?: KeptContents | null): boolean {
+  if (!service || !tracksData(service) || isUnpinnedTarget(service.Spec, target)) return false;
+  const spec = service.Spec!.TaskTemplate;
+  return !hasOtherMountAt(spec, target) && (!contents || suitsImage(contents, spec));
 }
 
 /** With older defaults, the real volume that a move or restore has filled stays like a named one. */
@@ -127,7 +139,12 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
       .filter(({ IsDiscarded, Volumes }) => !IsDiscarded && Volumes[0]?.Anonymous?.Target === mount.Target)
       .slice(1, 2 - leftovers_max);
     return [
-      newCopy(planning, volume, { ServiceName, TaskIndex, IsHeld: true }),
+      newCopy(planning, volume, {
+        ServiceName,
+        TaskIndex,
+        IsHeld: true,
+        IsUnexpected: wouldKeep(service, mount.Target),
+      }),
       ...surplus.map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),
     ];
   }

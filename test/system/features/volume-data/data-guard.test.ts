@@ -70,12 +70,15 @@ describe('the check of data before a change', () => {
     return keptVolumesOf(view, task, implicitMounts(view).get('shop_db') ?? []).map(({ Source }) => Source);
   }
 
-  function replaceTask(oldID: string, ID: string): void {
+  function replaceTask(oldID: string, ID: string, NodeID = 'n2'): void {
     const task = view.get('Task', oldID)!;
     api.commit(
       updateIfUnchanged('Task', { ...task, DesiredState: 'shutdown' }),
       { Action: 'observe', Task: { ID: oldID, Status: { ...task.Status, State: 'shutdown' } } },
-      { Action: 'create', Task: { ...task, ID, Spec: view.get('Service', task.ServiceID)!.Spec!.TaskTemplate } },
+      {
+        Action: 'create',
+        Task: { ...task, ID, NodeID, Spec: view.get('Service', task.ServiceID)!.Spec!.TaskTemplate },
+      },
     );
     lead();
   }
@@ -196,11 +199,38 @@ describe('the check of data before a change', () => {
       assert.equal(implicitMounts(view).has('shop_app'), contents === 'data');
     });
 
-  it('removes nothing of a stack if its last service would lose data', async () => {
-    await api.addService('shop_last', 'shop', 'shop_last', [], { Mode: { Global: {} } });
-    report('data', hex, 'task1shop_last');
+  for (const HadData of [true, false])
+    it(`names the unwritten volume on a failed node, and ${HadData ? 'the files that it has after all' : 'forgets it if it is empty'}`, async () => {
+      await api.deploy(mounting('shop_app', 'shop', { Target: '/tables' }));
+      api.addTask('shop_app', 'node2');
+      report('empty', hex, 'task1shop_app', true);
+      api.observeNode('node2', { Status: { State: 'down' } });
+      lead();
+      replaceTask('task1shop_app', 'next', 'n3');
+      assert.match(problems()[0]!.Details, /written nothing to .tables of shop_app/);
+      api.observeNode('node2', { Status: { State: 'ready' } });
+      const tend = () => api.commit(...tendCopy(view, copies()[0]!, () => false));
+      tend();
+      const done = updateIfUnchanged('VolumeWork', {
+        ...[...view.list('VolumeWork')][0]!,
+        Status: { State: 'done', HadData },
+      });
+      api.backend.commit({ Operations: [done], Time: '2099-01-01T00:00:00Z' });
+      tend();
+      if (HadData) {
+        assert.match(copies()[0]!.ExpiresAt, /^2099-01-08/);
+        await run(problems()[0]!.Alternatives![0]!.Command);
+      }
+      assert.deepEqual([problems(), copies()], [[], []]);
+    });
+
+  it('removes nothing of a stack if later services would lose data, even more than an error can list', async () => {
+    for (const at of '0123456789') {
+      await api.addService(`shop_last${at}`, 'shop', 'shop_last', [], { Mode: { Global: {} } });
+      report('data', at.repeat(64), `task1shop_last${at}`);
+    }
     const { index } = view;
-    assert.match((await api.shoal('stack rm shop')).err, /tasks of shop_last.*--accept-data-loss/s);
+    assert.match((await api.shoal('stack rm shop')).err, /tasks of shop_last.*more, not shown.*--accept-data-loss/s);
     assert.equal(view.index, index);
     await run('stack rm --accept-data-loss shop');
     assert.equal(service(), undefined);
@@ -229,7 +259,8 @@ describe('the check of data before a change', () => {
       'node rm --force node2',
     ];
     for (const line of lines) assert.match(await run(line, 1), /To keep it, .*add --accept-data-loss/s);
-    assert.match(await run(`${lines[0]} --dry-run`), /it stays in \/srv\/a on node2.*the command stops/s);
+    assert.equal(await run(`${lines[0]} --dry-run`, 1), await run(lines[0]!, 1));
+    assert.match(await run(`${lines[0]} --dry-run --accept-data-loss`), /it stays in \/srv\/a on node2/);
     assert.match(await run('node drain --dry-run node2'), /shop_app stops, and waits for node2/);
     api.backend.useDefaults('0.4');
     for (const line of lines) await run(line);
