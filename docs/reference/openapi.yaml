@@ -8601,6 +8601,11 @@ components:
         IsSourceLost:
           type: boolean
           description: "for a standby copy: the source node is down or removed, or lacks one of the volumes"
+        HostPaths:
+          type: object
+          additionalProperties:
+            type: string
+          description: of project directories, by volume name
       required:
         - ID
         - Purpose

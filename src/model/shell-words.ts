@@ -54,3 +54,6 @@ export function splitKeyValues(line: string): { key: string; value: string | und
     return { key: field.slice(0, equals).trim().toLowerCase(), value: field.slice(equals + 1).trim(), field };
   });
 }
+
+/** For a path that may stand in a sentence too. */
+export const quotePath = (path: string): string => (/^[\w./-]+$/.test(path) ? path : quoteShellWord(path));

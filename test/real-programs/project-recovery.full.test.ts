@@ -121,6 +121,20 @@ describe("a project's directories and images, with real engines and restic", fun
     await run('stack rm blog');
   });
 
+  it('names a data file that backups leave out, with a command that saves it', async () => {
+    await onHost(2, `printf 'rows\\0' >${live}.sqlite`);
+    await create('wiki_db', `${live}.sqlite`, './db.sqlite');
+    await inTask('wiki_db', 2, 'true');
+    await run(
+      `service update -d --volume-backup manual --volume-backup-repository ${at('wiki')} --volume-backup-password password wiki_db`,
+    );
+    const { stdout } = await shoal(node(1), 'status');
+    const [, command] =
+      /wiki_db is not backed up.*single file.*[$] (shoal cp [^\n]*)/s.exec(stdout) ?? assert.fail(stdout);
+    assert.match(await onHost(1, `cd /opt; ${command}; cat wiki_db-data`), /^rows/);
+    await run('stack rm wiki');
+  });
+
   it('brings a project back on an empty machine, with its images, which are saved once', async () => {
     await engine(2, 'run --name base --entrypoint sh shoal/web:1 -c "head -c 30000000 /dev/urandom >/big"');
     await engine(2, `commit -c 'ENTRYPOINT ["sleep","9999"]' -c 'CMD []' base by-hand:1`);

@@ -1,3 +1,4 @@
+import { withHostPaths } from '../../manager/volumes/shown-text.js';
 import { copiesToContinueFrom, isPromotable } from '../../manager/volumes/standby.js';
 import { ShoalError } from '../../model/errors.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
@@ -18,7 +19,7 @@ function newestStandbys(view: View, nodeID: string, names?: readonly string[]): 
 }
 
 function offerOf(view: View, copy: VolumeCopy): string {
-  const names = volumeNamesOf(copy);
+  const names = volumeNamesOf(copy).map((name) => withHostPaths(view, name));
   return `${nodeNameByID(view, copy.NodeID)} has a standby copy of ${abbreviatedList(names)} from ${shortTime(copy.StateAt)}. To continue from it: shoal volume promote --copy ${copy.ID} ${names[0]}`;
 }
 
@@ -32,7 +33,8 @@ export function requireNoStandbyToPromote(view: View, node: Node): void {
   );
 }
 
-const namesIn = (copies: readonly VolumeCopy[]) => abbreviatedList([...new Set(copies.flatMap(volumeNamesOf))].sort());
+const namesIn = (view: View, copies: readonly VolumeCopy[]) =>
+  withHostPaths(view, abbreviatedList([...new Set(copies.flatMap(volumeNamesOf))].sort()));
 
 /** `fed`: standbys of volumes that are at hand, so that another can be made. `single`: all others that have data. */
 function copiesOn(view: View, { ID }: Node): { fed: VolumeCopy[]; single: VolumeCopy[] } {
@@ -46,18 +48,18 @@ export function copyWarningsOfRemoval(view: View, node: Node): string[] {
   return [
     ...newestStandbys(view, node.ID).map((copy) => offerOf(view, copy)),
     fed.length > 0 &&
-      `${name} had standby copies of ${namesIn(fed)}: new copies are created if another node can take them`,
+      `${name} had standby copies of ${namesIn(view, fed)}: new copies are created if another node can take them`,
     single.length > 0 &&
-      `the copies of ${namesIn(single)} on ${name} are no longer tracked, and cannot be promoted; their data stays on its disk`,
+      `the copies of ${namesIn(view, single)} on ${name} are no longer tracked, and cannot be promoted; their data stays on its disk`,
   ].filter((text) => text !== false);
 }
 
 export function copyWarningsOfDrain(view: View, node: Node): string[] {
   const [name, { fed, single }] = [nodeDisplayName(node), copiesOn(view, node)];
   return [
-    fed.length > 0 && `${name} keeps its standby copies of ${namesIn(fed)} until another node has complete ones`,
+    fed.length > 0 && `${name} keeps its standby copies of ${namesIn(view, fed)} until another node has complete ones`,
     single.length > 0 &&
-      `the old copies of ${namesIn(single)} stay on ${name}, and are not recreated elsewhere: see shoal volume ls --filter node=${name}`,
+      `the old copies of ${namesIn(view, single)} stay on ${name}, and are not recreated elsewhere: see shoal volume ls --filter node=${name}`,
   ].filter((text) => text !== false);
 }
 

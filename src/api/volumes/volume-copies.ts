@@ -1,5 +1,5 @@
 import { isUnderWay } from '../../manager/volumes/changes.js';
-import { shownText } from '../../manager/volumes/shown-text.js';
+import { shownText, withHostPaths } from '../../manager/volumes/shown-text.js';
 import { copiesToContinueFrom, isPromotable } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
@@ -32,6 +32,9 @@ export function describeCopy(view: View, copy: VolumeCopy): VolumeCopyDetails {
     CreatedAt,
     Purpose,
     Volumes: volumeNamesOf(copy),
+    HostPaths: Object.fromEntries(
+      copy.Volumes.flatMap(({ Name, Alias }) => (Alias?.ProjectPath ? [[Name, Alias.Directory]] : [])),
+    ),
     NodeID,
     Node: nodeNameByID(view, NodeID),
     SourceNodeID,
@@ -42,7 +45,7 @@ export function describeCopy(view: View, copy: VolumeCopy): VolumeCopyDetails {
     IsDiscarded,
     IsPromotable: isPromotable(copy),
     IsSourceLost: SourceNodeID !== '' && hasLostSource(view, copy),
-    Error: shownText(view, copy.Error, copy),
+    Error: withHostPaths(view, shownText(view, copy.Error, copy)),
   };
 }
 

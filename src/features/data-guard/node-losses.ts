@@ -4,17 +4,18 @@ import { anonymousLocationOf, tracksData } from '../../manager/volumes/implicit-
 import { isStillMounted } from '../../manager/volumes/lost-data.js';
 import { dataOnlyOn, outlastsNode } from '../../manager/volumes/rejoined-nodes.js';
 import { currentData, dataOfTask, volumeLocationID } from '../../manager/volumes/replica-data.js';
+import { withHostPaths } from '../../manager/volumes/shown-text.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID, nodeReference } from '../../model/node/node-names.js';
 import { volumePlacementLabel } from '../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node, Task } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
-import { volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import { isReplaceable } from '../../model/volume/kept-volumes.js';
 import type { View } from '../../store/view.js';
 import { groupsOn, replicaName } from '../volume-data/changes/group.js';
 import { unmanagedDirectoriesOf } from '../volume-data/mounts/aliased-volumes.js';
+import { inclusionAdvice } from '../volume-data/mounts/host-files.js';
 import { leftOutWarning } from '../volume-data/mounts/left-out.js';
 import { writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
 import { anonymousOfDrain } from './anonymous-losses.js';
@@ -64,7 +65,7 @@ export function leftOutOfDrain(view: View, nodeID: string): string[] {
     const { ServiceName: Name, ServiceLabels: Labels } = task;
     const pinning = unmanagedDirectoriesOf(view, Name);
     if (pinning.length > 0)
-      return `${Name} stops, and waits for ${nodeNameByID(view, nodeID)}, which has its data in ${abbreviatedList(pinning)}; an admin can let a directory move with the label ${volumeDirectoriesLabel}`;
+      return `${Name} stops, and waits for ${nodeNameByID(view, nodeID)}, which has its data in ${abbreviatedList(pinning)}; to let ${pinning[0]} move, ${inclusionAdvice(view, pinning[0]!)}`;
     const service = view.byName('Service', Name);
     // Its other host paths are files, shared, or declared disposable.
     const isPlacedByPaths = service && tracksData(service) && pinsHostPaths(view, Name);
@@ -99,7 +100,7 @@ function lossesOfRemoval(view: View, node: Node): DataLoss[] {
     );
     return {
       services,
-      message: `the volume ${volume} of ${services.join(', ')} stays behind on ${name}: ${effect}`,
+      message: `the volume ${withHostPaths(view, volume)} of ${services.join(', ')} stays behind on ${name}: ${effect}`,
       remedy: isNeeded && !isAwaited ? `${first}: shoal node drain ${nodeReference(view, node)}` : undefined,
     };
   });

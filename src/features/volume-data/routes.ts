@@ -1,10 +1,10 @@
-import type { Route } from '../../api/http/router.js';
 import { discardCopy, listCopies } from './api/copies.js';
 import { drainWithVolumes } from './api/drain-node.js';
 import { cancelMove, inspectMove, listMoves, startMove } from './api/moves.js';
+import { withPathsInErrors } from './api/path-errors.js';
 import { startPromotion } from './api/promotions.js';
 
-export const volumeDataRoutes: readonly Route[] = [
+export const volumeDataRoutes = withPathsInErrors([
   { method: 'POST', pattern: '/shoal/volumes/{id}/move', access: 'operators', handle: startMove, supportsDryRun: true },
   {
     method: 'POST',
@@ -25,4 +25,4 @@ export const volumeDataRoutes: readonly Route[] = [
     handle: drainWithVolumes,
     supportsDryRun: true,
   },
-];
+]);

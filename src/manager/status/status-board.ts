@@ -6,6 +6,7 @@ import { stackLabel } from '../../model/service/stack-label.js';
 import { type ClusterSummary, type Problem, type StatusReport, worstFirst } from '../../model/status/report.js';
 import type { Cluster, Node, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { withHostPaths } from '../volumes/shown-text.js';
 import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
 import { flappingProblems } from './flapping-nodes.js';
 import { featureStatuses, judgeService } from './judge-service.js';
@@ -86,7 +87,9 @@ export class StatusBoard {
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),
         ...featureStatuses.flatMap(({ problems }) => problems?.(view, now_ms) ?? []),
-      ]).sort(worstFirst),
+      ])
+        .map((problem) => withShownPaths(view, problem))
+        .sort(worstFirst),
       Services: judgements.map(({ health: { ID, Name, State, IsUp, Ready, Desired } }) => ({
         ID,
         Name,
@@ -112,4 +115,14 @@ function withRefinements(problems: readonly Problem[]): Problem[] {
     return { ...general, ...problem, Details: general.Details, Facts: { ...general.Facts, ...problem.Facts } };
   });
   return refined.filter((problem) => !replaced.has(problem));
+}
+
+function withShownPaths(view: View, problem: Problem): Problem {
+  const show = (text: string) => withHostPaths(view, text);
+  const advice = ({ Remedy, Command }: Pick<Problem, 'Remedy' | 'Command'>) => ({
+    Remedy: show(Remedy),
+    Command: show(Command),
+  });
+  const others = problem.Alternatives && { Alternatives: problem.Alternatives.map(advice) };
+  return { ...problem, Message: show(problem.Message), Details: show(problem.Details), ...advice(problem), ...others };
 }

@@ -1,8 +1,11 @@
 import { matchesStack } from '../../model/access/roles.js';
 import { stackLabel } from '../../model/service/stack-label.js';
+import { quotePath } from '../../model/shell-words.js';
 import type { VolumeChange, VolumeCopy } from '../../model/types.js';
+import { directoryNames } from '../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { View } from '../../store/view.js';
+import { specsByPath } from './host-directories.js';
 
 const withheld = 'something outside the stacks of this access token; ask an administrator';
 
@@ -33,4 +36,16 @@ export function stacksNamedIn(view: View, text: string, owner: Pick<VolumeCopy, 
     ];
   });
   return [...new Set(stacks)].sort();
+}
+
+/**
+ * The text with paths in place of the derived names of directories: most code, and all of a node's, takes them for volumes. Commands accept both.
+ * A labelled directory keeps the name that `volume ls` shows. `view`: the caller's.
+ */
+export function withHostPaths(view: View, text: string): string {
+  return text.replace(directoryNames, (name) => {
+    const alias = [...view.volumesNamed(name)].find(({ Description }) => Description?.Alias)?.Description?.Alias;
+    const isShown = alias && (alias.ProjectPath || !specsByPath(view).managing.has(alias.Directory));
+    return isShown ? quotePath(alias.Directory) : name;
+  });
 }

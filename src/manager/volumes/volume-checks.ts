@@ -11,6 +11,7 @@ import { replicaOf } from './changes.js';
 import { waitsOnLoss } from './lost-data.js';
 import { rejoinedNodes } from './rejoined-nodes.js';
 import { currentData, volumeOfData } from './replica-data.js';
+import { withHostPaths } from './shown-text.js';
 import { namedVolumesOf, reportsVolumes } from './task-volumes.js';
 
 // A node that was down during a promotion or a restore cannot know that its data is outdated, and neither can managers from an earlier backup. Only
@@ -69,7 +70,7 @@ export function unconfirmedExclusion(view: View, volume: Volume | undefined): No
   const nodes = nodesToConfirm(view, volume);
   if (volume === undefined || nodes.length === 0) return undefined;
   const [name, own] = [nameOfVolume(volume), rejoinedNodes(view).get(volume.NodeID)?.ID ?? volume.NodeID];
-  const text = `the managers were restored from a backup, and ${abbreviatedNodeList(nodes)} may have newer data of the volume ${name}`;
+  const text = `the managers were restored from a backup, and ${abbreviatedNodeList(nodes)} may have newer data of the volume ${withHostPaths(view, name)}`;
   return { nodeIDs: new Set([own]), why: explained(text, reason('volume-unconfirmed', { volume: name }, nodes)) };
 }
 

@@ -30,6 +30,9 @@ export function directoryVolumeName(path: string): string {
   return `dir.${words.slice(-60)}-${sha256Hex(path).slice(0, 12)}`;
 }
 
+/** In a text, but not as a part of a copy's name. */
+export const directoryNames = /(?<![\w./-])dir\.[A-Za-z0-9-]+-[\da-f]{12}(?![\w-])/g;
+
 export const isDirectoryName = (name: string): boolean => /^dir\.[A-Za-z0-9-]+-[\da-f]{12}$/.test(name);
 
 /** Whether it is of a directory or an anonymous volume, which no spec mounts by name. */

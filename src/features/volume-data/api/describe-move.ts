@@ -1,5 +1,5 @@
 import { isUnderWay } from '../../../manager/volumes/changes.js';
-import { shownText } from '../../../manager/volumes/shown-text.js';
+import { shownText, withHostPaths } from '../../../manager/volumes/shown-text.js';
 import { isOneOf } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -39,8 +39,8 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     ToNodeID,
     ToNode: nodeNameByID(view, ToNodeID),
     Phase,
-    Message: messageOfChange(view, change),
-    Error: shownText(view, change.Error, change),
+    Message: withHostPaths(view, messageOfChange(view, change)),
+    Error: withHostPaths(view, shownText(view, change.Error, change)),
     IsCancelled,
     IsCancellable: isUnderWay(change) && !IsCancelled && !isBeyondCancelling(change),
     Pass: progress?.Pass ?? 0,
@@ -62,7 +62,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
       Phase === 'failed'
         ? []
         : [
-            ...emptyVolumeWarnings(change),
+            ...emptyVolumeWarnings(view, change),
             ...returnWarnings(view, change),
             ...secondTaskWarnings(view, change, uses),
             ...repositoryWarnings(view, change),
@@ -98,9 +98,10 @@ export function messageOfChange(view: View, change: VolumeChange): string {
   return `${doing[Phase] ?? Phase}${awaits === '' ? '' : ` (${awaits})`}${pause}`;
 }
 
-const emptyVolumeWarnings = ({ Kind, EmptyVolumes }: VolumeChange) =>
+const emptyVolumeWarnings = (view: View, { Kind, EmptyVolumes }: VolumeChange) =>
   EmptyVolumes.map(
-    (name) => `the volume ${name} is not in this ${Kind === 'restore' ? 'backup' : 'copy'}, and starts empty`,
+    (name) =>
+      `the volume ${withHostPaths(view, name)} is not in this ${Kind === 'restore' ? 'backup' : 'copy'}, and starts empty`,
   );
 
 const returnWarnings = (view: View, change: VolumeChange) =>

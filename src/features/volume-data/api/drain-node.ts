@@ -9,6 +9,7 @@ import { copyWarningsOfDrain } from '../../../api/volumes/copy-warnings.js';
 import { previewChange, previewNodesOf } from '../../../manager/dry-run/preview.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { withHostPaths } from '../../../manager/volumes/shown-text.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeDisplayName, nodeNameByID, nodeReference } from '../../../model/node/node-names.js';
@@ -132,7 +133,7 @@ function withMove(view: View, task: PreviewTask, changes: readonly VolumeChange[
     ToNodeID,
     ToNode: nodeNameByID(view, ToNodeID),
     Order: 'stop-first',
-    Reason: `with ${volumeNamesOf(change).join(', ')}`,
+    Reason: `with ${withHostPaths(view, volumeNamesOf(change).join(', '))}`,
     Reasons: [],
   };
 }

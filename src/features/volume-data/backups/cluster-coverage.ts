@@ -1,7 +1,7 @@
 // What the cluster's backup setting and dump commands leave out.
 
 import { serviceProblem } from '../../../manager/status/judgement.js';
-import { canBeCopied } from '../../../manager/volumes/host-directories.js';
+import { canBeCopied, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { settingOf } from '../../../model/defaults/settings.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
@@ -10,7 +10,15 @@ import type { Problem } from '../../../model/status/report.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
-import { dumpWarnings, leftOutOfSpec, leftOutOfTasks, leftOutWarnings, unmanagedMounts } from '../mounts/left-out.js';
+import {
+  dumpWarnings,
+  leftOutOfSpec,
+  leftOutOfTasks,
+  leftOutWarning,
+  leftOutWarnings,
+  unmanagedMounts,
+} from '../mounts/left-out.js';
+import type { WritableMount } from '../mounts/writable-mounts.js';
 import { clusterBackupLabels } from './cluster-labels.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
@@ -29,13 +37,15 @@ function leftOutOfService(view: View, service: Service): string[] {
 /** For services that rely on the setting or on a dump, and have data that it leaves out. */
 export function coverageProblems(view: View): Problem[] {
   const isSet = clusterBackupLabels.times.read(view.cluster()?.Spec?.Labels) !== undefined;
-  const covered = new Set([...view.list('VolumeBackup')].map(({ Location, ServiceName }) => Location && ServiceName));
+  const records = [...view.list('VolumeBackup')].filter(({ Location }) => Location);
+  const covered = new Set(records.map(({ ServiceName }) => ServiceName));
+  const hasVolumes = (name: string) => records.some((one) => one.ServiceName === name && one.Volumes.length > 0);
   return [...view.list('Service')].flatMap((service) => {
     const { Name = '', Labels } = service.Spec ?? {};
     const problem = (Details: string, Remedy: string, Command = '') =>
       serviceProblem('volume-backup-missing', service, {
         Severity: 'warning',
-        Message: `${Name} is ${covered.has(Name) && backupLabelsOf(view, service.Spec) ? 'only partly' : 'not'} backed up`,
+        Message: `${Name} is ${hasVolumes(Name) && backupLabelsOf(view, service.Spec) ? 'only partly' : 'not'} backed up`,
         Details,
         Remedy,
         Command,
@@ -57,6 +67,13 @@ export function coverageProblems(view: View): Problem[] {
       );
     const leftOut =
       isSet && (!covered.has(Name) || isCoveredImplicitly(service.Spec)) ? leftOutOfService(view, service) : [];
+    const files = unsavedFilesOf(view, service);
+    if (files[0] && files.length >= leftOut.length)
+      return problem(
+        files.map((file) => leftOutWarning('the backup', service.Spec!, file)).join('; '),
+        `If a file needs no backup, list its mount path in the label ${backupLabels.covers}. Otherwise copy it while the application does not write, and put it into the new mount:`,
+        `shoal cp ${quoteShellWord(`${Name}:${files[0].target}`)} ${Name}-data`,
+      );
     if (leftOut.length === 0) return [];
     const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
     const [how, command] = tracksData(service)
@@ -71,6 +88,13 @@ export function coverageProblems(view: View): Problem[] {
       command,
     );
   });
+}
+
+/** Also with the service's own schedule: its other project paths are backed up without a label, so its owner expects the same of these. */
+function unsavedFilesOf(view: View, { Spec }: Service): WritableMount[] {
+  const labels = backupLabelsOf(view, Spec);
+  if (!labels || backupLabels.command.read(labels) || !pinsHostPaths(view, Spec!.Name)) return [];
+  return unmanagedMounts(view, Spec!).filter(({ isFile }) => isFile);
 }
 
 function includeCommand(view: View, spec: ServiceSpec): string {

@@ -1,10 +1,10 @@
-import type { Route } from '../../../api/http/router.js';
+import { withPathsInErrors } from '../api/path-errors.js';
 import { backUpAll } from './api/back-up-all.js';
 import { cancelBackup, inspectBackup, listBackups, startBackup } from './api/backups.js';
 import { startRestore } from './api/restore.js';
 import { listSnapshots } from './api/snapshots.js';
 
-export const volumeBackupRoutes: readonly Route[] = [
+export const volumeBackupRoutes = withPathsInErrors([
   { method: 'POST', pattern: '/shoal/volumes/{id}/backup', access: 'operators', handle: startBackup },
   { method: 'POST', pattern: '/shoal/volume-backups', access: 'admins', handle: backUpAll },
   { method: 'GET', pattern: '/shoal/volume-backups', access: 'viewers', handle: listBackups },
@@ -18,4 +18,4 @@ export const volumeBackupRoutes: readonly Route[] = [
     handle: startRestore,
     supportsDryRun: true,
   },
-];
+]);

@@ -13,12 +13,12 @@ import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node, VolumeDescription } from '../../../model/types.js';
 import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
-import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
 import { strandedDirectories, unpinCommand } from '../lost/stranded-directories.js';
 import { directoryObstacle, unmanagedDirectoriesOf } from '../mounts/aliased-volumes.js';
+import { inclusionAdvice } from '../mounts/host-files.js';
 import { repositoryObstacle } from '../mounts/separate-directories.js';
 import { isDisposable, writableMountsOf } from '../mounts/writable-mounts.js';
 import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
@@ -78,7 +78,7 @@ export function pinnedObstacle(view: View, { uses }: MovingGroup): string | unde
   const [text] = uses.flatMap(({ ServiceName }) =>
     unmanagedDirectoriesOf(view, ServiceName).map(
       (path) =>
-        `${ServiceName} also has data in the host path ${path}: to move that too, list it in the label ${volumeDirectoriesLabel}; to leave it behind, in ${unpinnedLabel}`,
+        `${ServiceName} also has data in the host path ${path}: to move that too, ${inclusionAdvice(view, path)}; to leave it behind, list it in ${unpinnedLabel}`,
     ),
   );
   return text;

@@ -7,6 +7,7 @@ import { withPathOperands } from '../../../cli/volume/path-operands.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { VolumeCopyDetails, VolumeCopyList } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
+import { shownVolumes } from '../move-words.js';
 import { explainOldDaemon } from './move-client.js';
 
 const nodeFlag = textFlag('node', 'Remove only the copy on this node', { values: 'node' });
@@ -31,10 +32,12 @@ export const volumeDiscard = withPathOperands({
     const copies = Copies.filter((one) => !one.IsDiscarded && (!nodeID || one.NodeID === nodeID));
     await forEachReference(references, async (reference) => {
       const copy = copies.find(({ ID }) => ID === reference) ?? copyOfVolume(copies, reference, node);
-      const { ID = '', Purpose = '', Volumes = [], Node } = copy;
+      const { ID = '', Purpose = '', Node } = copy;
       const query = { force: values.get(forceFlag) || undefined };
       printWarnings(context, await context.client.delete(objectPath('shoal/volume-copies', ID), { query }));
-      context.out.write(`${Node} will remove the ${nouns[Purpose] ?? 'old copy'} of ${Volumes.join(', ')}\n`);
+      context.out.write(
+        `${Node} will remove the ${nouns[Purpose] ?? 'old copy'} of ${shownVolumes(copy).join(', ')}\n`,
+      );
     });
   },
 });

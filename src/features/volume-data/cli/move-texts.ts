@@ -1,5 +1,6 @@
 import { oneLine } from '../../../cli/base/output/table.js';
 import { formatBytes } from '../../../cli/base/output/units.js';
+import { quotePath } from '../../../model/shell-words.js';
 import { joinedNames } from '../../../model/text.js';
 import { formatSpan } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
@@ -33,7 +34,7 @@ function whereDataStays({ Kind, FromNode, IsFromNodeRemoved, Services = [], Star
 }
 
 export function successText(move: Move): string {
-  const { Kind, Volumes = [], OldCopyID, OldCopyNode, OldCopyExpiresAt } = move;
+  const { Kind, OldCopyID, OldCopyNode, OldCopyExpiresAt } = move;
   const done = Kind === 'move' ? movedText(move) : replacedText(move);
   if (!OldCopyID) return done;
   const until = OldCopyExpiresAt ? ` until ${shortTime(OldCopyExpiresAt)}` : '';
@@ -42,7 +43,7 @@ export function successText(move: Move): string {
   return [
     done,
     `The previous data is kept on ${OldCopyNode}${until}.`,
-    `  To roll back: shoal volume promote --copy ${OldCopyID} ${Volumes[0]}`,
+    `  To roll back: shoal volume promote --copy ${OldCopyID} ${quotePath(shownVolumes(move)[0] ?? '')}`,
     `  To remove it: shoal volume discard ${OldCopyID}`,
   ].join('\n');
 }

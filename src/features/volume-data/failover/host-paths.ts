@@ -3,10 +3,11 @@ import { dataDirectoriesOf, hostPathOn, pinsHostPaths } from '../../../manager/v
 import { stackLabel } from '../../../model/service/stack-label.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
-import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { isPathWithin, labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import { failoverLabelName, failsOver } from '../../../model/volume/failover.js';
 import { hostMountsOf, unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
+import { inclusionAdvice } from '../mounts/host-files.js';
 import { hasBackupsOrCopies } from '../mounts/track-mounts.js';
 import { latestTasksOf } from '../mounts/writable-mounts.js';
 
@@ -18,7 +19,7 @@ export function failoverObstacle(view: View, spec: ServiceSpec): string | undefi
   );
   for (const { path, isManaged } of directories) {
     if (!isManaged)
-      return `no standby copy includes ${path}: list it in the label ${volumeDirectoriesLabel} to copy it, or in ${unpinnedLabel} to fail over without it`;
+      return `no standby copy includes ${path}: ${inclusionAdvice(view, path)} to copy it, or list it in ${unpinnedLabel} to fail over without it`;
     const writer = [...view.list('Service')].find(
       ({ Spec }) =>
         Spec!.Name !== spec.Name &&

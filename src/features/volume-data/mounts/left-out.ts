@@ -18,10 +18,13 @@ import {
 } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels } from '../backups/labels.js';
+import { dataFileAdvice } from './host-files.js';
 import { heirOfVolume } from './inherit-volumes.js';
 import { latestTasksOf, stableNameOf, type WritableMount, writableMountsOf } from './writable-mounts.js';
 
 type Replica = Pick<VolumeUse, 'ServiceName' | 'Slot'>;
+
+const coveredPathsOf = ({ Labels }: ServiceSpec) => backupLabels.covers.read(Labels)?.split(',').map(cleanPath) ?? [];
 
 /** The writable mounts of the task whose data is in none of the volumes `names`. */
 export function leftOutMounts(view: View, task: Task, names: readonly string[]): WritableMount[] {
@@ -60,7 +63,8 @@ export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] 
   const service = view.byName('Service', spec.Name);
   const [latest] = service ? latestTasksOf(view, service).values() : [];
   const task = { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' };
-  return leftOutMounts(view, task, names).filter(({ kind }) => kind !== 'named');
+  const isCovered = ({ isFile, target }: WritableMount) => isFile && coveredPathsOf(spec).includes(target);
+  return leftOutMounts(view, task, names).filter((mount) => mount.kind !== 'named' && !isCovered(mount));
 }
 
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
@@ -93,9 +97,8 @@ export function dumpWarnings(view: View, spec: ServiceSpec, task = futureTask(sp
     (one, _, all) =>
       one.kind !== 'anonymous' || !all.some((other) => other !== one && isPathWithin(one.target, other.target)),
   );
-  const covered = backupLabels.covers.read(spec.Labels)?.split(',').map(cleanPath);
   const names = mounts
-    .filter(({ target }) => !covered?.includes(target))
+    .filter(({ target }) => !coveredPathsOf(spec).includes(target))
     .map(({ kind, source, target }) => `${kind === 'anonymous' ? 'an anonymous volume' : source} at ${target}`);
   if (mounts.length < 2 || names.length === 0) return [];
   return [
@@ -110,7 +113,7 @@ export function futureTask({ Name, Labels, TaskTemplate }: ServiceSpec, Slot: nu
 export function leftOutWarning(
   operation: string,
   { Name, Labels, Mode }: Pick<ServiceSpec, 'Name' | 'Labels'> & Partial<ServiceSpec>,
-  { kind, source, target }: WritableMount,
+  { kind, source, target, isFile }: WritableMount,
 ): string {
   const isManaged = labelledDirectoriesOf(Labels).some((path) => isPathWithin(source, path));
   const why = isGlobal(Mode)
@@ -122,7 +125,10 @@ export function leftOutWarning(
   const what = {
     named: `the volume ${source}`,
     anonymous: 'an anonymous volume',
-    directory: `the host path ${source}${advice}`,
+    directory:
+      isFile && !why
+        ? `the single file ${source}; to include it, ${dataFileAdvice}`
+        : `the host path ${source}${advice}`,
     driver: `the volume ${source}, which has a driver or options`,
   };
   return `${operation} leaves out ${target} of ${Name}: ${what[kind]}${why}`;

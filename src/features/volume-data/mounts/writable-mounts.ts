@@ -11,7 +11,7 @@ import { isUnpinnedTarget, mountedKeptVolumes } from '../../../model/volume/kept
 import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { volumeDataLabels } from '../labels.js';
-import { holdsNoData } from './host-files.js';
+import { holdsNoData, isDataFile } from './host-files.js';
 
 /** Whether it is an anonymous volume in a cluster where a new task starts with an empty one. */
 export function isDisposable(view: View, name: string): boolean {
@@ -38,6 +38,8 @@ export interface WritableMount {
   /** The engine's name of the volume, or the host path. */
   source: string;
   target: string;
+  /** The `directory` is a single file. */
+  isFile?: true;
 }
 
 /** Without tmpfs mounts, sockets, devices, and anonymous volumes that have only an image's files or a cache. Anonymous volumes are known once the task's node has reported them. */
@@ -53,7 +55,7 @@ export function writableMountsOf(view: View, task: Task): WritableMount[] {
     const [path, target] = [hostPathOf(mount, driver), cleanPath(mount.Target)];
     if (path === undefined && isNamedVolume(mount)) addVolume('named', mount.Source, target, driver);
     if (path !== undefined && !isSystemPath(path) && !holdsNoData(view, task, path, target))
-      mounts.push({ kind: 'directory', source: path, target });
+      mounts.push({ kind: 'directory', source: path, target, ...(isDataFile(view, path) && { isFile: true }) });
   }
   for (const { Source, Target } of mountedKeptVolumes(task))
     mounts.push({ kind: 'anonymous', source: Source, target: Target });

@@ -2,6 +2,7 @@ import { nodeImagesInUse, nodeImagesOf } from '../../../manager/images/needed-im
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { removedNodes } from '../../../manager/volumes/removed-nodes.js';
+import { withHostPaths } from '../../../manager/volumes/shown-text.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { constraintText, matchesForLostNode, parseConstraints, satisfies } from '../../../model/node/constraints.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
@@ -116,7 +117,7 @@ async function findSnapshots(view: View, reader: RepositoryReader, { node, group
       for (const snapshot of snapshots.filter(isOfGroup)) found.set(snapshot, repository);
     } catch (thrown) {
       // What the cluster's repository has of it is from before it got its own.
-      const error = `cannot read the backups of ${names.join(', ')} of ${nodeDisplayName(node)}: ${messageOf(thrown)}`;
+      const error = `cannot read the backups of ${withHostPaths(view, names.join(', '))} of ${nodeDisplayName(node)}: ${messageOf(thrown)}`;
       return { repositories: found, error };
     }
   }

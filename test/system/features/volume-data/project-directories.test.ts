@@ -70,6 +70,30 @@ describe('the bind mounts of a project', () => {
     assert.match((await api.shoal('volume backup ./other')).err, /no stack has a project directory/);
   });
 
+  for (const schedule of ['service', 'cluster'])
+    it(`are in the status if they are data files that the backups of the ${schedule} leave out`, async () => {
+      await api.addSecret('word');
+      if (schedule === 'cluster')
+        await api.shoal('swarm update --backup @daily --backup-repository /mnt/b --backup-password word');
+      const labels = { ...relative('data', 'db'), ...(schedule === 'service' && backupLabelsOf({})) };
+      await runApp([bind('data'), bind('db')], labels, { db: { Kind: 'data-file' } });
+      assert.match((await api.shoal('status')).out, /only partly backed up.*single file \S+db; to include it, keep/s);
+      const { err } = await api.shoal('service update -d --label-add shoal.volume.backup.covers=/db shop_app');
+      assert.doesNotMatch((await api.shoal('status')).out, /partly/, err);
+    });
+
+  it('are shown by their paths in errors and in the status', async () => {
+    await runApp([bind('data')], relative('data'));
+    for (const command of ['promote', 'discard', 'backup --cancel', 'move --cancel'])
+      assert.match((await api.shoal(`volume ${command} ./data`)).err, /shop\/data/);
+    await api.shoal('volume move -d ./data node3');
+    api.fail(`no consistent state of ${directoryVolumeName(`${project}/data`)}`);
+    assert.doesNotMatch((await api.shoal('status')).out, /dir\./);
+    const [problem] = await api.problems();
+    const { err } = await api.shoal(`${problem!.Command!.replace('shoal ', '')} -d`);
+    assert.equal(api.change.Phase, 'waiting', err);
+  });
+
   it('are restored and backed up after their service is removed', async () => {
     await runApp([bind('data')], relative('data'));
     await api.shoal('service rm shop_app');

@@ -1,3 +1,4 @@
+import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { nodeNameByID } from '../../../../model/node/node-names.js';
 import type {
@@ -48,9 +49,9 @@ function describeRun(view: View, run: BackupRun): BackupRunInfo {
   const [State, Message] = stateOf(view, run);
   return complete('BackupRunInfo', {
     ...{ ID, State, Message, StartedAt, EndedAt, SnapshotID, Size, PauseMilliseconds, IsCancelled },
-    Error: run.Error,
+    Error: withHostPaths(view, run.Error),
     ImageError: run.ImageError,
-    Suspicion: run.Suspicion,
+    Suspicion: withHostPaths(view, run.Suspicion),
     Expired: run.Expired,
     IsDump: run.Command.length > 0,
   });

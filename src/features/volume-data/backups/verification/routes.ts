@@ -4,7 +4,6 @@ import { limitedError } from '../../../../api/access/volume-rules.js';
 import { JSONBody, readJSON } from '../../../../api/http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../../../../api/http/request-context.js';
 import { sendJSON } from '../../../../api/http/response.js';
-import type { Route } from '../../../../api/http/router.js';
 import { propose } from '../../../../api/objects/propose.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
 import { timestamp } from '../../../../model/async/clock.js';
@@ -15,6 +14,7 @@ import { newID } from '../../../../model/ids.js';
 import { isRehearsal } from '../../../../model/recovery.js';
 import type { BackupCheck, BackupCheckInfo, BackupCheckRun, BackupRunState } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
+import { withPathsInErrors } from '../../api/path-errors.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { percentOf } from '../../move-words.js';
 import { fieldLike } from '../api/requests.js';
@@ -27,11 +27,11 @@ import { orderOf } from './orders.js';
 import { checkSubjectOf, problemOf } from './status.js';
 
 // Viewers get none: the output of a command shows the data.
-export const backupCheckRoutes: readonly Route[] = [
+export const backupCheckRoutes = withPathsInErrors([
   { method: 'POST', pattern: '/shoal/backup-checks', access: 'operators', handle: requesting(repositoryChecks) },
   { method: 'POST', pattern: '/shoal/volumes/{id}/verify', access: 'operators', handle: requesting(testRestores) },
   { method: 'GET', pattern: '/shoal/backup-checks/{id}', access: 'operators', handle: inspectRun },
-];
+]);
 
 type Request = [check: BackupCheck, settings: Partial<BackupCheckRun>];
 
