@@ -17,6 +17,7 @@ export async function sendSurvey(api: Api, context: RequestContext): Promise<voi
   const survey = complete('TakeoverSurvey', {
     Errors,
     StopsForData: settingOf('data-loss', view.cluster()) === 'refuse',
+    StopsForContainers: settingOf('takeover-standalone', view.cluster()) === 'refuse',
   });
   for (const { node, containers, networks } of inventories) {
     const Hostname = nodeDisplayName(node);

@@ -51,6 +51,11 @@ const rows = {
     effect:
       'A relative bind mount is the same data from every client, and "shoal stack deploy" uploads the files that nodes lack',
   },
+  'takeover-standalone': {
+    values: { '0.1': 'warn', '0.5': 'refuse' },
+    effect:
+      '"shoal swarm takeover" stops if it would cut a standalone container off from its services, or cannot check a node',
+  },
   rebalance: {
     values: { '0.1': 'off', '0.3': 'on' },
     effect: 'Tasks without local data move to nodes that join or return',

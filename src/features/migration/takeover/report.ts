@@ -1,5 +1,7 @@
 import { alignTable, oneLine } from '../../../cli/base/output/table.js';
+import { attachmentsOf } from '../import/plan.js';
 import {
+  type Clusters,
   hasBegun,
   hasMoved,
   type MoveGroup,
@@ -20,20 +22,20 @@ const methodTexts: Readonly<Record<MoveMethod, string>> = {
 };
 
 /** A line for each service, in the order in which the groups move. */
-export function formatGroups(groups: readonly MoveGroup[], options: TakeoverOptions): string {
+export function formatGroups(clusters: Clusters, groups: readonly MoveGroup[], options: TakeoverOptions): string {
   const rows = groups.flatMap((group, at) =>
     group.map((pair) => [
       String(at + 1),
       oneLine(pair.name),
       hasMoved(pair) ? 'Shoal' : hasBegun(pair) ? 'both' : 'Docker',
       methodTexts[pair.method],
-      hasMoved(pair) ? '' : oneLine(remarksOn(pair, options).join('; ')),
+      hasMoved(pair) ? '' : oneLine(remarksOn(clusters, pair, options).join('; ')),
     ]),
   );
   return alignTable([['GROUP', 'SERVICE', 'CLUSTER', 'METHOD', 'REMARKS'], ...rows]);
 }
 
-function remarksOn({ method, docker }: ServicePair, { socketMount }: TakeoverOptions): string[] {
+function remarksOn(clusters: Clusters, { method, docker }: ServicePair, { socketMount }: TakeoverOptions): string[] {
   const remarks: string[] = [];
   const layout = docker.record?.layout ?? docker.runningHosts();
   const hosts = new Set(layout).size;
@@ -46,5 +48,9 @@ function remarksOn({ method, docker }: ServicePair, { socketMount }: TakeoverOpt
     remarks.push(isNodeByNode ? 'its update must finish first' : 'being updated: starts with its latest specification');
   if (mountsIn(docker.spec).some(isDockerSocket))
     remarks.push(socketMount === '' ? "reaches Shoal at Docker's socket" : `mounts ${socketMount} as Docker's socket`);
+  for (const { Id, Name, Attachable } of clusters.docker.networks) {
+    if (Attachable && attachmentsOf(docker.spec).some(({ Target }) => Target === Id))
+      remarks.push(`standalone containers on ${Name} are not migrated`);
+  }
   return remarks;
 }

@@ -155,7 +155,7 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   const groups = selectGroups(clusters, options);
   const pairs = groups.flat();
   const all = groupServices(clusters).flat();
-  out.write(`${formatGroups(groups, options)}\n`);
+  out.write(`${formatGroups(clusters, groups, options)}\n`);
 
   const plan = planImportOf(clusters.docker, all);
   const { request } = plan;
@@ -173,16 +173,17 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   const survey = await readSurvey(context);
   const unmoved = pairs.filter((pair) => !hasBegun(pair));
   const lost = dataLeftBehind(survey, unmoved);
+  const cutOff =
+    unmoved.length > 0 ? [...(survey.Errors ?? []), ...standaloneProblems(clusters, survey, unmoved, 'docker')] : [];
   const stopsForData = lost.length > 0 && survey.StopsForData && !values.get(acceptLossFlag);
   const discarding = `to start without that data: shoal swarm takeover --accept-data-loss${sameOptions(values)} ${options.names.join(' ')}`;
   refuseFor([
     ...takeoverProblems(clusters, pairs, sameSource(values)),
     ...refusals,
-    ...(unmoved.length > 0 ? (survey.Errors ?? []) : []),
-    ...standaloneProblems(clusters, survey, unmoved, 'docker'),
+    ...(survey.StopsForContainers ? cutOff : []),
     ...(stopsForData ? [...lost, discarding.trim()] : []),
   ]);
-  for (const text of lost) context.err.write(`warning: ${text}\n`);
+  for (const text of [...cutOff, ...lost]) context.err.write(`warning: ${text}\n`);
   const awaited = awaitedNodes(clusters, pairs);
   if (awaited.length > 0)
     out.write(`The takeover cannot finish until these nodes are back:\n  ${awaited.join('\n  ')}\n`);
@@ -221,8 +222,11 @@ async function rollBack({ context, values, options, clusters, follow }: Takeover
   if (plan(clusters).length === 0)
     return void out.write('No takeover is in progress: there is nothing to roll back.\n');
   const groups = selectGroups(clusters, options).filter((group) => group.some(hasBegun));
-  out.write(`${formatGroups(groups.reverse(), options)}\n`);
-  refuseFor(standaloneProblems(clusters, await readSurvey(context), groups.flat(), 'shoal'));
+  out.write(`${formatGroups(clusters, groups.reverse(), options)}\n`);
+  const survey = await readSurvey(context);
+  const cutOff = standaloneProblems(clusters, survey, groups.flat(), 'shoal');
+  if (survey.StopsForContainers) refuseFor(cutOff);
+  for (const text of cutOff) context.err.write(`warning: ${text}\n`);
   if (values.get(dryRunFlag)) return;
   await follow(plan);
   out.write('\nThe services are back in the Docker Swarm. Shoal keeps its copies of networks, secrets and configs.\n');
