@@ -4,6 +4,7 @@ import { takeoverLabel } from '../../model/service/import-hold.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { Reason, Task } from '../../model/types.js';
+import { isGeneratedName } from '../../model/volume/storage.js';
 import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerMount, ListedContainer } from '../../worker/engine/container.js';
 
@@ -12,7 +13,8 @@ export interface DataUser {
   mount: ContainerMount;
 }
 
-export const isUnmanaged = ({ labels }: ListedContainer): boolean => labels[labelNames.specHash] === undefined;
+export const isUnmanaged = ({ labels }: Pick<ListedContainer, 'labels'>): boolean =>
+  labels[labelNames.specHash] === undefined;
 
 /** A takeover from Docker Swarm knows each service's counterpart, and its order would deadlock with further waits. */
 export const guardsAllPredecessors = (task: Task): boolean =>
@@ -27,7 +29,9 @@ export function isPredecessor(task: Task, own: DataUser, other: DataUser): boole
   const [stack, key] = [task.ServiceLabels[stackLabel], serviceKeyOf(other.container)];
   if (labels[labelNames.serviceName] === task.ServiceName) return true;
   if (stackServiceName(labels[composeLabels.project] ?? '', key) === task.ServiceName) return true;
-  if (!guardsAllPredecessors(task)) return false;
+  // A task whose only data is a VOLUME of its image has no `ExclusivePaths`.
+  const hasKeptVolume = own.mount.source === other.mount.source && isGeneratedName(own.mount.source);
+  if (!guardsAllPredecessors(task) && !hasKeptVolume) return false;
   const hasSameImage = baseNameOf(image) === baseNameOf(task.Spec?.ContainerSpec?.Image ?? '');
   const runsAlike = own.mount.target === other.mount.target && programOf(command) === programOf(own.container.command);
   if ((stack ? stackServiceName(stack, key) : key) === task.ServiceName) return hasSameImage || runsAlike;

@@ -8,5 +8,10 @@ declare module '../../model/status/problem-codes.js' {
      * @fix Take the project or the Swarm over, or stop the container. If both may use the data at once, set the label `shoal.volume.overlap=allow`.
      */
     'predecessor-running': 'problem';
+    /**
+     * A task's predecessor from Docker Compose, Docker Swarm or `docker run` has started again, and both use the same data.
+     * @fix Kill the container with the command shown, disable whatever started it, and check the data.
+     */
+    'second-writer': 'problem';
   }
 }

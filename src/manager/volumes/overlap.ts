@@ -4,7 +4,7 @@ import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { containerName } from '../../model/task/task-names.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
-import type { Mount, ServiceSpec, Task } from '../../model/types.js';
+import type { Mount, Node, ServiceSpec, Task } from '../../model/types.js';
 import { cleanPath, hostPathOf } from '../../model/volume/directories.js';
 import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
 import {
@@ -12,10 +12,12 @@ import {
   describeSource,
   isHeldBack,
   mountsConflict,
+  parseSecondWriter,
+  type SecondWriter,
   volumeOverlapLabel,
 } from '../../model/volume/overlap.js';
 import { requestedStorageOf, storageOf } from '../../model/volume/storage.js';
-import type { View } from '../../store/view.js';
+import { type View, wholeView } from '../../store/view.js';
 import { hostPathOn, usesDirectory } from './host-directories.js';
 import { expandedMount, namedMountsOf, namedVolumesOf } from './task-volumes.js';
 
@@ -67,15 +69,27 @@ export function exclusivePathsOf(view: View, task: Task, NodeID: string): Pick<T
   return { ExclusivePaths: { Paths: dataPathsOf(view, { ...task, NodeID }).map(({ source }) => source) } };
 }
 
-/** Whether its node holds the task back by what was true when it was placed: the path has turned out to be no data, or a label now allows the overlap. */
-export function isHeldNeedlessly(view: View, task: Task): boolean {
-  const awaited = isHeldBack(task) ? factsOf(task.Status, 'volume-in-use')?.volume : undefined;
-  if (awaited === undefined || !hasReason(task.Status, 'unmanaged-predecessor')) return false;
+/** A node goes by what was true when the task was placed. Since then the path may have turned out to be no data, or a label may allow the overlap. */
+function mayShareNow(view: View, task: Task, volume: string): boolean {
   if (allowsOverlap(view.get('Service', task.ServiceID)?.Spec?.Labels ?? {})) return true;
   return (
-    Boolean(task.ExclusivePaths?.Paths.includes(awaited)) &&
-    !dataPathsOf(view, task).some(({ source }) => source === awaited)
+    Boolean(task.ExclusivePaths?.Paths.includes(volume)) &&
+    !dataPathsOf(view, task).some(({ source }) => source === volume)
   );
+}
+
+export function isHeldNeedlessly(view: View, task: Task): boolean {
+  const awaited = isHeldBack(task) ? factsOf(task.Status, 'volume-in-use')?.volume : undefined;
+  return awaited !== undefined && hasReason(task.Status, 'unmanaged-predecessor') && mayShareNow(view, task, awaited);
+}
+
+export function secondWritersOn(view: View, { ID, Description, Status }: Node): (SecondWriter & { task: Task })[] {
+  const reported = Description?.Limitations.find(({ Code }) => Code === 'second-writer');
+  if (reported === undefined || Status?.State !== 'ready') return [];
+  return reported.Subjects.map(parseSecondWriter).flatMap((writer) => {
+    const task = view.get('Task', writer.taskID);
+    return task?.NodeID === ID && !mayShareNow(wholeView(view), task, writer.volume) ? { ...writer, task } : [];
+  });
 }
 
 export const awaitsUnmanagedContainer = (view: View, task: Task): boolean =>

@@ -244,6 +244,11 @@ const rows = {
     effect: 'cannot stop or remove the container of a previous task',
     fix: "Look for the cause in the log of the node's Docker Engine. The node keeps trying.",
   },
+  'second-writer': {
+    effect: "runs a task's predecessor, such as a container of Docker Compose, on the same mounts as the task",
+    fix: 'Run "shoal status". If the mounts have data, it shows the command that ends the container.',
+    affects: never, // it is a problem of its own
+  },
   'images-unflushed': {
     effect: 'cannot make sure that new images survive a power failure',
     fix: 'Check that its disks are writable and not full, and that the program sync is installed. The node keeps trying.',

@@ -46,3 +46,18 @@ export function isHeldBack({ Status }: Task): boolean {
   if (Status?.State !== 'starting' || Status.Err === '') return false;
   return Status.Reasons.length === 0 || hasReason(Status, 'volume-in-use');
 }
+
+/** An unmanaged container on the data of a running task. Nodes report each as a subject of the limitation `second-writer`. */
+export interface SecondWriter {
+  taskID: string;
+  container: string;
+  volume: string;
+}
+
+export const formatSecondWriter = ({ taskID, container, volume }: SecondWriter): string =>
+  `${taskID} ${container} ${volume}`;
+
+export function parseSecondWriter(subject: string): SecondWriter {
+  const [taskID = '', container = '', ...volume] = subject.split(' ');
+  return { taskID, container, volume: volume.join(' ') };
+}

@@ -8,6 +8,7 @@ import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js
 
 const data: MountInit = { Type: 'volume', Source: 'data', Target: '/data' };
 const readOnly = { ...data, ReadOnly: true };
+const kept = { ...data, Source: 'f'.repeat(64) };
 const grace_ms = 600_000;
 
 describe('a task whose volume another container has', () => {
@@ -122,6 +123,12 @@ describe('a task whose volume another container has', () => {
       compose('old', 'db'),
       { own: directory, theirs: { ...data, Source: 'bound' } },
     ],
+    [
+      'its service in another project, on an anonymous volume',
+      'waits',
+      compose('old', 'db'),
+      { own: kept, theirs: kept, init: {} },
+    ],
     ['its service on other data', 'starts', compose('shop', 'db'), { theirs: directory }],
     ['a backup sidecar with its image', 'starts', compose('shop', 'backup'), { argument: '99999' }],
     ['a reader with its program', 'starts', compose('shop', 'mirror'), { theirs: readOnly }],
@@ -172,6 +179,42 @@ describe('a task whose volume another container has', () => {
     void engine.stop(old, 0);
     await clock.advance(15_000);
     assert.deepEqual([node.state(id), engine.running().length], ['running', 1]);
+  });
+
+  const secondWriters = () => node.limitations.list().flatMap(({ Subjects }) => Subjects);
+  async function restartDaemon(): Promise<void> {
+    await node.stop();
+    node.start();
+    node.assignAll();
+  }
+  async function restartEngine(): Promise<void> {
+    engine.crash();
+    await clock.advance(3_000);
+    engine.restart();
+  }
+  for (const [when, prepare, within_ms] of [
+    ['later', () => {}, 2_000],
+    ['during a restart of the daemon', restartDaemon, 2_000],
+    ['with the engine', restartEngine, 2_000],
+    ['without an event', () => Object.assign(engine, { losesEvents: true }), 62_000],
+  ] as const) {
+    it(`reports a predecessor that starts ${when} for as long as it runs, and leaves it alone`, async () => {
+      const id = await run(1, data, { ServiceName: 'shop_db', ...guarded });
+      await prepare();
+      const old = await startUnmanaged('web', compose('shop', 'db'));
+      await clock.advance(within_ms);
+      assert.deepEqual([secondWriters(), engine.running().length], [[`${id} old data`], 2]);
+      void engine.stop(old, 0);
+      await clock.advance(within_ms);
+      assert.deepEqual(secondWriters(), []);
+    });
+  }
+
+  it('does not report a backup tool that starts later', async () => {
+    await run(1, data, { ServiceName: 'shop_db', ...guarded });
+    await startUnmanaged('tool', compose('shop', 'backup'));
+    await clock.advance(5_000);
+    assert.deepEqual(secondWriters(), []);
   });
 
   it('starts beside an unrelated container while a volume plugin hangs', async () => {

@@ -181,5 +181,7 @@ export async function suggestTakeover(
 async function awaitedProject({ client }: CommandContext, stack: string): Promise<string | undefined> {
   const rollouts = await getRollouts(client, { stack }).catch(() => []);
   const problems = rollouts.flatMap(({ Problems = [] }) => Problems);
-  return problems.find(({ Code, Facts }) => Code === 'predecessor-running' && Facts.project)?.Facts.project;
+  // A stack that has had its takeover gets a command that stops the container instead.
+  return problems.find(({ Code, Facts, Command }) => Code === 'predecessor-running' && Facts.project && !Command)?.Facts
+    .project;
 }
