@@ -99,6 +99,8 @@ export class HollowEngine implements Engine {
     this.emit({ id, labels: container.labels, kind: 'start' });
   }
 
+  async setRestartPolicy(): Promise<void> {}
+
   async stop(id: string): Promise<void> {
     const container = this.containers.get(id);
     if (container?.phase !== 'running') return;

@@ -8051,6 +8051,9 @@ components:
         StopsForData:
           type: boolean
           description: whether the cluster's defaults demand consent before data is left behind
+        StopsForContainers:
+          type: boolean
+          description: whether they refuse to leave standalone containers behind, or to go on after errors
     TaskMount:
       type: object
       properties:

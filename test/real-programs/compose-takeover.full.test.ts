@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
+import { splitWords } from '../../src/model/shell-words.js';
 import { eventually } from '../helpers/eventually.js';
 import { formCluster, getFromClient, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
@@ -150,6 +151,26 @@ describe('a Compose project on a worker, with PostgreSQL under writes, and a cli
     assert.deepEqual(await oldContainers(), ['exited no', 'exited no']);
   });
 
+  const status = async () => (await shoal(manager(), 'status')).stdout;
+  async function followStatus(problem: RegExp): Promise<void> {
+    await eventually(async () => problem.test(await status()), `the status shows ${problem}`);
+    const command = /docker update .*/.exec(await status())![0];
+    for (const line of command.split(' && ')) await engineOutput(server(), ...splitWords(line).slice(1));
+    await eventually(async () => !problem.test(await status()), `the status no longer shows ${problem}`);
+    assert.deepEqual(await oldContainers(), ['exited no', 'exited no']);
+  }
+
+  it('is reported when it starts again beside the tasks or before them, and the suggested command ends it', async () => {
+    await onServer(`echo '${JSON.stringify(projectWith({ ports: [] }))}' >/srv/shop/compose.yml`);
+    await compose('up -d --no-deps web');
+    await followStatus(/shop_web and the container shop-web-1 both use/);
+    await compose('up -d --no-deps web');
+    await shoalOutput(manager(), 'service', 'update', '--detach', '--force', 'shop_web');
+    await eventually(async () => /^(?!.*both use).*shop_web waits/s.test(await status()), 'the next task waits');
+    await followStatus(/shop_web waits for the container shop-web-1/);
+    await checkData();
+  });
+
   it('leaves its data to the stack through the clean-up and a later release', async () => {
     await engineOutput(server(), ...cleanUp);
     await compose('down');
@@ -157,5 +178,39 @@ describe('a Compose project on a worker, with PostgreSQL under writes, and a cli
     const { code, stderr } = await deploy();
     assert.equal(code, 0, stderr);
     await checkData();
+  });
+
+  it('gives a service that an undone takeover has replaced its own anonymous volume back', async () => {
+    const notes = (more = {}) => ({
+      services: {
+        app: {
+          image: 'shoal/web:1',
+          volumes: ['/notes'],
+          deploy: { placement: { constraints: ['node.hostname==node2'] } },
+          ...more,
+        },
+      },
+    });
+    const deployNotes = (...flags: string[]) =>
+      shoal(
+        manager(),
+        'stack',
+        'deploy',
+        '--resolve-image=never',
+        '-c',
+        join(checkout(), 'compose.yml'),
+        ...flags,
+        'notes',
+      );
+    const task = async () => (await engineOutput(server(), 'ps', '-q', '--filter=name=^notes_app')).trim();
+    const inTask = async (script: string) => engineOutput(server(), 'exec', '-u0', await task(), 'sh', '-c', script);
+    write(notes());
+    await deployNotes();
+    await inTask('echo stack >/notes/owner');
+    await compose(`-p old -f ${checkout()}/compose.yml up -d`);
+    write(notes({ entrypoint: ['false'] }));
+    assert.match((await deployNotes('--takeover=old')).stderr, /was undone/);
+    await eventually(async () => (await task()) !== '', 'the former service runs');
+    assert.equal((await inTask('cat /notes/owner')).trim(), 'stack');
   });
 });

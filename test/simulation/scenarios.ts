@@ -10,6 +10,7 @@ import { simulateOneOffTasks } from './cluster/one-off/scenario.js';
 import { oneOffStories } from './cluster/one-off/stories.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateAnonymousVolume } from './cluster/owner/anonymous-volume.js';
+import { simulateComposeTakeover } from './cluster/owner/compose-takeover.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { readinessStories } from './cluster/readiness/stories.js';
@@ -57,6 +58,7 @@ export const scenarios = {
   'volume-backups': inWorld(simulateVolumeBackups),
   owner: inWorld(simulateOwner),
   'owner-anonymous': simulateAnonymousVolume,
+  'owner-takeover': inWorld(simulateComposeTakeover),
   idle: inWorld(simulateIdle),
   far: inWorld(simulateFarApart),
   proxies: inWorld(simulateProxies),

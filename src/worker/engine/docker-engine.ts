@@ -149,6 +149,14 @@ export class DockerEngine implements Engine {
       .catch(ignoreStatuses(304, 404));
   }
 
+  async setRestartPolicy(id: string, Name: string, MaximumRetryCount: number): Promise<void> {
+    await this.requests.run('a container update request', changeTimeout_ms, (abortSignal) =>
+      this.docker
+        .getContainer(id)
+        .update({ _query: {}, _body: { RestartPolicy: { Name, MaximumRetryCount } }, abortSignal }),
+    );
+  }
+
   async run(id: string, command: ContainerHook, { timeout_ms, signal, resumes }: HookOptions): Promise<HookResult> {
     const container = this.docker.getContainer(id);
     return this.requests.runWithProgress('an exec request', timeout_ms, signal, async (abortSignal) => {

@@ -48,6 +48,8 @@ export interface Engine extends EngineNetworks {
    * Succeeds if it is stopped or does not exist.
    */
   stop(id: string, grace_ms: number): Promise<void>;
+  /** As `docker update --restart`. Throws `not-found` if the container does not exist. */
+  setRestartPolicy(id: string, name: string, retries_max: number): Promise<void>;
   /**
    * Runs a command in a running container and resolves once it has ended. Throws `unavailable` after `timeout_ms`, or when `signal` is aborted; the
    * command may run on.

@@ -53,6 +53,11 @@ export function engineContract(under: () => EngineUnderTest): void {
     await assert.rejects(missing, refusal('not-found', /No such image: shoal\.test\/missing:1/));
   });
 
+  it('changes the restart policy of a container only if that exists', async () => {
+    await under().engine.setRestartPolicy(await create(), 'on-failure', 3);
+    await assert.rejects(under().engine.setRestartPolicy('none', 'no', 0), refusal('not-found', /No such container/));
+  });
+
   it('has the last output of a container that has ended, with or without a terminal', async () => {
     for (const Tty of [false, true]) {
       const id = await started({ Cmd: ['sh', '-c', 'echo 42; exit 137'], Tty });

@@ -55,6 +55,7 @@ export class SimulatedContainer {
   /** Number of starts. */
   starts = 0;
   exitCode = 0;
+  restartPolicy = 'no';
   evidence: Partial<ContainerEvidence> = {};
   /** Who has last sent it the stop or kill signal. */
   endedBy: ContainerEnd['cause'] = 'itself';

@@ -29,6 +29,7 @@ export type EngineCall =
   | 'create'
   | 'start'
   | 'stop'
+  | 'update'
   | 'remove'
   | 'inspect'
   | 'endOf'
@@ -167,6 +168,8 @@ export class SimulatedEngine implements Engine {
 
   restart(): void {
     this.alive = true;
+    for (const { id, restartPolicy } of this.containers.values())
+      if (restartPolicy === 'always') this.startContainer(id);
   }
 
   /** Stops responding. Pending calls take effect on `resume`, even if their callers gave up. */
@@ -258,25 +261,33 @@ export class SimulatedEngine implements Engine {
   }
 
   start(id: string): Promise<void> {
-    return this.answer('start', () => {
-      const container = this.getContainer(id);
-      if (container.phase === 'running') return;
-      const missing = container.config.HostConfig.Mounts?.find(({ Source = '' }) => this.removedPaths.has(Source));
-      if (missing) throw new ShoalError('invalid-argument', `bind source path does not exist: ${missing.Source}`);
-      container.bindings = this.bind(container);
-      container.phase = 'running';
-      container.starts += 1;
-      container.endedBy = 'itself';
-      container.pid = 1000 + this.nextPort;
-      container.health = container.hasHealthcheck ? 'starting' : '';
-      this.volumes.containerStarted(container);
-      this.sendEvent(container, { kind: 'start' });
-      const { ends } = programOf(container.config);
-      if (ends !== undefined) {
-        container.cancelEnd = this.clock.after(ends.after_ms, () => this.exitContainer(container, ends.exitCode));
-      }
-      const check = healthOf(container.config);
-      if (check !== undefined) this.clock.after(check.after_ms, () => this.setHealth(id, check.health));
+    return this.answer('start', () => this.startContainer(id));
+  }
+
+  private startContainer(id: string): void {
+    const container = this.getContainer(id);
+    if (container.phase === 'running') return;
+    const missing = container.config.HostConfig.Mounts?.find(({ Source = '' }) => this.removedPaths.has(Source));
+    if (missing) throw new ShoalError('invalid-argument', `bind source path does not exist: ${missing.Source}`);
+    container.bindings = this.bind(container);
+    container.phase = 'running';
+    container.starts += 1;
+    container.endedBy = 'itself';
+    container.pid = 1000 + this.nextPort;
+    container.health = container.hasHealthcheck ? 'starting' : '';
+    this.volumes.containerStarted(container);
+    this.sendEvent(container, { kind: 'start' });
+    const { ends } = programOf(container.config);
+    if (ends !== undefined) {
+      container.cancelEnd = this.clock.after(ends.after_ms, () => this.exitContainer(container, ends.exitCode));
+    }
+    const check = healthOf(container.config);
+    if (check !== undefined) this.clock.after(check.after_ms, () => this.setHealth(id, check.health));
+  }
+
+  setRestartPolicy(id: string, name: string): Promise<void> {
+    return this.answer('update', () => {
+      this.getContainer(id).restartPolicy = name;
     });
   }
 

@@ -7,6 +7,7 @@ import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
+import { newID } from '../../../model/ids.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
@@ -14,6 +15,7 @@ import type { ComposeTakeover, DeployRequest, OperationInit, StackService } from
 import { uploadOf } from '../../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { type ComposeProject, describeProject, findProject, isRunning, type ProjectContainer } from './find-project.js';
+import { recordFormerStack } from './former-stack.js';
 import { obstaclesTo, outdatedContainers, whyLeftBehind } from './obstacles.js';
 import { adoptData, dataOf, ownDataOf, projectVolumeNames } from './project-data.js';
 
@@ -77,6 +79,9 @@ export async function planComposeTakeover(
       );
       if (replaced.length === 0)
         refuse(`the Compose project ${describeProject(project)} has none of the stack's services`);
+      const adoptions = replaced.flatMap((one) => adoptData(after, project, one, before.index, api.random));
+      const planning = { view: before, now: api.clock.now(), newID: () => newID(api.random) };
+      const { Former, operations } = recordFormerStack(planning, after, stack, adoptions);
       const Takeover = complete('ComposeTakeover', {
         ID: stack,
         Version: before.get('ComposeTakeover', stack)?.Version,
@@ -87,16 +92,13 @@ export async function planComposeTakeover(
         Containers: containersOf(after, project),
         ServiceIDs: created.map(({ ID }) => ID),
         VolumeNames: volumeNames,
-        FormerVolumeNames: last?.VolumeNames,
+        Former,
         TimeoutSeconds: asked.TimeoutSeconds || timeout_s_default,
       });
       const record = Takeover.Version
         ? updateIfUnchanged('ComposeTakeover', Takeover)
         : { Action: 'create', ComposeTakeover: Takeover };
-      return {
-        Takeover,
-        operations: [record, ...replaced.flatMap((one) => adoptData(after, project, one, before.index, api.random))],
-      };
+      return { Takeover, operations: [record, ...adoptions, ...operations] };
     },
   };
 }

@@ -3,13 +3,14 @@ import { isTakingOver } from '../../../manager/reconcile/placement/compose-takeo
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { judgeSpec, type SpecOutcome } from '../../../manager/status/spec-outcome.js';
 import { explainFailure } from '../../../manager/status/task-failures.js';
-import { awaitsUnmanagedContainer } from '../../../manager/volumes/overlap.js';
+import { awaitsUnmanagedContainer, secondWritersOn } from '../../../manager/volumes/overlap.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { hasTaskFailed } from '../../../model/status/rollout.js';
 import { isDesiredUp, isFinal } from '../../../model/task/task-states.js';
 import type { ComposeTakeover, OperationInit, Service, Task } from '../../../model/types.js';
 import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
+import { endUndoneTakeover } from './former-stack.js';
 
 const check_ms = 250;
 /** Time for the tasks of a replaced service to free their room. */
@@ -40,20 +41,28 @@ const servicesOf = (view: View, { ServiceIDs }: ComposeTakeover) =>
 
 function advance(view: View, takeover: ComposeTakeover, now_ms: number): OperationInit[] {
   const { Phase, ServiceIDs, NodeID, TimeoutSeconds } = takeover;
-  const hasNode = view.get('Node', NodeID) !== undefined;
+  const node = view.get('Node', NodeID);
   if (Phase === 'restoring')
-    return hasNode ? [] : write(takeover, { Phase: 'failed', RestoreErr: 'their node has left the cluster' });
+    return node ? [] : endUndoneTakeover(view, { ...takeover, RestoreErr: 'their node has left the cluster' }, now_ms);
   if (Phase === 'reverting') {
     const isAwaited = (task: Task) => mayRun(task) && view.get('Node', task.NodeID)?.Status?.State === 'ready';
     return tasksOf(view, ServiceIDs).some(isAwaited) ? [] : write(takeover, { Phase: 'restoring' });
   }
   const services = servicesOf(view, takeover);
-  if (takeover.Err !== '') return undo(view, takeover, takeover.Err);
-  if (!hasNode || services.length < ServiceIDs.length)
-    return undo(view, takeover, `${hasNode ? 'a service' : 'the node'} was removed`);
+  const fail = (Err: string, culprit?: Service) => undo(view, { ...takeover, Err }, now_ms, culprit);
+  // That may be the first step of `stack rm`, after which no service is to come back.
+  if (services.length < ServiceIDs.length)
+    return undo(
+      view,
+      { ...takeover, Err: 'a service was removed', Former: { ...takeover.Former!, Services: [] } },
+      now_ms,
+    );
+  if (takeover.Err !== '' || !node) return fail(takeover.Err || 'the node was removed');
   if (Phase === 'stopping') return []; // the grace periods of the containers limit it
   const held = tasksOf(view, ServiceIDs).find((task) => awaitsUnmanagedContainer(view, task));
-  if (held) return undo(view, takeover, `${held.Name} ${held.Status!.Err}`); // the rest of the project is down meanwhile
+  if (held) return fail(`${held.Name} ${held.Status!.Err}`); // the rest of the project is down meanwhile
+  const writer = secondWritersOn(view, node).find(({ task }) => ServiceIDs.includes(task.ServiceID));
+  if (writer) return fail(`the container ${writer.container} has started again on the data of ${writer.task.Name}`);
   const unfinished = services
     .filter(({ ScheduleStatus, Spec }) => ScheduleStatus === null && Spec?.Mode?.Replicated?.Replicas !== 0)
     .map((service) => ({
@@ -62,11 +71,12 @@ function advance(view: View, takeover: ComposeTakeover, now_ms: number): Operati
     }))
     .filter(({ state }) => state !== 'succeeded');
   const failed = unfinished.find(({ state }) => state === 'failed');
-  if (failed) return undo(view, takeover, failed.message!, failed.service);
-  if (unfinished.length === 0) return write(takeover, { Phase: Phase === 'preparing' ? 'stopping' : 'done' });
+  if (failed) return fail(failed.message!, failed.service);
+  if (unfinished.length === 0)
+    return write(takeover, Phase === 'preparing' ? { Phase: 'stopping' } : { Phase: 'done', Former: null });
   if (now_ms < Date.parse(takeover.UpdatedAt) + TimeoutSeconds * 1_000) return [];
   const names = unfinished.map(({ service }) => service.Spec!.Name).join(', ');
-  return undo(view, takeover, `still ${Phase} after ${TimeoutSeconds} seconds: ${names}`, unfinished[0]!.service);
+  return fail(`still ${Phase} after ${TimeoutSeconds} seconds: ${names}`, unfinished[0]!.service);
 }
 
 /** Whether the service's containers exist, so that only their start is left. */
@@ -89,7 +99,7 @@ function judgePreparation(view: View, { ID, Spec }: Service, now_ms: number): Sp
 }
 
 /** Removes the services, and their claims to anonymous volumes, which belong to Compose again. */
-function undo(view: View, takeover: ComposeTakeover, Err: string, culprit?: Service): OperationInit[] {
+function undo(view: View, takeover: ComposeTakeover, now_ms: number, culprit?: Service): OperationInit[] {
   const services = servicesOf(view, takeover);
   const claims = [...view.list('VolumeLocation')].filter(({ Volume }) =>
     takeover.Containers.some(({ ServiceName }) => ServiceName === parseAnonymousName(Volume)?.serviceName),
@@ -97,14 +107,10 @@ function undo(view: View, takeover: ComposeTakeover, Err: string, culprit?: Serv
   const Log =
     tasksOf(view, culprit ? [culprit.ID] : []).findLast(({ Status }) => Status?.Output?.Log.length)?.Status?.Output
       ?.Log ?? [];
-  return [
-    ...write(takeover, {
-      Phase: takeover.Phase === 'preparing' ? 'failed' : 'reverting',
-      Err,
-      Log,
-      VolumeNames: takeover.FormerVolumeNames,
-    }),
+  const removals = [
     ...services.map(({ ID }) => ({ Action: 'remove', Kind: 'Service', ID })),
     ...claims.map(({ ID }) => ({ Action: 'remove', Kind: 'VolumeLocation', ID })),
   ];
+  if (takeover.Phase === 'preparing') return endUndoneTakeover(view, { ...takeover, Log }, now_ms, removals);
+  return [...write(takeover, { Phase: 'reverting', Log }), ...removals];
 }

@@ -7,6 +7,7 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { timestamp } from '../../../model/async/clock.js';
 import type { ComposeTakeover, FromNode } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
+import { endUndoneTakeover } from './former-stack.js';
 
 const retry_ms = 1_000;
 const errorLength_max = 2_000;
@@ -31,9 +32,10 @@ export class TakeoverExchange implements DispatcherFeature {
     if (!takeover || takeover.NodeID !== nodeID || takeover.Version?.Index !== report.Version || !awaitsNode(takeover))
       return;
     const Err = report.Err.slice(0, errorLength_max);
-    const outcome: Partial<ComposeTakeover> =
-      takeover.Phase === 'restoring' ? { Phase: 'failed', RestoreErr: Err } : Err ? { Err } : { Phase: 'starting' };
-    const Operations = [updateIfUnchanged('ComposeTakeover', { ...takeover, ...outcome })];
+    const Operations =
+      takeover.Phase === 'restoring'
+        ? endUndoneTakeover(store, { ...takeover, RestoreErr: Err }, clock.now())
+        : [updateIfUnchanged('ComposeTakeover', { ...takeover, ...(Err ? { Err } : { Phase: 'starting' }) })];
     proposer
       .propose({ Operations, Origin: 'dispatcher', Time: timestamp(clock) })
       .catch(() => clock.after(retry_ms, () => this.#send(takeover.ID)));
@@ -41,6 +43,8 @@ export class TakeoverExchange implements DispatcherFeature {
 
   #send(stack: string): void {
     const takeover = this.context.store.get('ComposeTakeover', stack);
-    if (takeover && awaitsNode(takeover)) this.context.sessionOf(takeover.NodeID)?.send({ ComposeTakeover: takeover });
+    // The former services have registry credentials.
+    if (takeover && awaitsNode(takeover))
+      this.context.sessionOf(takeover.NodeID)?.send({ ComposeTakeover: { ...takeover, Former: null } });
   }
 }

@@ -53,7 +53,7 @@ class ComposeContainers implements NodeFeature {
   async #stopContainer({ ID }: ComposeContainer): Promise<void> {
     const container = await this.node.engine.inspect(ID);
     if (container === undefined) return;
-    await this.#setRestartPolicy(ID, 'no', 0); // with `always`, a stopped container starts again with the engine
+    await this.node.engine.setRestartPolicy(ID, 'no', 0); // with `always`, a stopped container starts again with the engine
     await this.node.engine.stop(ID, container.stopGrace_ms);
   }
 
@@ -66,18 +66,11 @@ class ComposeContainers implements NodeFeature {
     const running = (await engine.list({})).filter(({ phase }) => phase === 'running');
     if (running.some(({ labels }) => serviceIDs.includes(labels[labelNames.serviceID] ?? '')))
       throw new ShoalError('unavailable', 'a task of the stack still runs');
-    await this.#setRestartPolicy(ID, RestartPolicy || 'no', MaximumRetryCount);
+    await engine.setRestartPolicy(ID, RestartPolicy || 'no', MaximumRetryCount);
     if (WasRunning && !running.some(({ id }) => id === ID)) await engine.start(ID);
     const [{ signal }, end_ms] = [this.#stopped, clock.monotonic() + (IsHealthAwaited ? health_ms : 0)];
     while (!signal.aborted && clock.monotonic() < end_ms && (await engine.inspect(ID))?.health === 'starting')
       await pause(clock, retry_ms, signal);
-  }
-
-  async #setRestartPolicy(id: string, Name: string, MaximumRetryCount: number): Promise<void> {
-    const body = { RestartPolicy: { Name, MaximumRetryCount } };
-    await this.node.host?.engineAccess?.request('a container update request', 'POST', `/containers/${id}/update`, {
-      body,
-    });
   }
 
   /** `unavailable` is retried without a limit. */

@@ -49,7 +49,7 @@ export function obstaclesTo(
   ];
 }
 
-/** Stopped containers whose services already run, as after a migration by hand. An undone takeover would leave neither running. */
+/** Stopped containers whose services already run, as after a migration by hand. */
 export function outdatedContainers(before: View, project: ComposeProject): string[] {
   const runsInStack = ({ serviceName }: ProjectContainer) =>
     [...before.tasksOfService(before.byName('Service', serviceName)?.ID ?? '')].some(

@@ -151,7 +151,7 @@ export function retireLeftovers(planning: MountPlan): OperationInit[] {
   return [];
 }
 
-function newCopy(
+export function newCopy(
   { now, newID }: MountPlan,
   { NodeID, Owner, Description }: Volume,
   Retired: RetiredVolumeInit,

@@ -106,6 +106,7 @@ export class Host {
   server: SimulatedServer | undefined;
   /** Whether it probes its peers, and exchanges reports of tasks with them while managers are away. */
   watchesPeers = false;
+  reportsLimitations = false;
   /** No timer of its daemon fires before this time of the world. */
   stalledUntil_ms = 0;
   process: Process | undefined;
@@ -271,7 +272,7 @@ export class Host {
       encryption: { unsupportedReason: 'there is no kernel' },
       acceptsTunnelTraffic: false,
       tmpfsDirectory: undefined,
-      limitations: this.server && new NodeLimitations(clock),
+      limitations: this.server || this.reportsLimitations ? new NodeLimitations(clock) : undefined,
       portProbe: this.server && simulatedPortProbe(this.engine, this.server),
       features: {
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),

@@ -166,7 +166,8 @@ export class ClusterInvariants {
       const wasInterrupted = this.hosts.some(({ engine }) => engine.interrupted.has(id));
       const isOwnEnd = to === 'complete' || is.Status?.Err.includes('non-zero exit');
       assert.ok(!(wasInterrupted && isOwnEnd), `entry ${index}: task ${id} is ${to}, but its engine has stopped it`);
-      const isHeldAsItIsPlaced = was.NodeID === '' && is.AwaitedTaskIDs.length > 0; // no node has heard of it before
+      const isOfTakeover = [...view.list('ComposeTakeover')].some((one) => one.ServiceIDs.includes(is.ServiceID));
+      const isHeldAsItIsPlaced = was.NodeID === '' && (is.AwaitedTaskIDs.length > 0 || isOfTakeover); // no node has heard of it before
       assert.ok(
         isHeldAsItIsPlaced || !isLaterState(was.DesiredState, is.DesiredState),
         `entry ${index}: ${id} is wanted again`,

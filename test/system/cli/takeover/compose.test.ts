@@ -63,6 +63,7 @@ describe('shoal stack deploy --takeover', () => {
     };
     const engine = {
       list: async () => [],
+      setRestartPolicy: async () => {},
       async inspect(id: string) {
         if (!calls.includes(`start ${id}`)) return {};
         const health = slowChecks-- > 0 ? 'starting' : 'healthy';
@@ -201,6 +202,61 @@ describe('shoal stack deploy --takeover', () => {
     const { err } = await deploy('--takeover=old', { meanwhile: whileStarting(holdDatabase) });
     assert.match(err, /undone: shop_db.1 waits for the container old-db-1/);
     assert.deepEqual(calls, restarts);
+  });
+
+  function reportSecondWriter(): void {
+    const Limitations = [{ Code: 'second-writer', Subjects: [`${database().ID} old-db-1 old_data`] }];
+    const Description = { ...cluster.store.get('Node', 'third')!.Description, Limitations };
+    cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: 'third', Description } }] });
+  }
+  const status = async () => (await cli(cluster, ['status'])).out;
+
+  it('is undone if a container of Compose starts beside its task', async () => {
+    const { err } = await deploy('--takeover=old', { meanwhile: whileStarting(reportSecondWriter) });
+    assert.match(err, /undone: the container old-db-1 has started again on the data of shop_db.1/);
+  });
+
+  it('is followed by a problem if Compose starts again, unless a label allows that', async () => {
+    await deploy('--takeover=old');
+    reportSecondWriter();
+    assert.match(
+      await status(),
+      /shop_db and the container old-db-1 both use the volume old_data on node3.*docker kill/s,
+    );
+    await cli(cluster, 'service update -d --label-add shoal.volume.overlap=allow shop_db'.split(' '));
+    assert.doesNotMatch(await status(), /old-db-1/);
+  });
+
+  const specs = () => Object.fromEntries(cluster.services().map(({ Spec }) => [Spec!.Name, Spec]));
+  for (const image of ['missing:1', brokenImage]) {
+    it(`restores the services that it has replaced, updated or pruned if the image ${image} fails`, async () => {
+      cluster.isUnavailable = (one) => one.startsWith('missing');
+      await deploy('', { web: { ports: ['8080:80'] }, more: { cache: { image: 'web:1' }, mail: { image: 'web:1' } } });
+      const before = [specs(), dataOfDatabase(), 4];
+      const { err } = await deploy('--takeover=old --accept-data-loss --prune', {
+        web: { image },
+        more: { cache: { image: 'web:2', ports: ['8080:80'] } },
+      });
+      assert.match(err, /was undone/);
+      cluster.live(60);
+      assert.deepEqual([specs(), dataOfDatabase(), tasks().length], before, err);
+    });
+  }
+
+  it('names a replaced service that it cannot restore', async () => {
+    await deploy('', { web: { ports: ['8080:80'] } });
+    const meanwhile = whileStarting(() => cli(cluster, 'service create -d --name other -p 8080:80 web:1'.split(' ')));
+    const { err } = await deploy('--takeover=old --accept-data-loss', { web: { image: brokenImage }, meanwhile });
+    assert.match(err, /the former service shop_web was not restored: .*port '8080'/);
+    assert.deepEqual(Object.keys(specs()).sort(), ['other', 'shop_db']);
+  });
+
+  it('restores no service that its owner removes meanwhile', async () => {
+    await deploy('');
+    await deploy('--takeover=old --accept-data-loss', {
+      meanwhile: whileStarting(() => cli(cluster, ['service', 'rm', 'shop_db', 'shop_web'])),
+    });
+    assert.deepEqual([specs(), phase()], [{}, 'failed']);
   });
 
   it('restores a client only once the server that it depends on is healthy', async () => {
