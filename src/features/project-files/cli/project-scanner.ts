@@ -16,6 +16,7 @@ import {
 import { chunkDigestsOf, readChunk, statsAt } from '../../host-paths/file-contents.js';
 import { isKeepFile } from '../checkout.js';
 import type { GitFiles } from './git-files.js';
+import { IgnoreRules, topOf } from './ignore-rules.js';
 
 /** Docker Compose would create a directory for a missing `./app.conf`. */
 const fileName =
@@ -37,6 +38,8 @@ interface Scan {
   /** By the path below the root. */
   found: Map<string, fs.Stats>;
   hasData: boolean;
+  /** Of a writable directory, for the parts that git cannot list. */
+  rules?: IgnoreRules;
 }
 
 /** Tells a project's files from its data, and makes uploads of the files. */
@@ -115,8 +118,8 @@ export class ProjectScanner {
     if (!stats.isFile()) throw new Refusal('is a socket, pipe or device. Mount it by its absolute path on the node.');
     if (!scan.isReadOnly && !scan.isChosen && stats.size > 0) {
       const [directory, name] = [dirname(scan.root), basename(scan.root)];
-      if (this.git.orIgnoreFiles(this.directory).ignores(directory, name) && !this.#isProjectIgnored())
-        throw unclear(scan, 'git ignores it');
+      const isIgnored = this.#isProjectIgnored() ? undefined : this.git.ignores(directory, name);
+      if (isIgnored ?? this.#rulesFor(directory).ignores(scan.root, false)) throw unclear(scan, 'git ignores it');
       if (isBinaryData(scan.root, stats) && !this.git.list(directory)?.get(name))
         throw unclear(scan, 'is a binary file that git does not track');
     }
@@ -128,7 +131,14 @@ export class ProjectScanner {
     return this.git.ignores(this.directory, '') === true && this.git.list(this.directory)?.size === 0;
   }
 
+  #rulesFor(directory: string): IgnoreRules {
+    const project = fs.realpathSync(this.directory);
+    const top = topOf(directory, project, !this.#isProjectIgnored());
+    return new IgnoreRules(top, this.git.globalIgnoreFile(directory));
+  }
+
   #addWritableDirectory(scan: Scan): void {
+    scan.rules = this.#rulesFor(scan.root);
     const listed = this.#isProjectIgnored() ? undefined : this.#listed(scan, '');
     // Without entering it: a local database's directory may belong to another user.
     if (
@@ -141,9 +151,13 @@ export class ProjectScanner {
     }
     this.#addDirectory(scan, '', listed);
     const files = [...scan.found].filter(([, stats]) => !stats.isDirectory());
-    if (scan.isChosen || files.length === 0) return;
+    // Git may track files despite its rules.
+    if (scan.isChosen || (files.length === 0 && (listed || !scan.hasData))) return;
     if (listed === undefined)
-      throw unclear(scan, 'is not empty. Without a git repository, its files cannot be told from local data');
+      throw unclear(
+        scan,
+        'is not empty. Without git and a repository that it can read, its files cannot be told from local data',
+      );
     const untracked = files.filter(([inner]) => !listed.get(inner.normalize()));
     const suspect = untracked.find(
       ([inner, stats]) => untracked.length === files.length || isBinaryData(join(scan.root, inner), stats),
@@ -152,12 +166,8 @@ export class ProjectScanner {
   }
 
   /** What git lists in `inner`, with the directories that lead there. In Unicode's composed form: on macOS, git and the disk may differ in that. */
-  #listed(
-    { root, isChosen }: Scan,
-    inner: string,
-    listed = new Map<string, boolean>(),
-  ): Map<string, boolean> | undefined {
-    const files = (isChosen ? this.git.orIgnoreFiles(this.directory) : this.git).list(join(root, inner));
+  #listed({ root }: Scan, inner: string, listed = new Map<string, boolean>()): Map<string, boolean> | undefined {
+    const files = this.git.list(join(root, inner));
     for (const [name, isTracked] of files ?? []) {
       const path = posix.join(inner, name).normalize();
       listed.set(path, isTracked);
@@ -167,14 +177,16 @@ export class ProjectScanner {
     return files && listed;
   }
 
-  #addDirectory(scan: Scan, directory: string, listed: Map<string, boolean> | undefined): void {
-    const names = fs.readdirSync(join(scan.root, directory));
-    if (listed && directory !== '' && names.includes('.git')) this.#listed(scan, directory, listed);
-    for (const name of names) {
+  #addDirectory(scan: Scan, directory: string, outer: Map<string, boolean> | undefined): void {
+    const entries = fs.readdirSync(join(scan.root, directory), { withFileTypes: true });
+    const isRepository = directory !== '' && entries.some(({ name }) => name === '.git');
+    const listed = outer && isRepository ? this.#listed(scan, directory, outer) : outer;
+    for (const entry of entries) {
+      const { name } = entry;
       const inner = directory === '' ? name : `${directory}/${name}`;
       if (name === '.git' || !isPlainName(name) || (!scan.isReadOnly && isKeepFile(name))) continue;
       if (this.#choiceFor(`${scan.path}/${inner}`) === 'data') continue;
-      if (listed && !listed.has(inner.normalize())) {
+      if (listed ? !listed.has(inner.normalize()) : scan.rules?.ignores(`${scan.root}/${inner}`, entry.isDirectory())) {
         scan.hasData = true;
         continue;
       }

@@ -231,6 +231,19 @@ describe('the relative paths of a project', function () {
     }
   });
 
+  it('leave ignored files out where git is not installed, and stop at an ignored single file', async () => {
+    const files = { ...composeWith({ web: ['./x:/x'] }), '.gitignore': '*.db', 'x/a': 'a', 'x/local.db': 'local' };
+    const project = newProject(files).track();
+    const withoutGit = { PATH: project.path };
+    choose(project, await deploy(project, 1, withoutGit), 'files');
+    await deploy(project, 0, withoutGit);
+    assert.deepEqual(await cluster.files(stack), { '/x/a': 'a' });
+    assert.match(
+      await deploy(project.write(composeWith({ web: ['./x/local.db:/db'] })), 1, withoutGit),
+      /git ignores it/,
+    );
+  });
+
   it('include a tracked file whose accents the disk stores decomposed', async () => {
     const [composed, decomposed] = ['x/caf\u00e9 1', 'x/cafe\u0301 1'];
     const project = newProject({ ...composeWith({ web: ['./x:/x'] }), [composed]: 'a' }).track();
