@@ -4,6 +4,7 @@ import { packageRoot } from '../../../src/model/package-root.js';
 import { eventually } from '../../helpers/eventually.js';
 import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.js';
 import { type ProjectDirectory, useProjects } from '../../helpers/project-directory.js';
+import { tokenListenerFlags } from '../../helpers/real-programs/remote-clients.js';
 
 const web = 'image: "shoal/web:1", stop_grace_period: 1s';
 
@@ -124,15 +125,17 @@ describe('a Compose project on real engines', function () {
 
 describe('a Compose project on an engine with user namespaces', function () {
   this.timeout(240_000);
-  const lab = useTestLab(1, { userNamespaces: true });
+  const lab = useTestLab(1, { userNamespaces: true, daemonFlags: tokenListenerFlags });
   const newProject = useProjects();
   before(() => formCluster(lab(), 1));
 
   it("is deployed, changed and rolled back with its stack's token, and keeps its data", async () => {
     const host = lab().hosts[0]!;
     const SHOAL_TOKEN = (await shoalOutput(host, 'token', 'create', '--role=operate', '--stack=shop', 'ci')).trim();
-    const asToken = (...args: string[]) =>
-      runProgram(`${packageRoot()}/bin/shoal`, ['-H', `unix://${host.apiSocket}`, ...args], { env: { SHOAL_TOKEN } });
+    const ca = `${newProject({ 'ca.pem': await shoalOutput(host, 'swarm', 'ca') }).path}/ca.pem`;
+    const remote = ['--tlsverify', '--tlscacert', ca, '-H', `tcp://${host.address}:8443`];
+    const [program, ...prefix] = [...lab().clientPrefix(), `${packageRoot()}/bin/shoal`, ...remote];
+    const asToken = (...args: string[]) => runProgram(program!, [...prefix, ...args], { env: { SHOAL_TOKEN } });
     await assert.rejects(asToken('swarm', 'join-token', 'worker'), /needs the role admin/);
     const volumes = [
       './data/db:/db:Z',
