@@ -51,9 +51,13 @@ describe('a manager that is restored from before a change of volumes', function 
     await awaitOldCopy();
     await eventually(async () => /node2 +Running +Running/.test(await run('service ps db')), 'a task follows the data');
     assert.equal(await inDatabase(host(2), 'cat /data/file /tables/file /files/file'), 'moved\nmoved\nmoved');
+    const listCopies = async () => [...new Set((await run('volume ls --no-size --format={{.Copy}}')).match(/\S+/g))];
+    const old = await listCopies();
     await run('service rm db');
-    const copies = new Set((await run('volume ls --no-size --format={{.Copy}}')).match(/\S+/g));
-    await run(`volume discard ${[...copies].join(' ')}`);
+    await run(`volume discard ${old.join(' ')}`);
+    const findRetired = async () => (await listCopies()).find((id) => !old.includes(id));
+    await eventually(async () => (await findRetired()) !== undefined, 'the anonymous volume is kept as a copy');
+    await run(`volume discard ${await findRetired()}`);
     await eventually(() =>
       onEngine(host(2), 'volume', 'rm', '--force', 'data', 'db.1.anon.tables').then(() => undefined),
     );
