@@ -73,7 +73,7 @@ describe('the data in anonymous volumes, on a real engine', function () {
   it('is copied into the named volume that a refused release suggests', async () => {
     await create('blog', '--update-order start-first app:1');
     await inTask('blog', 'echo photo >/code/upload; chown 33 /code /code/upload');
-    await printed(`${release('blog')} --dry-run`, /the command stops/);
+    await printed(`${release('blog')} --dry-run`, /the change was refused/);
     await run(await printed(release('blog'), /shoal service update --mount-add .*/));
     await inTask('blog', 'echo later >>/code/upload');
     await run(release('blog'));
@@ -84,7 +84,7 @@ describe('the data in anonymous volumes, on a real engine', function () {
   it("comes back by the commands of the status, after Docker's client has replaced it", async () => {
     await create('wiki', 'app:1');
     await inTask('wiki', 'echo page | tee /code/page /db/rows');
-    await printed(`${release('wiki')} --dry-run`, /the command stops/);
+    await printed(`${release('wiki')} --dry-run`, /the change was refused/);
     const byDocker = async (line: string) => (await docker(host(), 'cluster', ...wordsOf(line))).stderr;
     assert.match(await byDocker(release('wiki')), /start without the data in \/code/);
     assert.equal(await inTask('wiki', 'cat /code/lib/release'), '2');

@@ -53,8 +53,9 @@ function repairOf(
   const where = 'also in the stack file or tool that deploys the service';
   if (Label) return { Remedy: `Set the label ${Label} and its settings again, ${where}.` };
   if (Source) {
+    const isReadOnly = TaskTemplate?.ContainerSpec?.Mounts.some((one) => one.Target === Target && one.ReadOnly);
     const mount = quoteShellWord(
-      `type=${Source.startsWith('/') ? 'bind' : 'volume'},source=${Source},target=${Target}`,
+      `type=${Source.startsWith('/') ? 'bind' : 'volume'},source=${Source},target=${Target}${isReadOnly ? ',readonly' : ''}`,
     );
     return { Remedy: `Mount ${Source} again, ${where}:`, Command: `shoal service update --mount-add ${mount} ${Name}` };
   }

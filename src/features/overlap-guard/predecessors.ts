@@ -4,7 +4,6 @@ import { takeoverLabel } from '../../model/service/import-hold.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { Reason, Task } from '../../model/types.js';
-import { isGeneratedName } from '../../model/volume/storage.js';
 import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerMount, ListedContainer } from '../../worker/engine/container.js';
 
@@ -29,9 +28,7 @@ export function isPredecessor(task: Task, own: DataUser, other: DataUser): boole
   const [stack, key] = [task.ServiceLabels[stackLabel], serviceKeyOf(other.container)];
   if (labels[labelNames.serviceName] === task.ServiceName) return true;
   if (stackServiceName(labels[composeLabels.project] ?? '', key) === task.ServiceName) return true;
-  // A task whose only data is a VOLUME of its image has no `ExclusivePaths`.
-  const hasKeptVolume = own.mount.source === other.mount.source && isGeneratedName(own.mount.source);
-  if (!guardsAllPredecessors(task) && !hasKeptVolume) return false;
+  if (!guardsAllPredecessors(task)) return false;
   const hasSameImage = baseNameOf(image) === baseNameOf(task.Spec?.ContainerSpec?.Image ?? '');
   const runsAlike = own.mount.target === other.mount.target && programOf(command) === programOf(own.container.command);
   if ((stack ? stackServiceName(stack, key) : key) === task.ServiceName) return hasSameImage || runsAlike;

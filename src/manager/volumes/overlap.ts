@@ -64,8 +64,14 @@ function commonPathOf(view: View, successor: Task, other: Task): string | undefi
 }
 
 /** What the node needs for its own check of a task that is placed there. */
-export function exclusivePathsOf(view: View, task: Task, NodeID: string): Pick<Task, 'ExclusivePaths'> {
-  if (!task.Spec?.ContainerSpec?.Mounts.length || !guardsAllData(view, task.ServiceName)) return {};
+export function exclusivePathsOf(
+  view: View,
+  task: Task,
+  NodeID: string,
+  hasKeptVolumes: boolean,
+): Pick<Task, 'ExclusivePaths'> {
+  const hasMounts = hasKeptVolumes || task.Spec?.ContainerSpec?.Mounts.length;
+  if (!hasMounts || !guardsAllData(view, task.ServiceName)) return {};
   return { ExclusivePaths: { Paths: dataPathsOf(view, { ...task, NodeID }).map(({ source }) => source) } };
 }
 

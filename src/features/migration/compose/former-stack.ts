@@ -37,9 +37,9 @@ export function recordFormerStack(
       HasLabelsOfStackToken,
       UrlAuthors,
     }));
-  const Locations = [...before.list('VolumeLocation')].filter(({ ServiceName }) =>
-    Services.some(({ Spec, ID }) => Spec?.Name === ServiceName && !after.get('Service', ID)),
-  );
+  // A removed service leaves its locations too.
+  const isReplaced = (name: string) => before.byName('Service', name)?.ID !== after.byName('Service', name)?.ID;
+  const Locations = [...before.list('VolumeLocation')].filter(({ ServiceName }) => isReplaced(ServiceName));
   const Volumes = Locations.flatMap((one) => (one.IsKept && volumeAt(before, one)) || []);
   const operations = Volumes.flatMap((volume) => {
     const { Alias, Name, ...rest } = volume.Description!;
@@ -70,7 +70,7 @@ export function endUndoneTakeover(
     operations.push(...some);
   };
   apply(removals);
-  if (former.Services.length > 0) apply(restoreData(store, former, view.index));
+  apply(restoreData(store, former, view.index));
   // Updates first: they may free a port.
   for (const service of former.Services.toSorted((a, b) => Number(!a.Version) - Number(!b.Version))) {
     try {

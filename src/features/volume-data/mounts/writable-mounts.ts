@@ -1,3 +1,4 @@
+import { pinsHostPaths } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { expandedMount } from '../../../manager/volumes/task-volumes.js';
@@ -55,7 +56,12 @@ export function writableMountsOf(view: View, task: Task): WritableMount[] {
     const [path, target] = [hostPathOf(mount, driver), cleanPath(mount.Target)];
     if (path === undefined && isNamedVolume(mount)) addVolume('named', mount.Source, target, driver);
     if (path !== undefined && !isSystemPath(path) && !holdsNoData(view, task, path, target))
-      mounts.push({ kind: 'directory', source: path, target, ...(isDataFile(view, path) && { isFile: true }) });
+      mounts.push({
+        kind: 'directory',
+        source: path,
+        target,
+        ...(pinsHostPaths(view, task.ServiceName) && isDataFile(view, path) && { isFile: true }),
+      });
   }
   for (const { Source, Target } of mountedKeptVolumes(task))
     mounts.push({ kind: 'anonymous', source: Source, target: Target });

@@ -81,9 +81,10 @@ export class HostPathPlacement {
     return explained('', reason('host-paths-awaited', {}));
   }
 
-  exclusionsOf(spec: TaskSpec): NodeExclusion[] {
+  /** `hasLocatedData`: whether other data of the task decides its node. */
+  exclusionsOf(spec: TaskSpec, hasLocatedData: () => boolean): NodeExclusion[] {
     const ambiguous = hostMountsOf(spec).flatMap((mount) => this.#ambiguityOf(mount) ?? []);
-    if (ambiguous.length > 0) return ambiguous;
+    if (ambiguous.length > 0 && !hasLocatedData()) return ambiguous;
     return this.#needsOf(spec).flatMap(({ path, kinds, noun, holders, isExempt }) => {
       const lacking = [...this.#nodes.values()].filter(({ ID }) => {
         if (isExempt?.(ID)) return false;
@@ -113,8 +114,8 @@ export class HostPathPlacement {
     const { path } = mount;
     const directory = this.#directories.find((one) => isPathWithin(path, one.path));
     if (!directory || !mount.isWritable || takesAnyContent(this.#spec, mount)) return undefined;
-    if (!replicasShare(this.#spec, path) || takeoverOf(this.reconciler) || this.#homesOf(directory.path))
-      return undefined;
+    const usesOneNode = this.#spec.Mode?.Replicated?.Replicas === 1 || replicasShare(this.#spec, path);
+    if (!usesOneNode || takeoverOf(this.reconciler) || this.#homesOf(directory.path)) return undefined;
     const reportOf = ({ ID }: Node) => hostPathOn(this.#view, ID, path);
     const holders = [...this.#nodes.values()].filter((node) => hasData(reportOf(node)));
     if (new Set(holders.map((node) => reportOf(node)!.Fingerprint)).size < 2) return undefined;

@@ -103,7 +103,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       ...(ExpectedVolumes.length > 0 && { ExpectedVolumes }),
       ...(ExpectedVolumes.some(isRecoverable) && { MustNotStartEmpty: true }),
       ...(paths.length > 0 && { ExpectedPaths: { Paths: paths } }),
-      ...exclusivePathsOf(context.view, task, place.nodeID),
+      ...exclusivePathsOf(context.view, task, place.nodeID, kept.length > 0),
       ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
       ...((movesNowhere || takeoverOf(unplacedTask.reconciler)) && { DesiredState: 'ready' as const }),

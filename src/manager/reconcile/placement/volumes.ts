@@ -101,7 +101,12 @@ export class VolumePlacement {
     };
     const { service } = reconciler;
     this.#hasUncheckedNodes ??= [...view.list('Node')].some(({ VolumeCheck }) => VolumeCheck);
-    const ofVolumes = this.#mountsOf(reconciler, spec).flatMap((mount) => {
+    const mounts = this.#mountsOf(reconciler, spec);
+    const hasLocatedData = () =>
+      this.#currentData().some(
+        (one) => one.isLocal && one.nodeID !== '' && mounts.some(({ Source }) => Source === one.source),
+      );
+    const ofVolumes = mounts.flatMap((mount) => {
       const ownData = () => this.#dataOf(service.Spec?.Name ?? '', mount.Source);
       const volumes = this.#hasUncheckedNodes
         ? volumesFor(view, mount.Source, { serviceName: service.Spec?.Name ?? '', slot })
@@ -109,7 +114,7 @@ export class VolumePlacement {
       const unconfirmed = volumes.flatMap((volume) => unconfirmedExclusion(view, volume) ?? []);
       return [...unconfirmed, ...unfitNodes(view, { service, slot, mount, hasCurrentData, ownData })];
     });
-    return [...ofVolumes, ...(this.hostPathsOf(reconciler)?.exclusionsOf(spec) ?? [])];
+    return [...ofVolumes, ...(this.hostPathsOf(reconciler)?.exclusionsOf(spec, hasLocatedData) ?? [])];
   }
 
   /** The volumes of the task that its node is known to have, and that its mounts would not bring back. The node checks that they are still there. */

@@ -243,6 +243,18 @@ describe('shoal stack deploy --takeover', () => {
     });
   }
 
+  it('keeps the anonymous volume of a removed service as an old copy', async () => {
+    await deploy('--takeover=old');
+    await cli(cluster, ['service', 'rm', 'shop_db', 'shop_web']);
+    cluster.live(10);
+    const newer = 'e'.repeat(64);
+    containers = [containerOf('db', [volume('old_data', '/data'), volume(newer, '/index')]), containerOf('web')];
+    const { code, err } = await deploy('--takeover=old --accept-data-loss');
+    assert.equal(code, 0, err);
+    const copies = [...cluster.store.list('VolumeCopy')].map(({ Volumes }) => Volumes[0]!.Name);
+    assert.deepEqual([dataOfDatabase()[2], copies], [newer, [anonymous]]);
+  });
+
   it('names a replaced service that it cannot restore', async () => {
     await deploy('', { web: { ports: ['8080:80'] } });
     const meanwhile = whileStarting(() => cli(cluster, 'service create -d --name other -p 8080:80 web:1'.split(' ')));

@@ -287,11 +287,14 @@ describe('the relative paths of a project', function () {
     });
 
     it('are not guessed for a new service, which is in the status until the suggested command has run', async () => {
-      assert.match(await create('new'), /mounts \/ci\/data, which is not the stack's \.\/data/);
+      assert.match(
+        await create('new', 'source=/ci/data,target=/data,readonly'),
+        /mounts \/ci\/data, which is not the stack's \.\/data/,
+      );
       assert.equal(mountOf('new').Source, '/ci/data');
       const [command] = new RegExp(`service update --mount-add .* ${stack}_new`).exec(await status())!;
       await cluster.run(`${splitWords(command).join(' ')} -d`);
-      assert.equal(mountOf('new').Source, `${own}/project/data`);
+      assert.deepEqual([mountOf('new').Source, mountOf('new').ReadOnly], [`${own}/project/data`, true]);
       assert.ok(!(await status()).includes(`${stack}_new`));
     });
 

@@ -230,7 +230,7 @@ describe('the check of data before a change', () => {
       report('data', at.repeat(64), `task1shop_last${at}`);
     }
     const { index } = view;
-    assert.match((await api.shoal('stack rm shop')).err, /tasks of shop_last.*more, not shown.*--accept-data-loss/s);
+    assert.match((await api.shoal('stack rm shop')).err, /tasks of shop_last.*more, in shop_last.*--accept-data-loss/s);
     assert.equal(view.index, index);
     await run('stack rm --accept-data-loss shop');
     assert.equal(service(), undefined);

@@ -127,7 +127,7 @@ describe('a task whose volume another container has', () => {
       'its service in another project, on an anonymous volume',
       'waits',
       compose('old', 'db'),
-      { own: kept, theirs: kept, init: {} },
+      { own: kept, theirs: kept, init: { ExclusivePaths: { Paths: [] } } },
     ],
     ['its service on other data', 'starts', compose('shop', 'db'), { theirs: directory }],
     ['a backup sidecar with its image', 'starts', compose('shop', 'backup'), { argument: '99999' }],

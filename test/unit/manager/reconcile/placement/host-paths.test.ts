@@ -69,7 +69,7 @@ describe('a service with a bind mount', () => {
   describe('of a project whose earlier services had other mounts', () => {
     const startWith = (path: string, name: string, spec = {}) => {
       const Source = `/srv/shop${path.slice(1)}`;
-      for (const node of ['node1', 'node2', 'node3']) cluster.hostFiles.set(node, Source, 'directory');
+      for (const node of ['node1', 'node2', 'node3']) cluster.hostFiles.set(node, Source, 'directory', node);
       return start(bind(Source), { ...spec, Labels: { 'shoal.project.paths': `{"/data":"${path}"}` } }, 1, name);
     };
     const leave = (path: string, name: string, node: string) => {
@@ -95,13 +95,14 @@ describe('a service with a bind mount', () => {
       assert.deepEqual([startWith('./data', 'db'), nodes('app')], [['node3'], ['node3']]);
     });
 
-    it('waits while the parts of its directory lie on different nodes, until the owner gives them up', () => {
+    it('waits while the parts of its directory lie on different nodes, until the owner gives them up and chooses one', () => {
       leave('./a', 'a', 'node2');
       leave('./b', 'b', 'node3');
       assert.deepEqual(startWith('.', 'db'), []);
       assert.match(cluster.reasonsOf('db')[0]!, /is on node2.* is on node3.*--start-empty db/);
       cluster.startEmpty('db');
-      assert.equal(nodes().length, 1);
+      cluster.update('db', (spec) => Object.assign(spec.TaskTemplate!, on('node2').TaskTemplate));
+      assert.deepEqual(nodes(), ['node2']);
     });
   });
 
@@ -135,7 +136,7 @@ describe('a service with a bind mount', () => {
       it(`waits while nodes have different data in a ${kind}, until the owner ${what}`, () => {
         cluster.hostFiles.set('node1', '/srv/db', kind, 'outdated');
         cluster.hostFiles.set('node3', '/srv/db', kind, 'current');
-        assert.deepEqual(start(), []);
+        assert.deepEqual(start(bind(), { TaskTemplate: { Placement: { MaxReplicas: 1 } } }), []);
         assert.match(cluster.reasonsOf('db')[0]!, /\/srv\/db has different data on node1.* node3/);
         choose();
         assert.deepEqual(nodes(), ['node3']);
@@ -144,6 +145,14 @@ describe('a service with a bind mount', () => {
       });
     }
   }
+
+  it('needs no choice between nodes if it has a volume on one of them', () => {
+    const volume = { Type: 'volume', Source: 'tables', Target: '/tables' };
+    const home = start(volume);
+    for (const node of ['node1', 'node2', 'node3']) cluster.hostFiles.set(node, '/srv/db', 'directory', node);
+    cluster.update('db', (spec) => Object.assign(spec.TaskTemplate!.ContainerSpec!, { Mounts: [volume, bind()] }));
+    assert.deepEqual([nodes(), cluster.running('db')[0]?.Spec?.ContainerSpec?.Mounts.length], [home, 2]);
+  });
 
   it('prefers the empty directory that the owner has prepared', () => {
     put('empty', 'node3');
