@@ -69,6 +69,7 @@ describe('bind mounts on real engines', function () {
     await reads(3, 'db', '/data/rows');
     await run('node update --availability drain node3');
     await statusSays(/waits for node3.*\/home\/ada\/db/s);
+    await statusSays(/"shoal node update --availability active node3"/);
     await run('node update --availability active node3');
     await reads(3, 'db', '/data/rows');
     for (const number of [1, 2]) await onHost(number, 'test ! -e /home/ada');

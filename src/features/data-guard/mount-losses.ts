@@ -51,7 +51,7 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
   });
 }
 
-/** The data of a removed service of the same name that nothing mounts. It stops no command: names are reused for unrelated services. */
+/** The data of a removed service of the same name that nothing mounts. Names are reused for unrelated services, so only a replaced project directory stops a command. */
 export function lossesOfCreated({ before, after }: DataChange, service: Service): DataLoss[] {
   const { Name, Labels } = service.Spec!;
   if (volumePlacementOf(Labels) === 'ignore') return [];
@@ -68,7 +68,13 @@ export function lossesOfCreated({ before, after }: DataChange, service: Service)
         ) || dataDirectoriesOf(after, other.Spec!).some(({ path }) => path === Directory);
       if ([...after.list('Service')].some(hasIt)) return [];
       const message = `${Name} starts without the data of the removed service of that name: it stays in ${ProjectPath || Directory || nameOfVolume(volume)} on ${nodeNameByID(before, data.nodeID)}. To use it, mount it again`;
-      return { services: [Name], message };
+      const former = before
+        .get('StackProject', stackOf(service))
+        ?.Mounts.find((one) => one.Service === Name && one.Path && one.Source === Directory);
+      if (!former || !mountsOfService(service).some(({ Target }) => cleanPath(Target) === former.Target))
+        return { services: [Name], message };
+      const { Path, Source, Target } = former;
+      return { services: [Name], message, remedy: `mount ${Path} at ${Target}`, subject: { Source, Target } };
     })
     .filter((loss, at, all) => all.findIndex(({ message }) => message === loss.message) === at);
 }

@@ -27,10 +27,14 @@ const lossesOf = (service: Service | undefined) => service?.DataLosses?.Losses ?
 function withStackPaths(view: View, now: number, service: Service, before?: Service): Service {
   const project = view.get('StackProject', stackOf(service));
   if (!project || hasProjectPaths(service.Spec!)) return service;
-  // Rights are checked only for the record's `Sources`.
-  const former = before
-    ? bindMountsIn(before.Spec!)
-    : project.Mounts.filter(({ Path, Source }) => project.Sources[Path] === Source);
+  const deployed = before ? bindMountsIn(before.Spec!) : [];
+  // The record fills in after a removal, or after a mistyped path. Rights are checked only for its `Sources`.
+  const recorded = project.Mounts.filter(
+    ({ Path, Source, Target }) =>
+      project.Sources[Path] === Source &&
+      !deployed.some((one) => one.Target === Target && (one.Path || mayLeadTo(Path, one.Source))),
+  );
+  const former = [...deployed, ...recorded].filter(({ Path }) => Path);
   const isMeant = (had: ProjectMount) =>
     bindMountsIn(service.Spec!).some(
       ({ Target, Source, ReadOnly }) =>

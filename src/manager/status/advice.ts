@@ -1,5 +1,5 @@
 import { constrainedValue, parseConstraints, satisfies } from '../../model/node/constraints.js';
-import { nodeDisplayName } from '../../model/node/node-names.js';
+import { nodeDisplayName, nodeReference } from '../../model/node/node-names.js';
 import type { ReasonCode } from '../../model/reasons/codes.js';
 import { type HasReasons, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Task } from '../../model/types.js';
@@ -103,7 +103,15 @@ export function adviceByReason({ Status }: { Status: HasReasons }): string {
 /** What helps a task that waits. */
 export function adviceFor(view: View, task: Task): string {
   if (awaitsFittingNode(view, task)) return adviceByCode['node-unavailable']!;
-  return `${explainConstraints(view, task)} ${adviceByReason(task)}`.trim();
+  return `${explainConstraints(view, task)} ${adviceByReason(task)} ${drainAdvice(view, task)}`.trim();
+}
+
+/** `node update --availability drain` moves no data. */
+function drainAdvice(view: View, { Status }: Task): string {
+  const node = view.get('Node', Status?.Reasons.find(({ Code }) => Code === 'volume-node')?.NodeIDs[0] ?? '');
+  if (node?.Spec?.Availability !== 'drain' || node.Status?.State !== 'ready') return '';
+  const name = nodeReference(view, node);
+  return `Run "shoal node update --availability active ${name}", or move its volumes away with "shoal node drain ${name}".`;
 }
 
 /** Whether the constraints are fine, and only a node that meets them is away. */

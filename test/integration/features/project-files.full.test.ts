@@ -118,6 +118,8 @@ describe('a Compose project on real engines', function () {
     await awaitData();
     await run('stack', 'rm', '--detach=false', 'wiki');
     await eventually(async () => !(await run('network', 'ls')).includes('wiki_default'), 'no network');
+    const mistyped = newProject({ 'compose.yml': `services: {web: {${web}, volumes: ["./dta:/data"]}}` });
+    await assert.rejects(deploy(mistyped, 'wiki'), /To keep it, mount \.\/data at \/data/);
     await deployWithDocker();
     await awaitData();
   });

@@ -286,6 +286,14 @@ describe('the relative paths of a project', function () {
       assert.equal(mountOf('db').Source, `${own}/project/data`);
     });
 
+    it('are the same data again once a mistyped path is corrected', async () => {
+      for (const source of ['/ci/dta', '/ci/data'])
+        await cluster.run(
+          `service update -d --label-rm shoal.project.paths --mount-rm /a --mount-add type=bind,source=${source},target=/data ${stack}_db`,
+        );
+      assert.equal(mountOf('db').Source, `${own}/project/data`);
+    });
+
     it('are not guessed for a new service, which is in the status until the suggested command has run', async () => {
       assert.match(
         await create('new', 'source=/ci/data,target=/data,readonly'),

@@ -94,6 +94,21 @@ describe('the bind mounts of a project', () => {
     assert.equal(api.change.Phase, 'waiting', err);
   });
 
+  it('are in the status if a removed service comes back with a mistyped path', async () => {
+    await runApp([bind('data')], relative('data'));
+    const { Source, Target } = bind('data');
+    const Mounts = [{ Service: 'shop_app', Path: './data', Source, Target }];
+    api.commit({ Action: 'create', StackProject: { ID: 'shop', Mounts, Sources: { './data': Source } } });
+    await api.shoal('service rm shop_app');
+    lead();
+    await api.shoal(
+      `service create -d --no-resolve-image --name shop_app -l com.docker.stack.namespace=shop --mount type=bind,src=${project}/dta,dst=/data lab/bb`,
+    );
+    const [command] = /service update --mount-add .*/.exec((await api.shoal('status')).out)!;
+    assert.equal((await api.shoal(`${splitWords(command).join(' ')} -d`)).code, 0);
+    assert.doesNotMatch((await api.shoal('status')).out, /left data/);
+  });
+
   it('are restored and backed up after their service is removed', async () => {
     await runApp([bind('data')], relative('data'));
     await api.shoal('service rm shop_app');
