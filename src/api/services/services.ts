@@ -120,11 +120,12 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     warnings.push(...serviceRules.flatMap((one) => one.creationWarnings?.(service, spec) ?? []));
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
-    warnings.push(...reviewChange(api, context, view, [operation]).warnings);
-    if (isDryRun(context)) return sendDryRun(api, context, manager, [operation], [], warnings);
+    const { operations, ...review } = reviewChange(api, context, view, [operation]);
+    warnings.push(...review.warnings);
+    if (isDryRun(context)) return sendDryRun(api, context, manager, operations, [], warnings);
     Warnings = nullIfEmpty(warnings);
     try {
-      await propose(api, manager, [operation, ...checks]);
+      await propose(api, manager, [...operations, ...checks]);
       break;
     } catch (thrown) {
       const isGeneratedNameTaken = errorCode(thrown) === 'name-conflict' && !isNamed;
