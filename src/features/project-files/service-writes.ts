@@ -34,7 +34,7 @@ function withStackPaths(view: View, now: number, service: Service, before?: Serv
       project.Sources[Path] === Source &&
       !deployed.some((one) => one.Target === Target && (one.Path || mayLeadTo(Path, one.Source))),
   );
-  const former = [...deployed, ...recorded].filter(({ Path }) => Path);
+  const former = [...deployed, ...recorded];
   const isMeant = (had: ProjectMount) =>
     bindMountsIn(service.Spec!).some(
       ({ Target, Source, ReadOnly }) =>

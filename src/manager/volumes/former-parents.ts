@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { ServiceSpec } from '../../model/types.js';
-import { directoryVolumeName } from '../../model/volume/aliases.js';
+import { directoryVolumeName, isDirectoryName } from '../../model/volume/aliases.js';
 import { isPathWithin } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
 
@@ -26,6 +26,7 @@ export function parentOfRemovedService(view: View, spec: ServiceSpec, path: stri
 /** The recorded locations of project directories. */
 function projectLocations(view: View) {
   return [...view.list('VolumeLocation')].flatMap((location) => {
+    if (!isDirectoryName(location.Volume)) return [];
     const volume = [...view.volumesNamed(location.Volume)].find(({ Description }) => Description?.Alias?.ProjectPath);
     return volume ? { ...location, directory: volume.Description!.Alias!.Directory, stack: volume.Owner?.Stack } : [];
   });

@@ -24,8 +24,7 @@ export function unplaceableOn(
     const reconciler = new ServiceReconciler(context, service);
     const requests = [{ id: `${use.ServiceName}.${use.Slot}`, targetNodeID: nodeID }];
     const exclusions =
-      (needsHostPaths &&
-        new VolumePlacement(context).hostPathsOf(reconciler)?.exclusionsOf(reconciler.taskTemplate, () => true)) ||
+      (needsHostPaths && new VolumePlacement(context).hostPathsOf(reconciler)?.exclusionsOf(reconciler.taskTemplate)) ||
       [];
     return { serviceID: service.ID, spec: reconciler.taskTemplate, requests, exclusions, ...occupancyOf(reconciler) };
   });

@@ -81,10 +81,11 @@ export class HostPathPlacement {
     return explained('', reason('host-paths-awaited', {}));
   }
 
-  /** `hasLocatedData`: whether other data of the task decides its node. */
-  exclusionsOf(spec: TaskSpec, hasLocatedData: () => boolean): NodeExclusion[] {
-    const ambiguous = hostMountsOf(spec).flatMap((mount) => this.#ambiguityOf(mount) ?? []);
-    if (ambiguous.length > 0 && !hasLocatedData()) return ambiguous;
+  ambiguitiesOf(spec: TaskSpec): NodeExclusion[] {
+    return hostMountsOf(spec).flatMap((mount) => this.#ambiguityOf(mount) ?? []);
+  }
+
+  exclusionsOf(spec: TaskSpec): NodeExclusion[] {
     return this.#needsOf(spec).flatMap(({ path, kinds, noun, holders, isExempt }) => {
       const lacking = [...this.#nodes.values()].filter(({ ID }) => {
         if (isExempt?.(ID)) return false;

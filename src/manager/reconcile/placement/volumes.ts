@@ -114,7 +114,11 @@ export class VolumePlacement {
       const unconfirmed = volumes.flatMap((volume) => unconfirmedExclusion(view, volume) ?? []);
       return [...unconfirmed, ...unfitNodes(view, { service, slot, mount, hasCurrentData, ownData })];
     });
-    return [...ofVolumes, ...(this.hostPathsOf(reconciler)?.exclusionsOf(spec, hasLocatedData) ?? [])];
+    const paths = this.hostPathsOf(reconciler);
+    if (paths === undefined) return ofVolumes;
+    const ambiguities = paths.ambiguitiesOf(spec);
+    const needsChoice = ambiguities.length > 0 && !hasLocatedData();
+    return [...ofVolumes, ...(needsChoice ? ambiguities : paths.exclusionsOf(spec))];
   }
 
   /** The volumes of the task that its node is known to have, and that its mounts would not bring back. The node checks that they are still there. */
