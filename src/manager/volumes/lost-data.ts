@@ -16,8 +16,16 @@ export const waitsOnLoss = (view: View): boolean => clusterSetting(volumeLossLab
 export function mustNotStartEmpty(view: View, volume: Volume | undefined, { isNodeRemoved = false } = {}): boolean {
   if (volume === undefined || volume.IsGivenUp || !waitsOnLoss(view)) return false;
   const [{ NodeID }, name] = [volume, nameOfVolume(volume)];
-  const hasCopy = copiesOfVolume(view, NodeID, name).some((copy) => !isNodeRemoved || copy.NodeID !== NodeID);
+  const copies = [...copiesOfVolume(view, NodeID, name), ...copiesLeftInPlace(view, NodeID, name)];
+  const hasCopy = copies.some((copy) => !isNodeRemoved || copy.NodeID !== NodeID);
   return hasCopy || backupsOfVolume(view, NodeID, name).length > 0;
+}
+
+/** What a move or a promotion has left on the volume's former node. It can be promoted once that node has set it aside. */
+function copiesLeftInPlace(view: View, nodeID: string, name: string): VolumeCopy[] {
+  return [...view.list('VolumeCopy')].filter(
+    (copy) => copy.IsInPlace && !copy.IsDiscarded && copy.HeirNodeID === nodeID && volumeNamesOf(copy).includes(name),
+  );
 }
 
 /** Its standby copies, and what moves, promotions and restores have kept of it; the newest first. */

@@ -52,6 +52,16 @@ describe('a lost volume', () => {
     }
   }
 
+  it('is waited for if its node is removed before the source of its move has set the old copy aside', async () => {
+    await cluster.deploy('');
+    cluster.crash('node2');
+    const left = { ID: 'old', NodeID: 'node2', HeirNodeID: 'node1', IsInPlace: true, Volumes: [{ Name: 'data' }] };
+    cluster.nodes.commit([{ Action: 'create', VolumeCopy: { ...left, Purpose: 'moved' } }]);
+    await cluster.run('shoal node rm --force --accept-data-loss node1');
+    assert.deepEqual(cluster.served(), []);
+    assert.equal((await cluster.problems('volume-lost')).length, 1);
+  });
+
   itInFull('is not given up when a rollback brings back the constraint to its former node', async () => {
     await deployWithBackup(`${backups()} --constraint node.hostname==node1`);
     await cluster.crash();
