@@ -160,10 +160,13 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
   const outdated = [...reconciler.slots.values()].filter((slot) => isSlotOutdated(reconciler, slot));
   const started = isUpdating(reconciler.service.UpdateStatus);
   const awaitsCanaries = openCanariesOf(reconciler.service) !== undefined;
-  if (outdated.length === 0 && !started && !awaitsCanaries && !updatesByRestart(reconciler)) return;
-  if (!started) {
+  const isDue = awaitsCanaries || !outdated.every((slot) => isToleratedFailure(reconciler, slot));
+  if (!started && (isDue || updatesByRestart(reconciler))) {
     if (!reconciler.plan.mayWriteService()) return;
     startUpdate(reconciler);
+  } else if (!started) {
+    for (const slot of outdated) if (reconciler.plan.hasRoom()) updateSlot(reconciler, slot);
+    return;
   }
   reportStopFirst(reconciler);
   const policy = reconciler.updatePolicy;
@@ -179,6 +182,11 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
   if (outdated.length > 0 || inProgress > 0 || awaitsCanaries) return;
   if (monitoredUntil > reconciler.now) reconciler.wakeAt(monitoredUntil);
   else if (reconciler.plan.mayWriteService()) completeUpdate(reconciler);
+}
+
+/** Whether the update has completed although this slot's new task failed. Another attempt in that slot is no new update. */
+function isToleratedFailure({ service, specMatch }: ServiceReconciler, { newest }: Slot): boolean {
+  return service.UpdateStatus?.State.endsWith('completed') === true && !!newest && specMatch.isUpToDate(newest);
 }
 
 /** Whether the slot needs a task with the present spec. That includes slots whose last task has ended and is not restarted. */

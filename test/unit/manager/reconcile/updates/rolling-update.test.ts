@@ -802,6 +802,20 @@ describe('a rolling update', () => {
     assert.deepEqual(world.images(world.running('web')), Array(3).fill('web:3'));
   });
 
+  it('stays completed when the retry of a tolerated failure loses its node', () => {
+    running(1, { Parallelism: 1, Order: 'start-first', FailureAction: 'continue' });
+    world.setImage('web', 'web:2');
+    world.planAll();
+    world.report(fresh()[0]!, 'failed');
+    world.planAll();
+    const completed = status();
+    assert.equal(completed?.State, 'completed');
+    world.setNodeState(fresh()[0]!.NodeID, 'down');
+    world.advanceClock(1_000);
+    world.settle();
+    assert.deepEqual([world.images(world.running('web')), status()], [['web:2'], completed]);
+  });
+
   it('stops the old task first when the order changes to stop-first in the middle', () => {
     running(1, { Parallelism: 1, Order: 'start-first', FailureAction: 'continue' });
     world.setImage('web', 'web:2');
