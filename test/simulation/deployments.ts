@@ -21,6 +21,12 @@ const features = { ...labelFeatures, ...commonFeatures, ...droppedFeatures, ...c
 
 const lastNumber = ({ cluster }: CheckedDeployer) => [...cluster.store.list('Deployment')].at(-1)!.Number;
 
+/** Generated changes drop mounts and backups. The owner reads the refusal, and does what it says. */
+async function acceptingLosses(run: CheckedDeployer['deploy']): ReturnType<CheckedDeployer['deploy']> {
+  const outcome = await run();
+  return outcome.warnings.includes('To continue anyway, add --accept-data-loss') ? run('--accept-data-loss') : outcome;
+}
+
 /** Returns what it has met: incidents, the first words of effects, and the labels of services. */
 async function deployVersions(
   seed: number,
@@ -42,7 +48,9 @@ async function deployVersions(
     const flags = [resolve, ...(random.below(2) === 0 ? ['--prune'] : [])];
     log(`version ${version}: ${flags.join(' ')} ${JSON.stringify(JSON.parse(stack.files()['compose.yml']!).services)}`);
     deployer.write(stack.files());
-    const { isRefused, objects, tasks, warnings } = await deployer.deploy(...flags);
+    const { isRefused, objects, tasks, warnings } = await acceptingLosses((...more) =>
+      deployer.deploy(...flags, ...more),
+    );
     assert.equal(isRefused, stack.isFaulty, warnings.join('\n'));
     note(isRefused ? ['refusal'] : objects.map((line) => line.replace(/ \S+$/, '')));
     if (isRefused) continue;
@@ -58,7 +66,7 @@ async function deployVersions(
   }
   const [number, meaning] = [...meanings][random.below(meanings.size)]!;
   log(`rollback to ${number}`);
-  const { isRefused, warnings } = await deployer.rollBack(`--to=${number}`);
+  const { isRefused, warnings } = await acceptingLosses((...more) => deployer.rollBack(`--to=${number}`, ...more));
   assert.ok(!isRefused, warnings.join('\n'));
   assert.deepEqual(meaningOfStack(deployer.cluster), meaning);
   return seen;

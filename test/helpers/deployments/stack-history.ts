@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { replicasOf } from '../../../src/features/autoscaling/scale-policy.js';
+import { imageOfSpec, withImageNamed } from '../../../src/features/image-updates/spec-image.js';
 import { noLoad } from '../../../src/manager/usage/service-load.js';
 import { toJSON } from '../../../src/model/encoding/message-json.js';
 import type { Random } from '../../../src/model/random.js';
 import { isAutoscaled } from '../../../src/model/service/autoscaling.js';
+import { isRolledBackDigest } from '../../../src/model/service/image-following.js';
 import type { Service } from '../../../src/model/types.js';
 import type { CheckedDeployer } from './checked-deployer.js';
 import { brokenImage, StackCluster } from './stack-cluster.js';
@@ -67,7 +69,7 @@ export const harmlessIncidents: Readonly<Record<string, Incident>> = {
 export const driftIncidents: Readonly<Record<string, Incident>> = {
   'rollback to an earlier file'(deployer, pick) {
     const earlier = running(deployer).filter(({ PreviousSpec }) => PreviousSpec?.Mode?.Replicated);
-    return change(deployer, 'rollback', pick(earlier));
+    return change(deployer, 'rollback --accept-data-loss', pick(earlier));
   },
   'update by hand': (deployer, pick) =>
     change(deployer, 'update --env-add BY_HAND=1', pick(deployer.cluster.services())),
@@ -111,11 +113,19 @@ export async function assertAsIfNew(deployer: CheckedDeployer, flags: readonly s
     assert.equal(code, 0, err);
     for (const service of fresh.services()) {
       const deployed = deployer.cluster.store.byName('Service', service.Spec!.Name)!;
-      assert.deepEqual(meaningOf(deployer.cluster, deployed), meaningOf(fresh, service));
+      assert.deepEqual(meaningOf(deployer.cluster, deployed), meaningOf(fresh, withKeptImage(service, deployed)));
     }
   } finally {
     await fresh.api.stop();
   }
+}
+
+/** A service that follows its image does not get a digest again that was rolled back. */
+function withKeptImage(fresh: Service, deployed: Service): Service {
+  if (!isRolledBackDigest(deployed, imageOfSpec(fresh.Spec)?.digest)) return fresh;
+  const { ContainerSpec, ImagePin } = deployed.Spec!.TaskTemplate!;
+  assert.notEqual(ContainerSpec!.Image, fresh.Spec!.TaskTemplate!.ContainerSpec!.Image);
+  return { ...fresh, Spec: withImageNamed(fresh.Spec!, ContainerSpec!.Image, ImagePin) };
 }
 
 /** The spec without what depends on the service's history, and with what IDs stand for. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isPaused } from '../../../../src/manager/reconcile/policy.js';
 import { anonymousVolumeName } from '../../../../src/model/volume/aliases.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import { newClusterDefaults } from '../../defaults.js';
@@ -125,7 +126,10 @@ class AnonymousVolumeScenario extends MachinesScenario {
   }
 
   async #type(line: string): Promise<void> {
+    const wasPaused = isPaused(this.stored('db').UpdateStatus);
     const { code, output } = await new SimulatedCommand(this.world, this.cluster.leader!, '').run(line.split(' '));
+    // A change is refused if an update has failed since the command read the service.
+    if (code !== 0 && !wasPaused && isPaused(this.stored('db').UpdateStatus)) return this.#type(line);
     assert.equal(code, 0, `"shoal ${line}" fails: ${output}`);
   }
 }
