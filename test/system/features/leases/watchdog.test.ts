@@ -7,7 +7,7 @@ import { ProcessWatchdog } from '../../../../src/features/leases/watchdog/proces
 import { eventually } from '../../../helpers/eventually.js';
 import { silentLog } from '../../../helpers/worker/worker-node.js';
 
-// Its kills need real containers: test/failure-detection/at-most-one.test.ts, test/package/debian.full.test.ts.
+// Its kills need real containers: test/failure-detection/at-most-one.full.test.ts, test/package/debian.full.test.ts.
 describe('the process lease-watchdog', function () {
   this.timeout(60_000);
   let folder: string;
