@@ -28,6 +28,9 @@ const readJSON = (name: string) => JSON.parse(readFileSync(join(packageRoot(), '
 /** Files that run one tier later than their directory: in `npm test` instead of `npm run check`, or in the gate instead of `npm test`. */
 export const slowFiles: readonly string[] = readJSON('slow-files.json');
 
+/** The slowest of those in `system/`, which run only in the gate. */
+const gateFiles: readonly string[] = readJSON('gate-files.json');
+
 /** The seconds that slow files take in `test:full` on two cores, as it prints them. They only order and distribute the files. */
 export const durations_s: Readonly<Record<string, number>> = readJSON('durations.json');
 const duration_s = (file: string) =>
@@ -43,7 +46,8 @@ function shortShard(...names: Directory[]): Shard {
 }
 
 function withoutSlowFiles(shard: Shard, ...names: Directory[]): Shard {
-  const isLeftOut = (file: string) => names.includes(directoryOf(file)) && slowFiles.includes(file);
+  const isLeftOut = (file: string) =>
+    gateFiles.includes(file) || (names.includes(directoryOf(file)) && slowFiles.includes(file));
   return { ...shard, files: shard.files.filter((file) => !isLeftOut(file)) };
 }
 
