@@ -4887,6 +4887,11 @@ components:
           description: "in a dry run: the service's dependencies on services that the deployment creates"
           items:
             type: string
+        Strategy:
+          type: array
+          description: "in a dry run: in which order the service's tasks are replaced, what follows a failure, and why"
+          items:
+            type: string
       required:
         - Kind
         - Name

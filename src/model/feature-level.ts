@@ -109,6 +109,8 @@ const features = {
   'image-backups': 6,
   /** Nodes report what anonymous volumes contain, and the store has the data that changes have dropped. */
   'data-guard': 6,
+  /** Services record their last release, which is probed, watched and rolled back. */
+  releases: 6,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -31,8 +31,8 @@ export interface Api extends Runtime {
   registryDigests?: Map<string, Promise<RegistryLookup>>;
   /** Where several requests have one answer: it gets the nodes that were silent about each image, and they warn of none. */
   silentNodes?: Map<string, readonly string[]>;
-  /** Its requests are the steps of a deployment, which is reviewed as a whole. */
-  isRehearsal?: boolean;
+  /** Its requests are the steps of this deployment, which is reviewed as a whole. */
+  deploymentID?: string;
   /** The deployment's client has said which bind mounts are relative to its project. */
   hasProjectPlan?: boolean;
   /** Its updates are those of a stack's rollback. `restoredImages`: the services that also lose automatic image updates, by name. */

@@ -1,6 +1,7 @@
 import { serviceRules } from '../../features/service-writes.js';
 import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { isOutOfSequence, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import type { ServiceWrite } from '../../manager/services/service-rules.js';
 import {
   createdService,
   rollbackAfterPinning,
@@ -110,13 +111,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const fields = { Spec: spec, RegistryAuth: receivedRegistryAuth(context) };
     if (booleanParameter(context, 'pinImage', true))
       warnings.push(...(await pinServiceImage(api, context, view, fields)));
-    const service = createdService(
-      view,
-      { ID: id, Endpoint: {}, ...fields },
-      api.clock.now(),
-      !!api.stackRollback,
-      api.hasProjectPlan,
-    );
+    const service = createdService({ ID: id, Endpoint: {}, ...fields }, serviceWrite(api, view));
     warnings.push(...serviceRules.flatMap((one) => one.creationWarnings?.(service, spec) ?? []));
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
@@ -154,12 +149,10 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       break;
     }
     const change = {
-      view,
-      now: api.clock.now(),
+      ...serviceWrite(api, view),
       before: current,
       given: rollback === '' ? body : undefined,
-      hasProjectPlan: api.hasProjectPlan,
-      isRestored: api.stackRollback !== undefined,
+      isShoalClient: dataLossChoice(context) !== undefined,
       restoresImage: api.stackRollback?.restoredImages.includes(body.Name),
     };
     const service = updatedService(change);
@@ -196,6 +189,10 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     }
   }
   sendJSON(context, 200, { Warnings });
+}
+
+function serviceWrite({ clock, deploymentID, hasProjectPlan, stackRollback }: Api, view: View): ServiceWrite {
+  return { view, now: clock.now(), deploymentID, hasProjectPlan, isRestored: stackRollback !== undefined };
 }
 
 /** Such a request dismisses a problem, and is no update: a rollback still leads where it did, and no job runs again. */

@@ -28,7 +28,7 @@ export const protectionLosses = (change: DataChange, old: Service, next: Service
 /** An automatic rollback has no client to warn, so its update does. */
 export function protectionAtRisk({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
   const { Name, UpdateConfig, TaskTemplate } = next.Spec!;
-  if (!next.PreviousSpec || UpdateConfig?.FailureAction !== 'rollback') return [];
+  if (!next.PreviousSpec || !(UpdateConfig?.FailureAction === 'rollback' || next.Release?.RollsBack)) return [];
   if (isDeepStrictEqual(TaskTemplate, old.Spec?.TaskTemplate)) return [];
   const back = { before: after, after: before };
   return [...endedSettings(back, next, old), ...droppedData(back, next, old)].map(({ what }) => ({

@@ -15,7 +15,7 @@ import { routeLabels } from './routes/route-labels.js';
 import { isTraefik } from './traefik/record.js';
 
 export const httpRules: ServiceRules = {
-  created: (service, _, view) =>
+  created: (service, { view }) =>
     withEntranceFree(
       view,
       undefined,

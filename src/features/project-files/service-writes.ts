@@ -10,7 +10,7 @@ import { bindMountsIn, mayLeadTo } from './plan/known-paths.js';
 
 /** `docker stack deploy` and the client of 0.4 send a relative path as one of their own checkout, and drop the labels that `service update` keeps. */
 export const projectRules: ServiceRules = {
-  created: (service, now, view, isRestored, hasProjectPlan) =>
+  created: (service, { now, view, isRestored, hasProjectPlan }) =>
     isRestored || hasProjectPlan ? service : withStackPaths(view, now, service),
   updated: (after, { view, now, before, given, hasProjectPlan, isRestored }) =>
     !given || isRestored || hasProjectPlan || stackOf(after) !== stackOf(before)

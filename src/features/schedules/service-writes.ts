@@ -20,7 +20,7 @@ import { newScheduleStatus, restartedStatus, withNextRun } from './runs.js';
 // A job runs again with every update (model/service/job-iterations.ts). One with a schedule runs when it is due, and by `--force`.
 
 export const scheduleRules: ServiceRules = {
-  created: (service, now) => ({ ...service, ...statusOfNewJob(service.Spec!, now) }),
+  created: (service, { now }) => ({ ...service, ...statusOfNewJob(service.Spec!, now) }),
   updated(after, update) {
     if (isScheduledJob(after.Spec!.Labels)) return updatedScheduledJob(after, update);
     const service = withoutOwnSchedule(after, update);

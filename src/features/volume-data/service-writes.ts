@@ -14,7 +14,7 @@ import { requireSeparateDirectories } from './mounts/separate-directories.js';
 import { wordsOf } from './move-words.js';
 
 export const volumeDataRules: ServiceRules = {
-  created: (service, _, view) => requireSeparateDirectories(view, service),
+  created: (service, { view }) => requireSeparateDirectories(view, service),
   updated: (service, { view }) => requireSeparateDirectories(view, service),
   specWarnings(spec, view) {
     if (backupLabelsOf(view, spec) === undefined) return [];

@@ -1,5 +1,5 @@
 import { isOwnImageUpdate } from '../../model/service/image-following.js';
-import { monitor_ms_default } from '../../model/service/policy-defaults.js';
+import { defaultMonitor_ms, isReleaseUndecided } from '../../model/service/release.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import { type RestartPolicy, taskRestartPolicy } from '../../model/task/restart-policy.js';
 import type { Service, UpdateConfig, UpdateStatus } from '../../model/types.js';
@@ -30,19 +30,22 @@ export function restartPolicyOf({ Spec }: Pick<Service, 'Spec'>): RestartPolicy 
   return { ...policy, maxAttempts: policy.maxAttempts || scheduledRestarts_default, window_ms: 0 };
 }
 
-/** The policy of the update in progress: a rollback has its own. An absent config means Docker's defaults. */
+/** The policy of the update in progress: a rollback has its own. An absent config means Docker's defaults, or those of the service's release. */
 export function updatePolicyOf(service: Service): UpdatePolicy {
   const rollingBack = service.UpdateStatus?.State === 'rollback_started';
   const config = (rollingBack ? service.Spec?.RollbackConfig : service.Spec?.UpdateConfig) ?? null;
-  const otherwise = isOwnImageUpdate(service) ? 'rollback' : 'pause'; // nobody is there to end a pause
+  const rollsBack = isOwnImageUpdate(service) || (service.Release?.RollsBack && isReleaseUndecided(service));
+  const startsFirst =
+    config?.Order === 'start-first' || (service.Release?.StartsFirst === true && !(rollingBack && config));
+  const otherwise = rollsBack ? 'rollback' : 'pause'; // nobody is there to end a pause
   return {
     parallelism: parallelismOf(config),
     delay_ms: milliseconds(config?.Delay ?? 0),
-    monitor_ms: config?.Monitor ? milliseconds(config.Monitor) : monitor_ms_default,
+    monitor_ms: config?.Monitor ? milliseconds(config.Monitor) : defaultMonitor_ms(service),
     failureAction:
       config?.FailureAction === 'continue' || config?.FailureAction === 'rollback' ? config.FailureAction : otherwise,
     maxFailureRatio: config?.MaxFailureRatio ?? 0,
-    startFirst: config?.Order === 'start-first' && service.Spec?.TaskTemplate?.LeaseMilliseconds === undefined,
+    startFirst: startsFirst && service.Spec?.TaskTemplate?.LeaseMilliseconds === undefined,
   };
 }
 

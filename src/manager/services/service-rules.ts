@@ -1,17 +1,26 @@
 import type { Service, ServiceSpec, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
-/** An update or rollback of a service. */
-export interface ServiceUpdate {
+/** The circumstances in which a service is created or changed. */
+export interface ServiceWrite {
   view: View;
+  /** Milliseconds since 1970. */
   now: number;
-  before: Service;
-  /** The spec of the request; undefined for a rollback. */
-  given: ServiceSpec | undefined;
+  /** It is a step of a stack's deployment or rollback. */
+  deploymentID?: string | undefined;
   /** The client has said which bind mounts are relative to its project. */
   hasProjectPlan?: boolean | undefined;
   /** The spec is one that its stack had before. */
   isRestored?: boolean | undefined;
+}
+
+/** An update or rollback of a service. */
+export interface ServiceUpdate extends ServiceWrite {
+  before: Service;
+  /** The spec of the request; undefined for a rollback. */
+  given: ServiceSpec | undefined;
+  /** The request comes from the `shoal` command. */
+  isShoalClient?: boolean;
   /** With the image of that time, even if the leader has updated it since. */
   restoresImage?: boolean | undefined;
   /** The leader's own update to a newer image: `given` is the stored spec with that image. It is rolled back if it fails. */
@@ -20,8 +29,8 @@ export interface ServiceUpdate {
 
 /** A feature's part in storing and showing services. src/features/service-writes.ts has their order. */
 export interface ServiceRules {
-  /** A new service as it is to be stored. Throws to refuse it. `isRestored`: by a rollback of its stack. */
-  created?(service: Service, now: number, view: View, isRestored?: boolean, hasProjectPlan?: boolean): Service;
+  /** A new service as it is to be stored. Throws to refuse it. */
+  created?(service: Service, write: ServiceWrite): Service;
   /** For the response to its creation. */
   creationWarnings?(service: Service, given: ServiceSpec): string[];
   /** The service as it is to be stored. Throws to refuse the update. */

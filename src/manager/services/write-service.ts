@@ -4,35 +4,31 @@ import { ShoalError } from '../../model/errors.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import { nextJobStatus } from '../../model/service/job-iterations.js';
+import { openReleaseOf } from '../../model/service/release.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { withStoredDefaults } from '../../model/service/spec-defaults.js';
 import type { Service, ServiceInit, ServiceSpec } from '../../model/types.js';
 import { validateServiceSpec } from '../../model/validate/service.js';
-import type { View } from '../../store/view.js';
 import { validateTemplates } from '../../template/index.js';
+import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
 import { replacesFailedSpec } from './failed-update.js';
-import type { ServiceUpdate } from './service-rules.js';
+import { releaseAfter, releaseOfNewService, skipsLastRelease } from './release.js';
+import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
-/** A new service as it is to be stored. `now`: milliseconds since 1970. */
-export function createdService(
-  view: View,
-  given: ServiceInit,
-  now: number,
-  isRestored = false,
-  hasProjectPlan = false,
-): Service {
-  const created = complete('Service', given);
-  created.JobStatus = nextJobStatus(created.Spec, now);
-  return serviceRules.reduce(
-    (service, one) => one.created?.(service, now, view, isRestored, hasProjectPlan) ?? service,
-    created,
-  );
+/** A new service as it is to be stored. */
+export function createdService(given: ServiceInit, write: ServiceWrite): Service {
+  const created = complete('Service', { ...given, Release: releaseOfNewService(write) });
+  created.JobStatus = nextJobStatus(created.Spec, write.now);
+  return serviceRules.reduce((service, one) => one.created?.(service, write) ?? service, created);
 }
 
 /** The service as it is to be stored after an update or a requested rollback. Throws if the spec is invalid, or a rule refuses it. */
 export function updatedService(update: ServiceUpdate): Service {
   const { before, given, now, isAutomatic } = update;
-  if (given === undefined) return withFeatureRules(withSwappedSpecs(before, now), update);
+  if (given === undefined) {
+    const swapped = withFeatureRules(withSwappedSpecs(before, now), update);
+    return { ...swapped, Release: releaseAfter(swapped, update, false) };
+  }
   // A spec that an earlier release has stored may not pass today's validation, and the leader has nobody to report that to.
   const spec = isAutomatic ? complete('ServiceSpec', given) : validatedSpec(before.Spec, given);
   // Clients do not know the pin, so a spec that names the same image keeps it.
@@ -41,13 +37,23 @@ export function updatedService(update: ServiceUpdate): Service {
   const updated = complete('Service', {
     ...before,
     Spec: spec,
-    PreviousSpec: rollbackTarget(before, spec, replacesFailedSpec(update)),
     UpdateStatus: null,
     JobStatus: nextJobStatus(spec, now, before),
     BackgroundWrites: null, // a client that has missed this update would undo it
   });
-  const service = withFeatureRules(updated, update);
-  return { ...service, ...rollbackFields(before, service.PreviousSpec) };
+  const service = withRollback(updated, update);
+  // No update would begin again for the tasks that are already starting, and nothing would judge them.
+  const goesOn = openReleaseOf(service) && before.UpdateStatus?.State === 'updating' && !replacesTasks(before, spec);
+  return goesOn ? { ...service, UpdateStatus: before.UpdateStatus } : service;
+}
+
+/** Applies the rules of features, and decides where a rollback leads and whether it is automatic. */
+function withRollback(updated: Service, update: ServiceUpdate): Service {
+  const skipsLast = skipsLastRelease(update, updated.Spec!) || replacesFailedSpec(update);
+  const PreviousSpec = rollbackTarget(update.before, updated.Spec!, skipsLast);
+  const service = withFeatureRules({ ...updated, PreviousSpec }, update);
+  const Release = releaseAfter(service, update, skipsLast);
+  return { ...service, ...rollbackFields(update.before, service.PreviousSpec), Release };
 }
 
 /**
@@ -55,8 +61,8 @@ export function updatedService(update: ServiceUpdate): Service {
  * the replicas change, which the rules decide, and has nodes keep an image, which a refused update must not.
  */
 export function rollbackAfterPinning(service: Service, update: ServiceUpdate): Partial<Service> {
-  const pinned = { ...service, PreviousSpec: rollbackTarget(update.before, service.Spec!, replacesFailedSpec(update)) };
-  return rollbackFields(update.before, withFeatureRules(pinned, update).PreviousSpec);
+  const { PreviousSpec, PreviousRegistryAuth, Release } = withRollback(service, update);
+  return { PreviousSpec, PreviousRegistryAuth, Release };
 }
 
 function withFeatureRules(after: Service, update: ServiceUpdate): Service {

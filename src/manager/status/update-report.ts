@@ -79,11 +79,15 @@ export function pausedUpdateProblem(slots: ServiceSlots, update: UpdateReport | 
   const isRollback = update.State === 'rollback_paused';
   const canUndo = !isRollback && !hasPreviousSpecFailed(slots);
   const { Details, advice, Facts } = explainStop(service, update);
+  const path = factsOf(service.UpdateStatus, 'data-may-be-migrated')?.path;
+  const caution = path
+    ? `It was not rolled back: it may have migrated the data in ${path}, which the previous version must be able to read. `
+    : '';
   return serviceProblem('update-paused', service, {
     Severity: update.IsByUser ? 'warning' : 'error',
     Message: `The ${isRollback ? 'rollback' : 'update'} of ${name} is paused`,
     Details,
-    Remedy: `${advice}${update.IsByUser ? 'Continue it in the dashboard' : 'Update it to a version that works'}${canUndo ? ', or roll it back:' : '.'}`,
+    Remedy: `${advice}${caution}${update.IsByUser ? 'Continue it in the dashboard' : 'Update it to a version that works'}${canUndo ? ', or roll it back:' : '.'}`,
     Command: canUndo ? `shoal service rollback ${name}` : '',
     Facts: { state: update.State, ...Facts },
   });
@@ -109,17 +113,20 @@ export function rolledBackProblem(slots: ServiceSlots, update: UpdateReport | un
 }
 
 /** Why an update was paused or rolled back. Its own reasons outlast the task history. */
-function explainStop({ UpdateStatus, CanaryStatus }: Service, { State, Culprit, Message }: UpdateReport) {
+function explainStop({ UpdateStatus, CanaryStatus, Release }: Service, { State, Culprit, Message }: UpdateReport) {
   const Status = {
     Reasons: UpdateStatus?.Reasons.filter(
-      ({ Code }) => !['task-failed', 'canaries-failed', 'stop-first'].includes(Code),
+      ({ Code }) => !['task-failed', 'canaries-failed', 'stop-first', 'data-may-be-migrated'].includes(Code),
     ),
   };
   const [reason, advice] = [causeOf(Status), adviceByReason({ Status })];
   const facts = Object.entries((reason && factsOf(Status, reason)) ?? {}).map(
     ([name, value]) => `; ${name}: ${value || 'none'}`,
   );
-  const stored = `The new tasks failed${reason ? ` (${reason}${facts.join('')})` : ''}.`;
+  const isVerdict = Release?.State === 'rolled-back' && !hasReason(UpdateStatus, 'task-failed');
+  const stored = isVerdict
+    ? `It was rolled back due to ${Release.Message}.`
+    : `The new tasks failed${reason ? ` (${reason}${facts.join('')})` : ''}.`;
   return {
     Details:
       Culprit?.Message ??

@@ -42,6 +42,11 @@ const rows = {
     values: { '0.1': 'optional', '0.4': 'required' },
     effect: 'Canaries wait if all requests go to the other tasks, unless the service sets --canary-min-requests',
   },
+  releases: {
+    values: { '0.1': 'unverified', '0.5': 'verified' },
+    effect:
+      'A release of "shoal stack deploy" starts beside the old one where that is safe, is tested with requests, and is rolled back if it fails',
+  },
   'restart-image': {
     values: { '0.1': 'newest', '0.5': 'pinned' },
     effect: '"shoal service restart" and the dashboard\'s restart keep the image, even if its tag has moved',

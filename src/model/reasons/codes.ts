@@ -190,6 +190,14 @@ export interface ReasonFacts {
   'task-failed': 'task';
   /** This task lost its node before it ran, and the restart condition is `none`. */
   'task-lost': 'task';
+  /** No node can run the tasks of the release. */
+  'release-unplaced': never;
+  /** The release waited for this job, which has failed. */
+  'release-job-failed': 'service';
+  /** This service, which the same deployment gave the same image, was rolled back. */
+  'same-build': 'service';
+  /** The failed release was not rolled back, because it has served on the data at this path and may have migrated it. */
+  'data-may-be-migrated': 'path';
   /** A user paused the update or rollback. */
   'by-user': never;
   /** The nodes run different images under the same name. */

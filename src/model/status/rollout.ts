@@ -1,7 +1,7 @@
 import type { ApiType } from '../encoding/api-type.js';
 import { hasReason } from '../reasons/reasons.js';
 import { dependenciesOf } from '../service/depends-on.js';
-import { monitor_ms_default } from '../service/policy-defaults.js';
+import { defaultMonitor_ms } from '../service/release.js';
 import { isJob, serviceMode } from '../service/service-mode.js';
 import { byAge, newestTasks, nodesLeftOfRun, slotKeyOf } from '../task/slot-tasks.js';
 import { isFinal, isStopRequested, stateOrder } from '../task/task-states.js';
@@ -106,8 +106,8 @@ export function describeNextRun(time: string | undefined): string {
 }
 
 /** How long a service must have run as it should to count as stable. */
-export function monitorPeriod_ms({ Spec }: Service): number {
-  return (Spec?.UpdateConfig?.Monitor || monitor_ms_default * 1e6) / 1e6;
+export function monitorPeriod_ms(service: Service): number {
+  return (service.Spec?.UpdateConfig?.Monitor ?? 0) / 1e6 || defaultMonitor_ms(service as model.Service);
 }
 
 /** Whether a task of the service that completes has done its work, and gets no successor. */

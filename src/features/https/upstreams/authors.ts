@@ -32,7 +32,7 @@ export function labelledUrlsOf(spec: Labelled): Map<string, string> {
 const useOf = (purpose: UrlPurpose, url: string) => `${purpose} ${url.trim()}`;
 
 export const urlAuthorRules: ServiceRules = {
-  created: (service, _, view, isRestored) => withUrlAuthors(view, undefined, service, isRestored),
+  created: (service, { view, isRestored }) => withUrlAuthors(view, undefined, service, isRestored),
   updated: (after, { view, before, given, isRestored }) => withUrlAuthors(view, before, after, !given || isRestored),
 };
 

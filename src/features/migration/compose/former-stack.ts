@@ -113,7 +113,10 @@ function restoreService(view: View, former: Service, now: number): OperationInit
     ...Configs.map(({ ConfigID }) => ({ Action: 'check', Kind: 'Config', ID: ConfigID })),
   ].filter((one) => !engineNetworks.has(one.ID));
   if (!Version)
-    return [...checks, { Action: 'create', Service: { ...createdService(view, former, now, true), UrlAuthors } }];
+    return [
+      ...checks,
+      { Action: 'create', Service: { ...createdService(former, { view, now, isRestored: true }), UrlAuthors } },
+    ];
   const before = view.get('Service', ID);
   if (before === undefined || isDeepStrictEqual(before.Spec, Spec)) return [];
   const updated = updatedService({ view, now, before, given: Spec!, isRestored: true });

@@ -59,7 +59,10 @@ export function importService(
       RegistryAuth,
       ...ofCronjob,
     };
-    staged.apply([{ Action: 'create', ID, Service: createdService(store, service, api.clock.now()) }, ...checks]);
+    staged.apply([
+      { Action: 'create', ID, Service: createdService(service, { view: store, now: api.clock.now() }) },
+      ...checks,
+    ]);
     used.add(addresses);
     return created;
   });

@@ -102,14 +102,19 @@ export function printObjects(
 }
 
 function printObject(context: CommandContext, object: ObjectPreview, withTasks: boolean): void {
-  const { kind, name, action, preview, changes = [], added = [], waitsFor = [] } = object;
+  const { kind, name, action, preview, changes = [], added = [], waitsFor = [], strategy = [] } = object;
   const printLines = (lines: readonly string[]) => context.out.write(lines.map((line) => `  ${line}\n`).join(''));
   context.out.write(`${signs[action]} ${kind} ${name}\n`);
   const { service, node, data = [] } = object.successor ?? {};
   printLines(data.map((one) => oneLine(`${service} gets ${one} on ${node}`)));
   const isJobRun = action === 'update' && preview?.Changes?.length === 0;
   const explanation = isJobRun ? 'is a job, and runs again' : explanations[action];
-  printLines([...(explanation === undefined ? [] : [explanation]), ...added.map((one) => `+ ${one}`), ...waitsFor]);
+  printLines([
+    ...(explanation === undefined ? [] : [explanation]),
+    ...added.map((one) => `+ ${one}`),
+    ...waitsFor,
+    ...strategy,
+  ]);
   if (preview !== undefined && withTasks) {
     printPreview(context, preview, 'text');
     return;

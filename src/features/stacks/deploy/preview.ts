@@ -2,6 +2,7 @@ import { withoutHiddenPreemptors } from '../../../api/access/visible-view.js';
 import type { Api } from '../../../api/http/request-context.js';
 import { ClusterSimulation } from '../../../manager/dry-run/cluster-simulation.js';
 import { previewsByService } from '../../../manager/dry-run/preview.js';
+import { describeStrategy } from '../../../manager/services/release-strategy.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf, describeDependency } from '../../../model/service/depends-on.js';
@@ -31,11 +32,13 @@ export async function previewSteps(
   const isPruned = ({ Kind, Action }: DeployStep) => Kind === 'service' && Action === 'remove';
   return [...steps.filter((step) => !isPruned(step)), ...steps.filter(isPruned), ...others].map((step) => {
     if (step.Kind !== 'service') return step;
-    const spec = view.get('Service', step.ID)?.Spec;
+    const service = view.get('Service', step.ID);
+    const spec = service?.Spec;
     return {
       ...withTasks(step, previews.get(step.Name) ?? noTasks),
       Added: spec ? usedObjects(view, spec).filter((one) => created.has(one)) : [],
       WaitsFor: spec && step.Action === 'create' ? awaited(spec, created) : [],
+      Strategy: service && step.Action === 'update' ? describeStrategy(service) : [],
     };
   });
 }

@@ -9,6 +9,7 @@ import type { NodeImageNames } from '../../../manager/images/image-offers.js';
 import { prepareUserChange } from '../../../manager/replicated-store/user-changes.js';
 import { yieldToEventLoop } from '../../../model/async/yield-to-event-loop.js';
 import { ShoalError } from '../../../model/errors.js';
+import { newID } from '../../../model/ids.js';
 import { isMovableName } from '../../../model/service/image-name.js';
 import type { DeployStep, OperationInit, StackService } from '../../../model/types.js';
 import { Store } from '../../../store/store.js';
@@ -43,7 +44,7 @@ export class Rehearsal {
     readonly context: RequestContext,
   ) {
     // Nodes and registries are asked once: an attempt must be over before the next writer comes.
-    this.#real = { ...api, registryDigests: new Map(), silentNodes: new Map() };
+    this.#real = { ...api, deploymentID: newID(api.random), registryDigests: new Map(), silentNodes: new Map() };
     const { images } = requireManager(api);
     this.#images = images && {
       lookUp: once((image) => images.lookUp(image)),
@@ -85,7 +86,6 @@ export class Rehearsal {
     });
     this.api = {
       ...this.#real,
-      isRehearsal: true,
       stackRollback: restored && { restoredImages },
       // Only the whole deployment is checked: what one step breaks, a later one may fix.
       backend: restrictBackend(backend, this.context.caller, silentLog, () => {}),

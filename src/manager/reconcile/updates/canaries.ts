@@ -18,8 +18,9 @@ import { exclusiveVolumeOf } from '../../volumes/overlap.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import { isTaskRunning } from '../slots/task-state.js';
+import { stopUpdate } from './failure-action.js';
 import { explainListenTimeout, hasListenTimedOut } from './listen-timeout.js';
-import { idleSlotsFirst, stopUpdate } from './rolling-update.js';
+import { idleSlotsFirst } from './rolling-update.js';
 import { differenceBetween } from './spec-match.js';
 
 // An update with canaries is a rolling update of a few slots (CanaryStatus.Slots), which is extended to all once they are promoted. This file chooses

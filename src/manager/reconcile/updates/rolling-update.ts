@@ -1,4 +1,3 @@
-import * as features from '../../../features/planning.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
@@ -9,8 +8,7 @@ import { firstLocalExit } from '../../../model/task/local-restarts.js';
 import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Task, UpdateStatus } from '../../../model/types.js';
-import type { FeaturePlanning } from '../feature-planning.js';
+import type { Task } from '../../../model/types.js';
 import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -18,10 +16,11 @@ import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
+import { pauseFailedUpdate, stopFailedRelease, stopUpdate, writeUpdateStatus } from './failure-action.js';
 import { explainListenTimeout, hasListenTimedOut, updatesByClosedPort } from './listen-timeout.js';
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
 import { mixedImages } from './mixed-images.js';
-import { forceUpdateOf, hasUntriedUpdate, withForceUpdate } from './own-changes.js';
+import { hasUntriedUpdate } from './own-changes.js';
 import { updatesByRestart } from './update-by-restart.js';
 
 /**
@@ -59,6 +58,7 @@ export function startTrial(reconciler: ServiceReconciler): boolean {
  * it went back to its previous spec, or this plan has no room to write its status.
  */
 export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
+  if (reconciler.service.Release?.State === 'failing') return stopFailedRelease(reconciler);
   if (openCanariesOf(reconciler.service)) return false; // of canaries none may fail
   if (updatesByClosedPort(reconciler)) {
     if (!reconciler.plan.mayWriteService()) return true;
@@ -72,27 +72,6 @@ export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   if (hasListenTimedOut(reconciler, failed[0]!)) return stopUpdate(reconciler, explainListenTimeout(failed[0]!));
   if (!hasExited(failed[0]!) && !firstLocalExit(failed[0]!)) return stopUpdate(reconciler, explainLoss(failed[0]!));
   return stopUpdate(reconciler, taskFailure(failed[0]!, `failure or early termination of task ${failed[0]!.ID}`));
-}
-
-/** Rolls the update back if its failure action says so, and pauses it otherwise. Returns what `checkFailureRatio` does. */
-export function stopUpdate(reconciler: ServiceReconciler, cause: Explanation): boolean {
-  if (!reconciler.plan.mayWriteService()) return true;
-  const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
-  if (reconciler.updatePolicy.failureAction === 'rollback' && !rollingBack && canRollBack(reconciler)) {
-    rollBack(reconciler, cause);
-    return true;
-  }
-  pauseUpdate(reconciler, cause);
-  return false;
-}
-
-function pauseUpdate(reconciler: ServiceReconciler, cause: Explanation): void {
-  const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
-  writeUpdateStatus(reconciler, {
-    State: rollingBack ? 'rollback_paused' : 'paused',
-    Message: `${rollingBack ? 'rollback' : 'update'} paused due to ${cause.text}`,
-    Reasons: cause.reasons,
-  });
 }
 
 /** `attempted`: all slots that the update has replaced or will replace. `failed`: the tasks that failed, one a slot. */
@@ -280,7 +259,7 @@ function startUpdate(reconciler: ServiceReconciler): void {
 function completeUpdate(reconciler: ServiceReconciler): void {
   const mixed = mixedImages(reconciler);
   if (mixed !== undefined) {
-    pauseUpdate(reconciler, mixed);
+    pauseFailedUpdate(reconciler, mixed);
     return;
   }
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
@@ -323,41 +302,4 @@ function reportStopFirst(reconciler: ServiceReconciler): void {
   const Message = plain + note.text;
   if (Message === status.Message || !reconciler.plan.mayWriteService()) return;
   writeUpdateStatus(reconciler, { Message, Reasons: [...status.Reasons, ...note.reasons] });
-}
-
-const planning = Object.values<FeaturePlanning>(features);
-
-/** Whether there is a previous spec, no other service has taken its published ports since, and no feature objects. */
-function canRollBack({ service, context }: ServiceReconciler): boolean {
-  if (service.UpdateStatus?.Restart) return true;
-  const previous = service.PreviousSpec;
-  if (previous === null || context.ports.conflict(service.ID, previous.EndpointSpec)) return false;
-  return !planning.some((one) => one.blocksRollback?.(context.view, service, previous));
-}
-
-/** Of a restart, only that is undone: the user's last update was not at fault. */
-function rollBack(reconciler: ServiceReconciler, cause: Explanation): void {
-  const { service, now } = reconciler;
-  const specs = service.UpdateStatus?.Restart
-    ? withForceUpdate(service, forceUpdateOf(service) - 1)
-    : {
-        Spec: service.PreviousSpec,
-        PreviousSpec: null,
-        PreviousSpecVersion: 0,
-        RegistryAuth: service.PreviousRegistryAuth,
-        ...(Object.assign({}, ...planning.map((one) => one.afterRollback?.(service, now, cause.reasons))) as object),
-      };
-  const UpdateStatus = {
-    ...updateInProgress(new Date(now).toISOString()),
-    State: 'rollback_started' as const,
-    Message: `update rolled back due to ${cause.text}`,
-    Reasons: cause.reasons,
-  };
-  reconciler.writeService({ ...specs, UpdateStatus });
-}
-
-function writeUpdateStatus(reconciler: ServiceReconciler, fields: Partial<UpdateStatus>): void {
-  reconciler.writeService({
-    UpdateStatus: { ...(reconciler.service.UpdateStatus ?? updateInProgress('')), ...fields },
-  });
 }

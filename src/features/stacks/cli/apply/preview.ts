@@ -24,6 +24,8 @@ export interface ObjectPreview {
   added?: string[];
   /** What it waits for of the services that the deployment would create before it. */
   waitsFor?: string[];
+  /** How its tasks are replaced, and why. */
+  strategy?: string[];
   /** Of a container that a takeover would stop: the service that gets its data. */
   successor?: { service: string; node: string; data: readonly string[] };
 }
@@ -55,15 +57,17 @@ export async function previewStack(
 }
 
 export function previewsOf({ Steps = [] }: DeployResult): ObjectPreview[] {
-  return Steps.map(({ Kind, Name = '', Action, Changes = [], Warnings = [], Preview, Added = [], WaitsFor = [] }) => {
-    const step = { kind: Kind, name: Name, action: Action } as ObjectPreview;
-    if (Preview) return { ...step, preview: { ...Preview, Changes, Warnings }, added: Added, waitsFor: WaitsFor };
-    return {
-      ...step,
-      ...(Changes.length > 0 && { changes: Changes }),
-      ...(Warnings.length > 0 && { warnings: Warnings }),
-    };
-  });
+  return Steps.map(
+    ({ Kind, Name = '', Action, Changes = [], Warnings = [], Preview, Added = [], WaitsFor = [], Strategy }) => {
+      const step = { kind: Kind, name: Name, action: Action, ...(Strategy && { strategy: Strategy }) } as ObjectPreview;
+      if (Preview) return { ...step, preview: { ...Preview, Changes, Warnings }, added: Added, waitsFor: WaitsFor };
+      return {
+        ...step,
+        ...(Changes.length > 0 && { changes: Changes }),
+        ...(Warnings.length > 0 && { warnings: Warnings }),
+      };
+    },
+  );
 }
 
 /** A dry run builds nothing. It takes each build to give the image that its service has. */

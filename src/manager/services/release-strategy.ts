@@ -1,0 +1,64 @@
+import * as features from '../../features/planning.js';
+import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
+import { hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
+import type { View } from '../../store/view.js';
+import type { FeaturePlanning } from '../reconcile/feature-planning.js';
+import { updatePolicyOf } from '../reconcile/policy.js';
+import { kindsOf } from '../volumes/host-directories.js';
+import { implicitMounts } from '../volumes/implicit-mounts.js';
+import { namedMountsOf } from '../volumes/task-volumes.js';
+
+// Whether two versions of a service can run at the same time.
+
+/** Where in their containers the service's tasks can write data that outlives them; '' if nowhere. Shared file systems count. */
+export function writableDataOf(view: View, spec: ServiceSpec): string {
+  const isData = (path: string, isFile = false) => {
+    const kinds = kindsOf(view, path);
+    return kinds.has('data-file') || !(isFile || kinds.has('file') || kinds.has('special'));
+  };
+  const volumes = [...namedMountsOf(spec.TaskTemplate), ...(implicitMounts(view).get(spec.Name) ?? [])];
+  const isBorrowing = spec.Labels['shoal.volumes-from']?.split(',').some((source) => !source.endsWith(':ro'));
+  return (
+    volumes.find(({ ReadOnly, Target }) => !ReadOnly && Target !== '')?.Target ??
+    hostMountsOf(spec.TaskTemplate).find(
+      (mount) => mount.isWritable && !isUnpinned(spec, mount) && isData(mount.path, mount.upload?.isFile),
+    )?.target ??
+    (isBorrowing ? 'the volumes of another container' : '')
+  );
+}
+
+/** What only one container at a time can have. */
+const exclusiveOption = /^shoal\.(devices|gpus|network-mode|mac-address|networks\..*-address)$/;
+
+/** Why the old task has to stop before the new one starts; '' if it need not. `data`: by `writableDataOf`. */
+export function stopFirstCause(view: View, service: Service, data: string): string {
+  const spec = service.Spec!;
+  const planning = Object.values<FeaturePlanning>(features);
+  if (data !== '') return `it writes data to ${data}`;
+  if (!planning.some((one) => one.routedPorts?.(service, view.cluster()).size)) return 'it has no HTTP route';
+  if (spec.TaskTemplate?.LeaseMilliseconds !== undefined) return 'at most one of its tasks may run';
+  if (networkAttachmentsOf(spec).some(({ Target }) => Target === 'host')) return 'it uses the host network';
+  if (spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return 'it has a port in host mode';
+  const option = Object.keys(spec.Labels).find((name) => exclusiveOption.test(name));
+  if (option !== undefined) return `two tasks cannot share its ${option.split('.').at(-1)}`;
+  const sidecar = [...view.list('Service')].find(({ Spec }) => namespaceService(Spec!.Labels) === spec.Name);
+  return sidecar ? 'another service shares its namespaces' : '';
+}
+
+/** For the plan of a deployment. Empty unless the service has a release that replaces its tasks. */
+export function describeStrategy(service: Service): string[] {
+  const { State, DeploymentID, StartsFirst, StopFirstCause, RollsBack, Data } = service.Release ?? {};
+  if (State !== 'open' || !DeploymentID) return [];
+  const { startFirst, failureAction } = updatePolicyOf(service);
+  const asked = 'update_config says so';
+  const order = startFirst
+    ? `start-first, because ${StartsFirst ? 'it has an HTTP route and no writable data' : asked}`
+    : `stop-first, because ${StopFirstCause || asked}`;
+  const isAsked = failureAction === 'rollback' || service.Spec!.UpdateConfig !== null;
+  const action = RollsBack
+    ? `rollback${Data && `; pause once the new version has served, because it may have migrated ${Data}`}`
+    : `${failureAction}, because ${isAsked ? asked : 'no earlier version is known to work'}`;
+  return [`update order: ${order}`, `on failure: ${action}`];
+}

@@ -1,0 +1,79 @@
+import { isDeepStrictEqual } from 'node:util';
+import { settingOf } from '../../model/defaults/settings.js';
+import { complete } from '../../model/encoding/codec.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { normaliseServiceSpec } from '../../model/service/comparable-spec.js';
+import { hasServedOnData, isReleaseUndecided } from '../../model/service/release.js';
+import { isJob } from '../../model/service/service-mode.js';
+import type { Release, Service, ServiceSpec } from '../../model/types.js';
+import { type View, wholeView } from '../../store/view.js';
+import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
+import { judgeSpec } from '../status/spec-outcome.js';
+import { stopFirstCause, writableDataOf } from './release-strategy.js';
+import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
+
+// Decides on Service.Release when a service is written. See docs/decisions/0099-releases.md.
+
+const guardsReleases = (view: View): boolean =>
+  isEnabled('releases', view.cluster()) && settingOf('releases', view.cluster()) === 'verified';
+
+const settled = (): Release => complete('Release', { State: 'settled' });
+
+export const releaseOfNewService = ({ view, deploymentID }: ServiceWrite): Release | undefined =>
+  deploymentID && guardsReleases(wholeView(view)) ? settled() : undefined;
+
+/** Whether a rollback is to lead to the spec before the service's last release, which has not proved itself. */
+export function skipsLastRelease({ before }: ServiceUpdate, next: ServiceSpec): boolean {
+  if (before.Release?.State === 'failed') return before.UpdateStatus?.State === 'paused';
+  if (!isReleaseUndecided(before)) return false;
+  return before.UpdateStatus?.State === 'updating' || onlyScalesOrRestarts(before, next);
+}
+
+function onlyScalesOrRestarts(before: Service, next: ServiceSpec): boolean {
+  const [was, is] = [before.Spec!, next].map((spec) => {
+    const { TaskTemplate, ...rest } = normaliseServiceSpec(spec);
+    return { ...rest, Mode: null, TaskTemplate: { ...TaskTemplate, ForceUpdate: 0 } };
+  });
+  return isDeepStrictEqual(was, is);
+}
+
+/** `skipsLast`: a rollback leads to a spec from before the last update. */
+export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: boolean): Release | undefined {
+  const { before, given, deploymentID, isRestored, isAutomatic, now } = update;
+  const [view, spec, last] = [wholeView(update.view), after.Spec!, before.Release ?? undefined];
+  if (!(deploymentID || last) || !guardsReleases(view)) return undefined;
+  const [isSame, isRollback] = [onlyScalesOrRestarts(before, spec), given === undefined || isRestored];
+  if (isSame && !isRollback && isReleaseUndecided(before)) return last;
+  if (!(deploymentID || isAutomatic || update.isShoalClient)) return isSame || isRollback ? settled() : undefined;
+  const DeploymentID = (!isRollback && replacesTasks(before, spec) && deploymentID) || '';
+  if (isJob(spec.Mode)) return { ...settled(), DeploymentID, Build: buildOf(spec) };
+  const { Order, FailureAction } = (given ?? spec).UpdateConfig ?? {};
+  const Data = writableDataOf(view, spec);
+  const StopFirstCause = stopFirstCause(view, after, Data || writableDataOf(view, before.Spec!));
+  const order = { ...settled(), StartsFirst: StopFirstCause === '' && Order !== 'stop-first', StopFirstCause };
+  if (isRollback || (isSame && !skipsLast) || FailureAction === 'continue') return order;
+  const earlier = skipsLast ? last : undefined;
+  return {
+    ...order,
+    State: 'open',
+    DeploymentID: DeploymentID || (earlier?.DeploymentID ?? ''),
+    Build: buildOf(spec),
+    FormerSpecVersion: before.SpecVersion - Number(skipsLast && !replacesTasks(before, spec)),
+    RollsBack: !FailureAction && !isAutomatic && (earlier?.RollsBack || hasWorked(view, before, now)),
+    Data,
+    HasServed: skipsLast && hasServedOnData(before, view.tasksOfService(before.ID), now),
+  };
+}
+
+/** A first version that never worked is nothing to return to: its fix may only need another attempt. */
+function hasWorked(view: View, service: Service, now_ms: number): boolean {
+  const tasks = [...view.tasksOfService(service.ID)];
+  if (tasks.length > 0 && !tasks.some(({ Status }) => Status?.State === 'running')) return false;
+  return judgeSpec({ view, service, now_ms }).state !== 'failed';
+}
+
+/** Each service of a project has its own name for the image that it builds. */
+function buildOf({ TaskTemplate }: ServiceSpec): string {
+  const { ImagePin: pin, ContainerSpec } = TaskTemplate!;
+  return pin?.Digest || pin?.Images[0]?.Key || (ContainerSpec?.Image ?? '').replace(/^.*@/, '');
+}

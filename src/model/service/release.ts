@@ -1,0 +1,47 @@
+import type { Explanation } from '../reasons/reasons.js';
+import { awaitsPorts } from '../task/readiness.js';
+import { isFinal } from '../task/task-states.js';
+import type { Release, Service, Task } from '../types.js';
+import { monitor_ms_default } from './policy-defaults.js';
+
+// What follows from Service.Release. A service without it is updated as in Docker Swarm.
+
+/** A routed task has passed its probe, and the watch notices later failures. */
+const routedMonitor_ms = 1_500;
+
+/** The release that is being rolled out or watched. */
+export const openReleaseOf = ({ Release }: Pick<Service, 'Release'>): Release | undefined =>
+  Release?.State === 'open' ? Release : undefined;
+
+/** Whether the release has not passed yet, and nothing was done about a failure. */
+export const isReleaseUndecided = ({ Release }: Pick<Service, 'Release'>): boolean =>
+  Release?.State === 'open' || Release?.State === 'failing';
+
+export const isReleaseTask = ({ Release }: Service, task: Task): boolean =>
+  task.SpecVersion > (Release?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
+
+/** The service with a verdict against its release. The next plan rolls it back, or pauses its update. */
+export function withFailedRelease(service: Service, { text, reasons }: Explanation): Service {
+  const Release = { ...service.Release!, State: 'failing' as const, Message: text, Reasons: [...reasons] };
+  return { ...service, Release, BackgroundWrites: null };
+}
+
+/** How long an update watches a new task, unless the service says so. */
+export const defaultMonitor_ms = ({ Release }: Pick<Service, 'Release'>): number =>
+  Release?.StartsFirst ? routedMonitor_ms : monitor_ms_default;
+
+/** Whether the release has worked with the service's data, which an older program may no longer be able to read. */
+export function hasServedOnData(service: Service, tasks: Iterable<Task>, now_ms: number): boolean {
+  if (!service.Release?.Data) return false;
+  return (
+    service.Release.HasServed || [...tasks].some((task) => isReleaseTask(service, task) && hasServed(task, now_ms))
+  );
+}
+
+/** A program that refuses its data ends at once, without having listened. */
+function hasServed(task: Task, now_ms: number): boolean {
+  const { RunningAt, AppliedAt = '', State = '', Listening } = task.Status ?? {};
+  if (!RunningAt || awaitsPorts(task)) return false;
+  const ran_ms = (isFinal(State) ? Date.parse(AppliedAt) : now_ms) - Date.parse(RunningAt);
+  return Boolean(Listening?.Ports.length) || ran_ms > monitor_ms_default;
+}
