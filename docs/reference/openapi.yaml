@@ -4874,6 +4874,9 @@ components:
         IsSkippedJob:
           type: boolean
           description: the service is a job that RunJobs would have run
+        IsAlreadyBroken:
+          type: boolean
+          description: the service is unchanged and did not work before, so commands do not wait for it
         Preview:
           $ref: "#/components/schemas/Preview"
           description: dry run of a service, without Changes and Warnings; steps are numbered for this service alone
@@ -7038,6 +7041,31 @@ components:
         - Nodes
         - Data
         - Warnings
+    ReleaseProgress:
+      type: object
+      properties:
+        IsStable:
+          type: boolean
+          description: All tasks have run for the monitoring period.
+        IsWatched:
+          type: boolean
+          description: The leader still acts on a failure of the release.
+        IsFailing:
+          type: boolean
+          description: The release has failed, and is about to be rolled back or paused.
+        Outcome:
+          type: array
+          description: "Sentences for a command that fails: which versions run, and what is left to the owner."
+          items:
+            type: string
+        Cause:
+          type: string
+          description: Why the release was rolled back or paused.
+      required:
+        - IsStable
+        - IsWatched
+        - IsFailing
+        - Outcome
     ReplicaCount:
       type: object
       properties:
@@ -7144,6 +7172,9 @@ components:
         WithoutPreview:
           type: boolean
           description: a dry run does not work out what happens to tasks
+        RunJobs:
+          type: boolean
+          description: jobs without a schedule run again, and the services that depend on them wait
     Rollout:
       type: object
       properties:
@@ -7358,6 +7389,9 @@ components:
                     NodeCount:
                       type: number
                       description: total number of nodes that the reason applies to
+        Release:
+          $ref: "#/components/schemas/ReleaseProgress"
+          description: "Present where releases are verified: a command that leaves the service unfinished has then failed."
       required:
         - ID
         - Name

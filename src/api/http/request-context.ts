@@ -36,7 +36,7 @@ export interface Api extends Runtime {
   /** The deployment's client has said which bind mounts are relative to its project. */
   hasProjectPlan?: boolean;
   /** Its updates are those of a stack's rollback. `restoredImages`: the services that also lose automatic image updates, by name. */
-  stackRollback?: { restoredImages: readonly string[] } | undefined;
+  stackRollback?: { restoredImages: readonly string[]; runsJobs: boolean } | undefined;
 }
 
 /** One request and its response. */

@@ -192,7 +192,14 @@ async function update(api: Api, context: RequestContext): Promise<void> {
 }
 
 function serviceWrite({ clock, deploymentID, hasProjectPlan, stackRollback }: Api, view: View): ServiceWrite {
-  return { view, now: clock.now(), deploymentID, hasProjectPlan, isRestored: stackRollback !== undefined };
+  return {
+    view,
+    now: clock.now(),
+    deploymentID,
+    hasProjectPlan,
+    isRestored: stackRollback !== undefined,
+    runsJobs: stackRollback?.runsJobs,
+  };
 }
 
 /** Such a request dismisses a problem, and is no update: a rollback still leads where it did, and no job runs again. */

@@ -1,4 +1,5 @@
 import { judgeRollout } from '../../manager/status/judge-service.js';
+import { judgeRelease } from '../../manager/status/release-progress.js';
 import { ShoalError } from '../../model/errors.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
@@ -39,7 +40,10 @@ async function rollouts(api: Api, context: RequestContext): Promise<void> {
   const services = reference
     ? [resolveReference(view, 'Service', reference)]
     : [...view.list('Service')].filter(({ Spec }) => Spec?.Labels[stackLabel] === stack);
-  await sendJSONList(context, services, (service) => judgeRollout({ view, service, now_ms: api.clock.now() }));
+  await sendJSONList(context, services, (service) => {
+    const of = { view, service, now_ms: api.clock.now() };
+    return { ...judgeRollout(of), Release: judgeRelease(of, stack ? services : undefined) };
+  });
 }
 
 async function nodeStatus(api: Api, context: RequestContext): Promise<void> {

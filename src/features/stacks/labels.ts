@@ -1,13 +1,7 @@
 import { overriding } from '../../model/defaults/table.js';
 import { labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
-import { isCronjob } from '../../model/service/cronjob.js';
-import { isScheduledJob } from '../../model/service/schedule-labels.js';
-import { isJob } from '../../model/service/service-mode.js';
-import type { ServiceSpec } from '../../model/types.js';
-
-export const isUnscheduledJob = (spec: ServiceSpec): boolean =>
-  isJob(spec.Mode) && !isScheduledJob(spec.Labels) && !isCronjob(spec);
+import { isUnscheduledJob } from '../../model/service/release-jobs.js';
 
 export const deploymentLabels = {
   jobRun: labelRow('shoal.job.run', oneOf('on-change', 'always'), {

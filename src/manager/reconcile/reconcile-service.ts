@@ -1,4 +1,5 @@
 import { reason } from '../../model/reasons/reasons.js';
+import { isSkippedJob } from '../../model/service/release-jobs.js';
 import { totalCompletions } from '../../model/service/service-mode.js';
 import type { Service } from '../../model/types.js';
 import { markOrphaned } from './cleanup/orphaned-tasks.js';
@@ -17,7 +18,7 @@ import { isNeededForRestartCount } from './restarts/restart-counts.js';
 import { awaitsItsNode } from './restarts/spare-tasks.js';
 import { ServiceReconciler } from './service-reconciler.js';
 import { fillEligibleNodes } from './slots/global.js';
-import { startJobTasks, stopRedundantSuccessors } from './slots/job.js';
+import { endSkippedJob, startJobTasks, stopRedundantSuccessors } from './slots/job.js';
 import { scaleDown, scaleUp } from './slots/replicated.js';
 import { awaitsFirstRun, runOf, withoutKeptRuns } from './slots/scheduled-runs.js';
 import { prepareCanaries, recordCanaries } from './updates/canaries.js';
@@ -36,7 +37,7 @@ export function reconcileService(context: ReconcileContext, service: Service): S
   finishRemoval(context, reconciler.beingRemoved);
   removeTasks(context, withoutKeptRuns(reconciler));
   if (awaitsFirstRun(reconciler.service)) return reconciler;
-  return reconcileTasks(reconciler);
+  return isSkippedJob(service) ? endSkippedJob(reconciler) : reconcileTasks(reconciler);
 }
 
 /** Plans the tasks of one run of a job that goes on beside the latest one. */

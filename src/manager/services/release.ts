@@ -14,7 +14,7 @@ import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
 // Decides on Service.Release when a service is written. See docs/decisions/0099-releases.md.
 
-const guardsReleases = (view: View): boolean =>
+export const guardsReleases = (view: View): boolean =>
   isEnabled('releases', view.cluster()) && settingOf('releases', view.cluster()) === 'verified';
 
 const settled = (): Release => complete('Release', { State: 'settled' });
@@ -73,7 +73,7 @@ function hasWorked(view: View, service: Service, now_ms: number): boolean {
 }
 
 /** Each service of a project has its own name for the image that it builds. */
-function buildOf({ TaskTemplate }: ServiceSpec): string {
+export function buildOf({ TaskTemplate }: ServiceSpec): string {
   const { ImagePin: pin, ContainerSpec } = TaskTemplate!;
   return pin?.Digest || pin?.Images[0]?.Key || (ContainerSpec?.Image ?? '').replace(/^.*@/, '');
 }

@@ -12,6 +12,8 @@ export interface ServiceWrite {
   hasProjectPlan?: boolean | undefined;
   /** The spec is one that its stack had before. */
   isRestored?: boolean | undefined;
+  /** The rollback of its stack was asked to run jobs. */
+  runsJobs?: boolean | undefined;
 }
 
 /** An update or rollback of a service. */

@@ -13,13 +13,17 @@ import { validateTemplates } from '../../template/index.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
 import { replacesFailedSpec } from './failed-update.js';
 import { releaseAfter, releaseOfNewService, skipsLastRelease } from './release.js';
+import { withJobDecision } from './release-jobs.js';
 import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
 /** A new service as it is to be stored. */
 export function createdService(given: ServiceInit, write: ServiceWrite): Service {
   const created = complete('Service', { ...given, Release: releaseOfNewService(write) });
   created.JobStatus = nextJobStatus(created.Spec, write.now);
-  return serviceRules.reduce((service, one) => one.created?.(service, write) ?? service, created);
+  return serviceRules.reduce(
+    (service, one) => one.created?.(service, write) ?? service,
+    withJobDecision(created, write),
+  );
 }
 
 /** The service as it is to be stored after an update or a requested rollback. Throws if the spec is invalid, or a rule refuses it. */
@@ -27,7 +31,7 @@ export function updatedService(update: ServiceUpdate): Service {
   const { before, given, now, isAutomatic } = update;
   if (given === undefined) {
     const swapped = withFeatureRules(withSwappedSpecs(before, now), update);
-    return { ...swapped, Release: releaseAfter(swapped, update, false) };
+    return withJobDecision({ ...swapped, Release: releaseAfter(swapped, update, false) }, update);
   }
   // A spec that an earlier release has stored may not pass today's validation, and the leader has nobody to report that to.
   const spec = isAutomatic ? complete('ServiceSpec', given) : validatedSpec(before.Spec, given);
@@ -53,7 +57,7 @@ function withRollback(updated: Service, update: ServiceUpdate): Service {
   const PreviousSpec = rollbackTarget(update.before, updated.Spec!, skipsLast);
   const service = withFeatureRules({ ...updated, PreviousSpec }, update);
   const Release = releaseAfter(service, update, skipsLast);
-  return { ...service, ...rollbackFields(update.before, service.PreviousSpec), Release };
+  return withJobDecision({ ...service, ...rollbackFields(update.before, service.PreviousSpec), Release }, update);
 }
 
 /**

@@ -1,10 +1,12 @@
 import * as features from '../../features/status.js';
 import { factsOf } from '../../model/reasons/reasons.js';
+import { isNeverRestarted } from '../../model/service/release-jobs.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import { measureRollout, type Rollout } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
 import { isFinal } from '../../model/task/task-states.js';
+import type { Service } from '../../model/types.js';
 import { isUpdating } from '../reconcile/policy.js';
 import { adviceByReason } from './advice.js';
 import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
@@ -133,9 +135,7 @@ function findFinalFailure(
   if (task !== undefined) {
     const { State = '', Err } = task.Status ?? {};
     const what = Err || (isFinal(State) ? `its state is ${State}` : 'its node is down');
-    const isNever = service.Spec?.TaskTemplate?.RestartPolicy?.Condition === 'none';
-    const why = isNever ? 'the restart condition is none' : 'it has reached the maximum number of restart attempts';
-    const Message = `${what}; task ${task.Name || task.ID} is not restarted: ${why}`;
+    const Message = `${what}; task ${task.Name || task.ID} is not restarted: ${whyNotRestarted(service)}`;
     return { Message, Task: { ID: task.ID, Slot: slots.keyOf(task) } };
   }
   const awaited = lacking.map(([{ Status }]) => factsOf(Status, 'dependency')).find((facts) => facts !== undefined);
@@ -151,6 +151,13 @@ function findFinalFailure(
     theirs.wanted().every((slot) => theirs.isAbandoned(slot));
   if (finalFailure === undefined || !isHopeless) return undefined;
   return { Message: `its dependency ${awaited.service} has failed: ${finalFailure.Message}` };
+}
+
+function whyNotRestarted(service: Service): string {
+  if (!isNeverRestarted(service)) return 'it has reached the maximum number of restart attempts';
+  return service.Spec?.TaskTemplate?.RestartPolicy
+    ? 'the restart condition is none'
+    : 'a job runs once, unless it has "restart: on-failure"';
 }
 
 function finalProblem(

@@ -1,4 +1,5 @@
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { isNeverRestarted, isSkippedJob } from '../../model/service/release-jobs.js';
 import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
 import { isRestarting } from '../../model/task/local-restarts.js';
@@ -53,7 +54,7 @@ export class ServiceSlots implements JudgedService {
     this.#current = new CurrentTasks(view);
     const iteration = service.JobStatus?.JobIteration?.Index ?? 0;
     const isOfRun = ({ JobIteration }: Task) => !isJob(service.Spec?.Mode) || (JobIteration?.Index ?? 0) === iteration;
-    this.tasks = [...view.tasksOfService(service.ID)]
+    this.tasks = (isSkippedJob(service) ? [] : [...view.tasksOfService(service.ID)])
       .filter((task) => isOfRun(task) && task.DesiredState !== 'remove')
       .map((task) => withReasons(view, task, now_ms));
     const slots = new Map<string, [Task, ...Task[]]>();
@@ -95,7 +96,7 @@ export class ServiceSlots implements JudgedService {
 
   desiredCount(): number {
     const mode = this.service.Spec?.Mode;
-    if (isGlobal(mode)) return this.wanted().length;
+    if (isGlobal(mode) || isSkippedJob(this.service)) return this.wanted().length;
     return mode?.ReplicatedJob ? totalCompletions(mode.ReplicatedJob) : (mode?.Replicated?.Replicas ?? 1);
   }
 
@@ -153,13 +154,13 @@ export class ServiceSlots implements JudgedService {
     if (isSpared(task) && this.isWithin(task.UpdatedAt, nodeReturn_ms)) return false;
     if (State === 'complete') return !mayComplete(this.service);
     const isLost = !isNodeUp(this.view, task.NodeID);
-    const { Condition, MaxAttempts } = TaskTemplate?.RestartPolicy ?? {};
+    const isNever = isNeverRestarted(this.service);
     if (isGlobal(Mode)) {
       // It also gets no successor while its node takes no tasks.
-      const isLimited = Condition === 'none' || MaxAttempts;
+      const isLimited = isNever || TaskTemplate?.RestartPolicy?.MaxAttempts;
       if (!isLimited || (Mode?.Global && (isLost || !(hasTaskFailed(task) || Err)))) return false;
     }
-    return hasTaskFailed(task) || (Condition === 'none' && (isFinal(State) || isLost));
+    return hasTaskFailed(task) || (isNever && (isFinal(State) || isLost));
   }
 
   /** Whether less than `period_ms` have passed since `time`. */

@@ -16,6 +16,8 @@ type Task = model.Task | ApiType<model.Task>;
 
 /** More lines of progress are not helpful. */
 const shownTasks_max = 20;
+/** A service whose tasks failed this often in one slot does not just wait for another one. */
+export const failures_max = 5;
 
 /** How far a service has come towards its present spec (`GET /shoal/rollouts`): what commands wait for. */
 export interface Rollout {
@@ -52,6 +54,21 @@ export interface Rollout {
   Note?: { Subject?: string; Message: string; AwaitsUser?: boolean };
   /** The runs of a scheduled service, oldest first. */
   Runs?: readonly ApiType<model.ScheduledRun>[] | undefined;
+  /** Present where releases are verified: a command that leaves the service unfinished has then failed. */
+  Release?: ReleaseProgress | undefined;
+}
+
+export interface ReleaseProgress {
+  /** All tasks have run for the monitoring period. */
+  IsStable: boolean;
+  /** The leader still acts on a failure of the release. */
+  IsWatched: boolean;
+  /** The release has failed, and is about to be rolled back or paused. */
+  IsFailing: boolean;
+  /** Why the release was rolled back or paused. */
+  Cause?: string | undefined;
+  /** Sentences for a command that fails: which versions run, and what is left to the owner. */
+  Outcome: readonly string[];
 }
 
 /** `tasks` are those of the service's present spec and iteration; one that waits for a certain node has its id. */

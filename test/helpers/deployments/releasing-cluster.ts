@@ -31,8 +31,19 @@ export class ReleasingCluster extends FollowingCluster {
   }
 
   /** Runs a command that waits. */
-  wait(line: string) {
-    return cli(this, line.split(' '), { folder: this.api.folder, onSleep: () => this.pass(0.3) });
+  wait(line: string, meanwhile?: () => void) {
+    const onSleep = () => {
+      this.pass(0.3);
+      meanwhile?.();
+    };
+    return cli(this, line.split(' '), { folder: this.api.folder, onSleep });
+  }
+
+  /** Runs a command that waits and must end with this exit code. Returns what it has printed. */
+  async exits(expected: number, line: string): Promise<string> {
+    const { code, out, err } = await this.wait(line);
+    assert.equal(code, expected, out + err);
+    return out + err;
   }
 
   /** Runs the command with which a line of the text ends. */
@@ -45,9 +56,11 @@ export class ReleasingCluster extends FollowingCluster {
   }
 
   /** Gives the tasks that run this status. */
-  report(status: object): void {
+  report(status: object, service?: string): void {
     const Time = new Date(this.clock.now()).toISOString();
-    const running = [...this.store.list('Task')].filter(({ Status }) => Status?.State === 'running');
+    const running = [...this.store.list('Task')].filter(
+      ({ Status, ServiceName }) => Status?.State === 'running' && (service ?? ServiceName) === ServiceName,
+    );
     const Operations = running.map(({ ID }) => ({
       Action: 'observe',
       Task: { ID, Status: { ...status, Timestamp: Time } },

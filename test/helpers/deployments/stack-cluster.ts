@@ -41,6 +41,8 @@ export class StackCluster {
   /** What a task's node has found under the name of its image, where that is not pinned. */
   imageOf: (task: Task) => string = () => '';
   isBroken = (image: string): boolean => image.startsWith(brokenImage);
+  /** Whether the tasks of jobs do not complete. */
+  keepsRunning = false;
   /** Whether nodes fail to pull it. */
   isUnavailable = (_image: string): boolean => false;
   /** In the registry. `path`: that of the request to the engine. */
@@ -238,6 +240,6 @@ export class StackCluster {
     if (next === 'ready' && this.isUnavailable(Spec?.ContainerSpec?.Image ?? '')) return 'rejected';
     if (next === 'running' && this.isBroken(Spec?.ContainerSpec?.Image ?? '')) return 'failed';
     const isRun = isScheduledJob(this.store.get('Service', ServiceID)?.Spec?.Labels ?? {});
-    return next === 'complete' && isRun && !endsRuns ? undefined : next;
+    return next === 'complete' && (this.keepsRunning || (isRun && !endsRuns)) ? undefined : next;
   }
 }

@@ -4,8 +4,10 @@ import type { CommandContext } from '../../base/context.js';
 import { CliError, DaemonError } from '../../base/errors.js';
 import { interruptible } from '../../base/interrupt.js';
 import { createProgressLines, type ProgressLines, silentLines } from '../../base/output/progress-lines.js';
+import { oneLine } from '../../base/output/table.js';
 import { progressLines, type SlotPositions } from './convergence.js';
 import { ProblemPrinter } from './problem-printer.js';
+import { outcomeLines, watchLine } from './release-lines.js';
 import { getRollouts, nodeWait_ms } from './rollouts.js';
 
 const poll_ms = 200;
@@ -46,6 +48,8 @@ class ConvergenceWatcher {
   #sawRun = false;
   #message = '';
   #rollbackCause = '';
+  /** Empty if the daemon could not be asked. */
+  #latest: Rollout[] = [];
 
   constructor(
     private readonly context: CommandContext,
@@ -56,17 +60,29 @@ class ConvergenceWatcher {
   ) {}
 
   async run(problems: ProblemPrinter): Promise<void> {
+    await this.#follow(problems).catch((thrown: unknown) => {
+      if (thrown instanceof CliError) thrown.message = [thrown.message, ...outcomeLines(this.#latest)].join('\n');
+      throw thrown;
+    });
+    const line = watchLine(this.#latest);
+    if (line !== undefined) this.lines.message(line);
+  }
+
+  async #follow(problems: ProblemPrinter): Promise<void> {
     for (;;) {
+      this.#latest = [];
       const rollout = await this.fetchRollout();
+      this.#latest = [rollout];
       problems.record(rollout, this.lines);
-      const { Mode, IsReached, MonitorMilliseconds: monitor_ms, FinalFailure, Waiting } = rollout;
+      const { Mode, IsReached, MonitorMilliseconds: monitor_ms, FinalFailure, Waiting, Release } = rollout;
       const isJob = Mode.endsWith('job');
       const isUpdated = this.isUpdateFinished(rollout);
-      if (FinalFailure) throw new CliError(`${isJob ? 'job' : 'service'} failed: ${FinalFailure.Message}`);
-      if (isUpdated) return;
+      if (FinalFailure && !Release?.IsFailing)
+        throw new CliError(`${isJob ? 'job' : 'service'} failed: ${FinalFailure.Message}`);
+      if (isUpdated && !Release?.IsFailing) return;
       const now_ms = this.context.clock.monotonic();
-      // Of a global service only the tasks that are updated already are counted.
-      const isHalfway = Mode === 'global' && rollout.Update?.State === 'updating';
+      // Of a global service only the tasks that are updated already are counted. A release may fail until its update has completed.
+      const isHalfway = ((Mode === 'global' || Release) && rollout.Update?.State === 'updating') || Release?.IsFailing;
       if (this.#convergedAt_ms !== undefined && now_ms - this.#convergedAt_ms >= monitor_ms && !isHalfway) {
         this.failIfRolledBack();
         this.lines.show({ id: 'verify', text: `Service ${this.id} converged` });
@@ -78,7 +94,10 @@ class ConvergenceWatcher {
       if (rollout.Note?.AwaitsUser) return;
       if (!isJob) this.verify(IsReached, monitor_ms, now_ms);
       else if (this.isJobFinished(rollout)) return;
-      this.failIfNodesStayAway(Waiting?.For === 'own-node' ? Waiting.Message : undefined, now_ms);
+      this.failIfNodesStayAway(
+        Waiting?.For === 'own-node' || (Release && Waiting?.For === 'node') ? Waiting : undefined,
+        now_ms,
+      );
       await this.context.sleep(poll_ms, this.interrupted);
       if (this.interrupted.aborted) {
         if (!IsReached) this.reportBackground();
@@ -107,17 +126,19 @@ class ConvergenceWatcher {
     return true;
   }
 
-  private failIfNodesStayAway(awaited: string | undefined, now_ms: number): void {
+  private failIfNodesStayAway(awaited: Rollout['Waiting'], now_ms: number): void {
     this.#awaitsNodesSince_ms = awaited === undefined ? undefined : (this.#awaitsNodesSince_ms ?? now_ms);
-    if (now_ms - (this.#awaitsNodesSince_ms ?? now_ms) < nodeWait_ms) return;
+    if (awaited === undefined || now_ms - this.#awaitsNodesSince_ms! < nodeWait_ms) return;
+    if (awaited.For === 'node') throw new CliError(`a task keeps waiting for a node: ${awaited.Message}`);
     throw new CliError(
-      `job not complete: it ${awaited}\nThe job will continue there later. To check it: shoal service ps ${this.id}`,
+      `job not complete: it ${awaited.Message}\nThe job will continue there later. To check it: shoal service ps ${this.id}`,
     );
   }
 
   private failIfRolledBack(): void {
     if (!this.#rollback || this.change.isRollback) return;
-    throw new CliError(`service rolled back: ${this.#rollbackCause || this.#message}`);
+    const cause = oneLine(this.#latest[0]?.Release?.Cause ?? '');
+    throw new CliError(`service rolled back: ${cause || this.#rollbackCause || this.#message}`);
   }
 
   /** Whether the current update is finished. */

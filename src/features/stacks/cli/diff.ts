@@ -107,7 +107,7 @@ function printObject(context: CommandContext, object: ObjectPreview, withTasks: 
   context.out.write(`${signs[action]} ${kind} ${name}\n`);
   const { service, node, data = [] } = object.successor ?? {};
   printLines(data.map((one) => oneLine(`${service} gets ${one} on ${node}`)));
-  const isJobRun = action === 'update' && preview?.Changes?.length === 0;
+  const isJobRun = action === 'update' && preview?.Changes?.length === 0 && !object.strategy?.length;
   const explanation = isJobRun ? 'is a job, and runs again' : explanations[action];
   printLines([
     ...(explanation === undefined ? [] : [explanation]),

@@ -1,5 +1,5 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
-import { integerFlag } from '../../../cli/base/command-line/flag.js';
+import { booleanFlag, integerFlag } from '../../../cli/base/command-line/flag.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { checkStackName } from '../../../compose/names.js';
@@ -15,16 +15,19 @@ const toFlag = integerFlag('to', 'Number of the deployment in "shoal stack histo
   min: 1,
   defaultText: 'the last different deployment that "swarm update --rollback-target" allows',
 });
+const runJobsFlag = booleanFlag('run-jobs', "Run the earlier deployment's jobs, such as migrations, and wait for them");
 
 export const stackRollback: CommandSpec = {
   usage: '[OPTIONS] STACK',
-  flags: [detachFlag, dryRunFlag, noProgressFlag, toFlag, timeoutFlag],
+  flags: [detachFlag, dryRunFlag, noProgressFlag, runJobsFlag, toFlag, timeoutFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);
     await getHistory(context, stack); // an older daemon is told from a deployment that is not there
     const dryRun = values.get(dryRunFlag);
+    const RunJobs = values.get(runJobsFlag);
     const planned = await tryDeployment(context, stack, 'rollback', {
       To: values.get(toFlag),
+      RunJobs,
       WithoutPreview: !dryRun,
     });
     const To = planned.RolledBackTo;
@@ -34,7 +37,7 @@ export const stackRollback: CommandSpec = {
     if (dryRun) return printObjects(context, previewsOf(planned), dryRun, true);
     const announced = imageLines(planned);
     context.out.write(announced.join(''));
-    const result = await sendDeployment(context, stack, 'rollback', { To });
+    const result = await sendDeployment(context, stack, 'rollback', { To, RunJobs });
     // Another writer may have come in between.
     for (const line of imageLines(result)) if (!announced.includes(line)) context.out.write(line);
     await followDeployment(context, stack, result, values);

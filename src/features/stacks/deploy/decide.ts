@@ -4,11 +4,12 @@ import { silenceWarnings } from '../../../api/services/image-pins.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DeployStep, NetworkSpec, OperationInit, StackService } from '../../../model/types.js';
 import type { PlannedTakeover } from '../../migration/compose/begin.js';
-import { deploymentLabels, isUnscheduledJob } from '../labels.js';
 import { objectsOfStack } from '../stack-objects.js';
+import { markAlreadyBroken } from './already-broken.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
 import { inOrderOfHandovers, releasePorts } from './handovers.js';
-import { mayRunAgain } from './jobs.js';
+import { withJobRun } from './jobs.js';
+import { warnOfManualChanges } from './manual-changes.js';
 import { networkStep } from './network-step.js';
 import type { Rehearsal, Rehearsed } from './rehearsal.js';
 import { removalStep, serviceStep, withFileIDs } from './service-steps.js';
@@ -46,18 +47,11 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
   const changesAnything = all.some(({ steps }) => steps[0]!.Action !== 'none');
   const decided: Rehearsed = { steps: [], operations: [...project] };
   for (const { steps, operations } of all) {
-    const step = steps[0]!;
-    const unchanged = step.Action === 'none' ? rehearsal.before.get('Service', step.ID) : undefined;
-    const isPlainJob = unchanged !== undefined && isUnscheduledJob(unchanged.Spec!);
-    const isAskedFor =
-      isPlainJob && (wanted.runsJobs || deploymentLabels.jobRun.read(unchanged.Spec!.Labels) === 'always');
-    const isRun = unchanged !== undefined && (isAskedFor || mayRunAgain(rehearsal.before, step.ID, changesAnything));
-    decided.steps.push(
-      isRun ? { ...step, Action: 'update' } : { ...step, IsSkippedJob: isPlainJob },
-      ...steps.slice(1),
-    );
-    decided.operations.push(...(step.Action !== 'none' || isRun ? operations : checksOf(rehearsal, step)));
+    const step = withJobRun(rehearsal, steps[0]!, { changesAnything, runsJobs: wanted.runsJobs });
+    decided.steps.push(warnOfManualChanges(rehearsal, stack, step), ...steps.slice(1));
+    decided.operations.push(...(step.Action !== 'none' ? operations : checksOf(rehearsal, step)));
   }
+  decided.steps = markAlreadyBroken(rehearsal, decided.steps);
   addStackWarnings(decided, silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!));
   return decided;
 }

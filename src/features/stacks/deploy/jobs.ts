@@ -1,17 +1,36 @@
+import { judgeProgress } from '../../../manager/status/judge-service.js';
+import { ServiceSlots } from '../../../manager/status/service-slots.js';
+import { isReleaseJob, isSkippedJob, isUnscheduledJob } from '../../../model/service/release-jobs.js';
 import { isScheduledJob } from '../../../model/service/schedule-labels.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { hasTaskFailed } from '../../../model/status/rollout.js';
-import type { PreviewChange, Service, ServiceSpec, Task } from '../../../model/types.js';
+import type { DeployStep, PreviewChange, Service, ServiceSpec, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { deploymentLabels } from '../labels.js';
+import type { Rehearsal } from './rehearsal.js';
 
 /**
- * Whether an unchanged object is a job that is to run again: each if the deployment changes anything, since a migration belongs to the new version of
- * what depends on it; else one that has failed. A job with a schedule runs when it is due.
+ * Decides whether the step of a job runs it. An unchanged job runs again if the deployment changes anything, since a migration belongs to the new version of
+ * what depends on it; else if it has failed. A job with a schedule runs when it is due.
  */
-export function mayRunAgain(view: View, id: string, changesAnything: boolean): boolean {
-  const job = view.get('Service', id);
-  if (job === undefined || !isJob(job.Spec?.Mode) || isScheduledJob(job.Spec?.Labels ?? {})) return false;
-  return changesAnything || hasFailed(view, job);
+export function withJobRun(
+  { before: view, store, api }: Rehearsal,
+  step: DeployStep,
+  { changesAnything, runsJobs }: { changesAnything: boolean; runsJobs: boolean | undefined },
+): DeployStep {
+  const after = store.get('Service', step.ID);
+  if (after === undefined || !isJob(after.Spec!.Mode) || isScheduledJob(after.Spec!.Labels)) return step;
+  if (step.Action !== 'none') return { ...step, IsSkippedJob: isSkippedJob(after) };
+  const job = view.get('Service', step.ID)!;
+  const { IsReached, FinalFailure } = judgeProgress(new ServiceSlots({ view, service: job, now_ms: api.clock.now() }));
+  // The run of the release that is undone must neither begin later, nor count as a failure of the rollback.
+  if (isSkippedJob(after)) return { ...step, IsSkippedJob: true, Action: IsReached ? 'none' : 'update' };
+  const isPlain = isUnscheduledJob(job.Spec!);
+  const isAskedFor = isPlain && (runsJobs || deploymentLabels.jobRun.read(job.Spec!.Labels) === 'always');
+  const isRetried = isReleaseJob(job) ? FinalFailure?.Task : hasFailed(view, job);
+  return isAskedFor || changesAnything || isRetried
+    ? { ...step, Action: 'update' }
+    : { ...step, IsSkippedJob: isPlain };
 }
 
 /** A service with the labels of swarm-cronjob has no replicas in its file, and keeps those that its first run gives it. */

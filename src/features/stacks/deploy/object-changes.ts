@@ -51,7 +51,7 @@ function marksExternalVolume({ Field, After }: PreviewChange): boolean {
 }
 
 /** With defaults, in one order and spelling, and with names for IDs: those of objects that a dry run creates mean nothing. */
-function shownSpec(view: View, { Spec }: Service) {
+export function shownSpec(view: View, { Spec }: Pick<Service, 'Spec'>) {
   const spec = normaliseServiceSpec(Spec!);
   const container = spec.TaskTemplate!.ContainerSpec;
   for (const attachment of networkAttachmentsOf(spec) as NetworkAttachmentConfig[]) {

@@ -38,7 +38,12 @@ export async function previewSteps(
       ...withTasks(step, previews.get(step.Name) ?? noTasks),
       Added: spec ? usedObjects(view, spec).filter((one) => created.has(one)) : [],
       WaitsFor: spec && step.Action === 'create' ? awaited(spec, created) : [],
-      Strategy: service && step.Action === 'update' ? describeStrategy(service) : [],
+      Strategy:
+        step.IsSkippedJob && step.Action !== 'none'
+          ? ['is a job, and does not run']
+          : service && step.Action === 'update'
+            ? describeStrategy(service)
+            : [],
     };
   });
 }

@@ -58,7 +58,11 @@ export class Rehearsal {
   }
 
   /** Starts an attempt. `restored`: the services of a rollback, which get the images that their names stood for then. */
-  begin(view: View, restored: readonly StackService[] | undefined, restoredImages: readonly string[] = []): void {
+  begin(
+    view: View,
+    restored: readonly StackService[] | undefined,
+    { restoredImages = [], runsJobs = false }: Partial<Api['stackRollback']> = {},
+  ): void {
     // Other stacks take up names, ports and room, also for a caller who does not see them.
     this.before = Store.copyOf(wholeView(view));
     const store = Store.copyOf(this.before);
@@ -86,7 +90,7 @@ export class Rehearsal {
     });
     this.api = {
       ...this.#real,
-      stackRollback: restored && { restoredImages },
+      stackRollback: restored && { restoredImages, runsJobs },
       // Only the whole deployment is checked: what one step breaks, a later one may fix.
       backend: restrictBackend(backend, this.context.caller, silentLog, () => {}),
     };

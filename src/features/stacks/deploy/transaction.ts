@@ -55,7 +55,7 @@ export async function transact(
     if (applied !== undefined && !isDryRun(context)) return complete('DeployResult', applied);
     refuseDuringTakeover(view, stack);
     const wanted = wantedIn(view);
-    rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted.restoredImages);
+    rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted);
     const asFound = recordAsFound(rehearsal, stack);
     const decided = reviewed(api, context, view, await decideSteps(rehearsal, stack, wanted));
     const begun = wanted.takeover?.begin(rehearsal.before, rehearsal.store);

@@ -32,6 +32,7 @@ export function rollBackStack(
       resolvesImages: false,
       rollsBackTo,
       restoredImages,
+      runsJobs: request.RunJobs,
       warnings,
     };
   });

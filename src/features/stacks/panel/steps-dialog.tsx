@@ -88,7 +88,7 @@ export function StepsDialog(props: {
         {skippedJobs.length > 0 && (
           <p class="muted">
             Skipped jobs: {skippedJobs.join(', ')}. With the label {deploymentLabels.jobRun.name}=always, a job runs
-            with every deployment.
+            with every deployment. To run jobs in a rollback, add --run-jobs on the command line.
           </p>
         )}
         {steps.map((step) => !isQuiet(step) && <Step key={`${step.Kind} ${step.Name}`} step={step} />)}

@@ -153,7 +153,8 @@ export class ReconcileQueue {
     const hasStarted = before?.Status?.ContainerStatus?.PID !== after?.Status?.ContainerStatus?.PID;
     const hasOtherState =
       before?.Status?.State !== after?.Status?.State || before?.DesiredState !== after?.DesiredState;
-    if (hasStarted || hasOtherState) this.#addDependents(ServiceName);
+    const hasOtherPorts = before?.Status?.Listening?.Ports.length !== after?.Status?.Listening?.Ports.length;
+    if (hasStarted || hasOtherState || hasOtherPorts) this.#addDependents(ServiceName);
     const unplaced = [before, after].find((task) => task?.NodeID === '');
     const shared = unplaced && namespaceService(unplaced.Spec?.ContainerSpec?.OptionLabels ?? {});
     const lender = shared && view.byName('Service', shared);

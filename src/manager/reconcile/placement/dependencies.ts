@@ -1,6 +1,7 @@
 import { isEnabled } from '../../../model/feature-level.js';
 import { constraintMatcher } from '../../../model/node/constraints.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
+import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import {
   type DependencyCondition,
@@ -8,8 +9,10 @@ import {
   describeDependency,
   type ServiceDependency,
 } from '../../../model/service/depends-on.js';
+import { isNeverRestarted, isReleaseJob, isSkippedJob, skipsJobs } from '../../../model/service/release-jobs.js';
 import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
 import { isRestarting } from '../../../model/task/local-restarts.js';
+import { isTaskReady } from '../../../model/task/readiness.js';
 import { completedSlots, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
@@ -19,7 +22,11 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import { observedRun } from '../slots/observed-run.js';
 import { awaitsFirstRun } from '../slots/scheduled-runs.js';
 import { hasContainerStarted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
+import { isInTheFuture, parseTime } from '../time.js';
 import { CurrentTasks } from '../updates/current-tasks.js';
+
+/** Time for a new database to initialise its files. A dependency may also never listen, or only after the job. */
+const firstPort_ms = 30_000;
 
 /**
  * Why new tasks of the service get no node yet: the first thing in `shoal.depends-on` that is not ready. Undefined if there is none.
@@ -28,13 +35,9 @@ import { CurrentTasks } from '../updates/current-tasks.js';
  * for each new version of the service, so that a migration runs before the update that needs it. A new version also waits for updates of services that
  * are named with `restart`.
  */
-export function awaitedDependency({
-  context: { view },
-  service,
-  slots,
-  specMatch,
-  plan,
-}: ServiceReconciler): Explanation | undefined {
+export function awaitedDependency(reconciler: ServiceReconciler): Explanation | undefined {
+  const { service, slots, specMatch, plan } = reconciler;
+  const { view } = reconciler.context;
   const dependencies = dependenciesOf(service.Spec?.Labels ?? {});
   if (dependencies.length === 0) return undefined;
   const tasks = [...slots.values()].flatMap((slot) => [...slot.tasks()]);
@@ -44,10 +47,12 @@ export function awaitedDependency({
   const isBack = tasks.some((task) => task.SpecVersion === started && specMatch.hasPresentSpec(task));
   const hasRunThisVersion = started === service.SpecVersion || isBack || Boolean(service.UpdateStatus?.Restart);
   const missing = dependencies.find(({ service: name, condition, restart = false }) => {
+    if (condition === 'completed' && skipsJobs(service)) return false;
     const dependency = view.byName('Service', name);
     if (dependency === undefined) return !hasRun;
     const isSettled = condition === 'completed' ? hasRunThisVersion : hasRun;
     if (!isSettled && !isReady(view, dependency, condition)) return true;
+    if (!hasRun && isTooEarlyForJob(reconciler, dependency, condition)) return true;
     return restart && !hasRunThisVersion && isBeingUpdated(view, dependency);
   });
   if (missing === undefined) return undefined;
@@ -57,6 +62,27 @@ export function awaitedDependency({
   );
   return describe(view, missing);
 }
+
+/** A job that has only one attempt does not spend it on a database that is being replaced, or does not listen yet. */
+function isTooEarlyForJob(job: ServiceReconciler, dependency: Service, condition: DependencyCondition): boolean {
+  if (!isReleaseJob(job.service) || !isNeverRestarted(job.service) || mayEnd(dependency)) return false;
+  if (openCanariesOf(dependency)) return false; // they may wait for a person
+  const { view } = job.context;
+  const tasks = [...view.tasksOfService(dependency.ID)].filter(
+    (task) => isDesiredUp(task) && hasContainerStarted(task),
+  );
+  const current = new CurrentTasks(view);
+  if (isBeingUpdated(view, dependency) && tasks.some((task) => !current.has(dependency, task))) return true;
+  if (condition !== 'started' || tasks.length === 0 || tasks.some(mayListen)) return false;
+  const starts_ms = tasks.map(({ Status }) => parseTime(Status!.RunningAt || Status!.AppliedAt) ?? 0);
+  const until_ms = Math.min(...starts_ms) + firstPort_ms;
+  if (until_ms <= job.now || isInTheFuture(until_ms - firstPort_ms, job.now)) return false;
+  job.wakeAt(until_ms);
+  return true;
+}
+
+const mayEnd = ({ Spec }: Service) => isJob(Spec?.Mode) || isEndingCronjob(Spec);
+const mayListen = (task: Task) => isTaskReady(task) && task.Status!.Listening?.Ports.length !== 0;
 
 /** The latest SpecVersion that one of the tasks has run with; 0 if none has. */
 function latestStart(tasks: Iterable<Task>): number {
@@ -99,7 +125,7 @@ function describe(view: View, dependency: ServiceDependency): Explanation {
   const text = describeDependency(dependency);
   if (found === undefined)
     return explained(`${text}; there is no such service yet`, reason('dependency-missing', { service, condition }));
-  return isReady(view, found, condition)
+  return isReady(view, found, condition) && isBeingUpdated(view, found)
     ? explained(`waits for ${service} to be updated`, reason('dependency', { service, condition: 'updated' }))
     : explained(text, reason('dependency', { service, condition }));
 }
@@ -111,7 +137,7 @@ function isReady(view: View, service: Service, condition: DependencyCondition): 
       DesiredState !== 'remove' && (iteration === undefined || (JobIteration?.Index ?? 0) === iteration),
   );
   // What is switched off will never start, and what is between its runs perhaps not for months.
-  if (service.Spec?.Mode?.Replicated?.Replicas === 0 || awaitsFirstRun(service)) return true;
+  if (service.Spec?.Mode?.Replicated?.Replicas === 0 || awaitsFirstRun(service) || isSkippedJob(service)) return true;
   if (service.ScheduleStatus !== null && (iteration !== undefined || isEndingCronjob(service.Spec))) {
     const run = service.ScheduleStatus.Runs.findLast(({ StartedAt }) => StartedAt !== '');
     if (run ? observedRun(service, run, tasks).State !== 'running' : iteration !== undefined) return true;

@@ -2,6 +2,7 @@ import { getOrAdd } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
+import { isNeverRestarted } from '../../../model/service/release-jobs.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { preemptionNote } from '../../../model/task/preemption.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
@@ -10,7 +11,6 @@ import type { Candidate } from '../../../scheduler/nodes.js';
 import { endsAnyway, type Occupant, type Occupants } from '../../../scheduler/preemption.js';
 import type { View } from '../../../store/view.js';
 import type { ReconcileContext } from '../context.js';
-import { restartPolicyOf } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isOlder, isTaskEnded } from '../slots/task-state.js';
 import { isBeingMoved } from './rebalancing.js';
@@ -47,8 +47,9 @@ function occupantOf({ view, plan }: ReconcileContext, task: Task): Occupant | un
   if (isTaskEnded(task) || isBeingMoved(task)) return undefined;
   if (plan.willBePreempted(task) || !(plan.willBeDesiredUp(task) || isSpared(task)))
     return { task, priority: endsAnyway };
-  const spec = view.get('Service', task.ServiceID)?.Spec;
-  if (!spec || isGlobal(spec.Mode) || restartPolicyOf({ Spec: spec }).condition === 'none') return undefined;
+  const service = view.get('Service', task.ServiceID);
+  const spec = service?.Spec;
+  if (!spec || isGlobal(spec.Mode) || isNeverRestarted(service)) return undefined;
   return { task, priority: priorityOf(spec) };
 }
 

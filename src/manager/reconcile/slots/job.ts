@@ -1,8 +1,11 @@
 import { totalCompletions } from '../../../model/service/service-mode.js';
 import type { ReplicatedJob } from '../../../model/types.js';
+import { markOrphaned } from '../cleanup/orphaned-tasks.js';
+import { mustRelocate } from '../restarts/replace-tasks.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica, fillSlots } from './replicated.js';
 import type { Slot } from './slot.js';
+import { hasContainerStarted, isTaskEnded } from './task-state.js';
 
 /**
  * Starts tasks of a replicated job, each in a new slot, up to its limit of concurrent tasks and of completions. A task that fails is
@@ -18,6 +21,19 @@ export function startJobTasks(reconciler: ServiceReconciler, job: ReplicatedJob)
     if (countsAsReplica(reconciler, slot)) started++;
   }
   fillSlots(reconciler, Math.min(maxConcurrent - inProgress, completions - started));
+}
+
+/** Starts no task of a job that a rollback has skipped. One that has begun may finish: a migration must not be cut off halfway. */
+export function endSkippedJob(reconciler: ServiceReconciler): ServiceReconciler {
+  for (const slot of reconciler.slots.values()) {
+    if (!reconciler.plan.hasRoom()) break;
+    for (const task of [...slot.live]) {
+      if (!hasContainerStarted(task) || mustRelocate(reconciler, task))
+        reconciler.stopTask(slot, task, isTaskEnded(task) ? 'shutdown' : 'remove');
+    }
+    markOrphaned(reconciler, slot);
+  }
+  return reconciler;
 }
 
 /** Stops the successors of a task that was to be relocated but has completed: no slot of a job may complete twice. */

@@ -133,7 +133,7 @@ describe('what is up, and what needs attention', () => {
     [
       'fits no node',
       'image: web, deploy: {placement: {constraints: [node.id==x]}}',
-      /^0 No node can run s_web/,
+      /^1 No node can run s_web/,
       ['waiting', 'tasks-waiting'],
     ],
   ] as const) {

@@ -33,8 +33,16 @@ export async function followDeployment(
   values: FlagValues,
 ): Promise<void> {
   printSteps(context, { Steps, RolledBackTo });
+  const skipped = Steps.filter(({ IsSkippedJob }) => IsSkippedJob).map(({ Name }) => Name);
+  if (RolledBackTo && skipped.length > 0) {
+    context.out.write(
+      `Skipping jobs: ${skipped.join(', ')}. What they have changed stays. To run them: shoal stack rollback --run-jobs --to ${RolledBackTo} ${stack}\n`,
+    );
+  }
   if (values.get(detachFlag)) return;
-  const services = Steps.filter(({ Kind, Action }) => Kind === 'service' && Action !== 'remove');
+  const services = Steps.filter(
+    ({ Kind, Action, IsAlreadyBroken }) => Kind === 'service' && Action !== 'remove' && !IsAlreadyBroken,
+  );
   const idsOf = (steps: DeployStep[]) => steps.map(({ ID = '' }) => ID);
   await waitForStack(context, stack, idsOf(services), {
     quiet: values.get(noProgressFlag) ?? false,
@@ -48,7 +56,7 @@ export async function followDeployment(
 export function printSteps(context: CommandContext, { Steps = [], RolledBackTo }: DeployResult): void {
   for (const step of Steps) {
     context.out.write(describeStep(step, Boolean(RolledBackTo)));
-    if (step.IsSkippedJob) {
+    if (step.IsSkippedJob && !RolledBackTo) {
       context.out.write(
         `Skipping job ${step.Name}: nothing has changed. To run it again, deploy with --run-jobs, or give it the label ${deploymentLabels.jobRun}=always\n`,
       );

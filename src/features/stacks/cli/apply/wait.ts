@@ -3,16 +3,16 @@ import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
 import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines, silentLines } from '../../../../cli/base/output/progress-lines.js';
+import { oneLine } from '../../../../cli/base/output/table.js';
 import { progressSummary } from '../../../../cli/service/output/convergence.js';
 import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
 import { ProblemPrinter } from '../../../../cli/service/output/problem-printer.js';
+import { outcomeLines, watchLine } from '../../../../cli/service/output/release-lines.js';
 import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
-import type { Rollout } from '../../../../model/status/rollout.js';
+import { failures_max, type Rollout } from '../../../../model/status/rollout.js';
 
 /** Less often after a while: a long wait needs no quick answer. */
 const pollInterval_ms = (elapsed_ms: number) => (elapsed_ms < 30_000 ? 300 : 2_000);
-/** A service whose tasks failed this often in one slot does not just wait for another one. */
-const failures_max = 5;
 /** The leader creates tasks at once. Without any after this time, another program does, later. */
 const firstTask_ms = 3_000;
 /** And this often: on a busy machine the leader is late, as the answers are. */
@@ -64,11 +64,16 @@ class WatchedService {
 }
 
 interface Verdict {
-  state: 'done' | 'progressing' | 'unplaced' | 'failed';
+  /** Only of verified releases: `undoing`, on its way back to the previous one; `dependent`, it waits for another service. */
+  state: 'done' | 'progressing' | 'undoing' | 'dependent' | 'unplaced' | 'failed';
   text: string;
   /** Of which the log tells more. */
   failedTask?: { ID: string; Slot: string } | undefined;
 }
+
+type Verdicts = readonly (readonly [name: string, Verdict])[];
+
+const namesOf = (verdicts: Verdicts) => verdicts.map(([name]) => name).join(', ');
 
 class StackWatcher {
   readonly #services: ReadonlyMap<string, WatchedService>;
@@ -99,31 +104,42 @@ class StackWatcher {
       for (const [name, { text }] of verdicts) lines.show({ id: name, text });
       for (const service of services)
         problems.record(options.unchanged?.has(service.ID) ? withoutRollbackProblem(service) : service, lines);
-      const failed = verdicts.filter(([, { state }]) => state === 'failed');
-      if (failed.length > 0) return await this.#fail(failed, services);
-      if (verdicts.every(([, { state }]) => state === 'done')) return;
+      const inState = (...states: Verdict['state'][]) => verdicts.filter(([, { state }]) => states.includes(state));
+      const isVerified = services.some(({ Release }) => Release);
+      const failed = inState('failed');
+      if (failed.length > 0 && inState('undoing').length === 0) return await this.#fail(failed, services);
+      if (inState('done').length === verdicts.length) {
+        const line = watchLine(this.#changed(services));
+        return line === undefined ? undefined : lines.message(line);
+      }
       const elapsed_ms = now - this.#startedAt;
       const isPlanned =
         services.some(({ IsPlanned, Desired }) => IsPlanned && Desired > 0) ||
         services.every(({ IsPlanned, IsReached }) => IsPlanned || IsReached);
       looks += 1;
-      const isLate = elapsed_ms >= firstTask_ms && looks >= firstTaskLooks;
+      const isLate = elapsed_ms >= firstTask_ms && looks >= firstTaskLooks && !isVerified;
       if (!isPlanned && options.timeout_ms !== undefined && isLate) return this.#leave('No task was created yet.');
-      const waiting = verdicts.filter(([, { state }]) => state === 'unplaced').map(([name]) => name);
-      if (waiting.length > 0 && verdicts.every(([, { state }]) => state === 'done' || state === 'unplaced')) {
-        return this.#leave(`No node can run ${waiting.join(', ')} now.`);
+      const unplaced = inState('unplaced');
+      if (unplaced.length > 0 && inState('progressing', 'undoing').length === 0) {
+        const heading = `No node can run ${namesOf(unplaced)} now.`;
+        return isVerified ? await this.#fail(unplaced, services, heading) : this.#leave(heading);
       }
       const ready = services.reduce((sum, { Ready }) => sum + Ready, 0);
       if (ready > progress.ready && !options.timesOutWithProgress) progress = { ready, at: now };
       if (options.timeout_ms !== undefined && now - progress.at >= options.timeout_ms) {
-        const late = verdicts.filter(([, { state }]) => state !== 'done').map(([name]) => name);
-        throw new CliError(
-          `not running after ${Math.round(elapsed_ms / 1000)} seconds: ${late.join(', ')}\n${this.#hint()}`,
-        );
+        const late = verdicts.filter(([, { state }]) => state !== 'done');
+        const heading = `not running after ${Math.round(elapsed_ms / 1000)} seconds: ${namesOf(late)}`;
+        return await this.#fail(isVerified ? late : [], services, heading);
       }
-      await context.sleep(pollInterval_ms(elapsed_ms), this.interrupted);
+      const isAboutToEnd = isVerified && services.every(({ IsReached }) => IsReached);
+      await context.sleep(pollInterval_ms(isAboutToEnd ? 0 : elapsed_ms), this.interrupted);
+      if (this.interrupted.aborted && failed.length > 0) return await this.#fail(failed, services);
       if (this.interrupted.aborted) return this.#leave('');
     }
+  }
+
+  #changed(services: readonly Rollout[]): Rollout[] {
+    return services.filter(({ ID }) => !this.options.unchanged?.has(ID));
   }
 
   #checkNoneRemoved(services: readonly Rollout[]): void {
@@ -136,21 +152,27 @@ class StackWatcher {
 
   /** Whether to wait on, by what the daemon says and for how long it has said so. */
   #follow(rollout: Rollout, now: number): Verdict {
-    const { ID, Mode, IsReached, FinalFailure, Waiting } = rollout;
+    const { ID, Mode, IsReached, FinalFailure, Waiting, Release } = rollout;
     const watched = this.#services.get(ID)!;
     const { State: state = '', Message: message = '' } = rollout.Update ?? {};
-    const update = (this.options.unchanged?.has(ID) && asUpdate[state]) || state;
+    const isUnchanged = this.options.unchanged?.has(ID);
+    const update = (isUnchanged && asUpdate[state]) || state;
     const { most, error, failedTask } = countFailures(watched, rollout);
     if (update === 'rollback_started') watched.isRollingBack = true;
+    const text = progressSummary(rollout, watched.isRollingBack);
+    if (Release?.IsFailing) return { state: 'undoing', text };
+    if (update === 'rollback_completed' && Release?.Cause)
+      return { state: 'failed', text: `rolled back: ${oneLine(Release.Cause)}`, failedTask };
     if (['paused', 'rollback_paused', 'rollback_completed'].includes(update))
       return { state: 'failed', text: `${update.replace('_', ' ')}: ${message}`, failedTask };
     if (FinalFailure) return { state: 'failed', text: FinalFailure.Message, failedTask: FinalFailure.Task };
-    const text = progressSummary(rollout, watched.isRollingBack);
+    const ongoing = Release && watched.isRollingBack ? 'undoing' : 'progressing';
     if (rollout.Note?.AwaitsUser || (IsReached && Mode.endsWith('job'))) return { state: 'done', text };
     if (IsReached) {
       watched.runningSince ??= now;
-      const hasLasted = now - watched.runningSince >= rollout.MonitorMilliseconds;
-      return { state: hasLasted && update !== 'updating' && !watched.isRollingBack ? 'done' : 'progressing', text };
+      const wasMonitored = Release && (isUnchanged ? Release.IsStable : update === 'completed');
+      const hasLasted = wasMonitored || now - watched.runningSince >= rollout.MonitorMilliseconds;
+      return { state: hasLasted && update !== 'updating' && !watched.isRollingBack ? 'done' : ongoing, text };
     }
     watched.runningSince = undefined;
     if (most >= failures_max)
@@ -159,15 +181,16 @@ class StackWatcher {
       watched.unplacedSince = undefined;
       // Errors with port numbers or times differ each time, and are shown once.
       if (error !== '' && withoutNumbers(error) !== withoutNumbers(watched.reason)) watched.reason = error;
-      return { state: 'progressing', text: error === '' ? text : `${text}: ${watched.reason}` };
+      return { state: ongoing, text: error === '' ? text : `${text}: ${watched.reason}` };
     }
     watched.unplacedSince = Waiting.For === 'other' ? undefined : (watched.unplacedSince ?? now);
     const isUnplaced = now - (watched.unplacedSince ?? now) >= nodeWait_ms;
-    return { state: isUnplaced ? 'unplaced' : 'progressing', text: `${text}: ${Waiting.Message}` };
+    const waiting = Release && Waiting.For === 'other' ? 'dependent' : ongoing;
+    return { state: isUnplaced ? 'unplaced' : waiting, text: `${text}: ${Waiting.Message}` };
   }
 
   /** Prints the last lines that the failed tasks logged, unless a problem had them: nodes before 0.4.0 report none. */
-  async #fail(failed: readonly (readonly [string, Verdict])[], services: readonly Rollout[]): Promise<never> {
+  async #fail(failed: Verdicts, services: readonly Rollout[], ...heading: string[]): Promise<never> {
     for (const [name, { failedTask }] of failed) {
       const { Problems } = services.find(({ Name }) => Name === name)!;
       if (failedTask === undefined || Problems?.some(({ Facts, Excerpts }) => Facts.task && Excerpts)) continue;
@@ -178,7 +201,7 @@ class StackWatcher {
       if (log !== '') this.context.err.write(`\nLast lines of ${name}.${failedTask.Slot}:\n${log}\n`);
     }
     const reasons = failed.map(([name, { text }]) => `${name}: ${text}`);
-    throw new CliError(`${reasons.join('\n')}\n${this.#hint()}`);
+    throw new CliError([...heading, ...reasons, ...outcomeLines(this.#changed(services)), this.#hint()].join('\n'));
   }
 
   async #lastLines(id: string): Promise<string> {

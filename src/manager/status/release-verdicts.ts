@@ -1,0 +1,62 @@
+import { isOneOf } from '../../model/collections.js';
+import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
+import { dependenciesOf } from '../../model/service/depends-on.js';
+import { openReleaseOf } from '../../model/service/release.js';
+import { isReleaseJob } from '../../model/service/release-jobs.js';
+import { isScheduledJob } from '../../model/service/schedule-labels.js';
+import { isJob } from '../../model/service/service-mode.js';
+import { failures_max } from '../../model/status/rollout.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
+import type { Service } from '../../model/types.js';
+import { restartPolicyOf } from '../reconcile/policy.js';
+import { judgeProgress } from './judge-service.js';
+import type { JudgedService } from './judgement.js';
+import { ServiceSlots } from './service-slots.js';
+
+// Releases that fail because of another service. The leader acts on these verdicts, and commands wait until it has.
+
+/** `peers` include the other services of its deployment. */
+export function verdictByOthers(of: JudgedService, peers: readonly Service[]): Explanation | undefined {
+  const { Release, PreviousSpec, Spec } = of.service;
+  if (!isOneOf(Release?.State, ['open', 'settled'])) return undefined;
+  const follows =
+    Release!.DeploymentID !== '' && PreviousSpec !== null && (!isJob(Spec!.Mode) || isScheduledJob(Spec!.Labels));
+  const sameBuild = follows
+    ? peers.filter(
+        ({ Release: other }) => other?.DeploymentID === Release!.DeploymentID && other.Build === Release!.Build,
+      )
+    : [];
+  const jobs = openReleaseOf(of.service) ? [...awaitedJobsOf(of), ...sameBuild.filter(isReleaseJob)] : [];
+  const [failure] = jobs.flatMap((service) => failureOfJob({ ...of, service }) ?? []);
+  const name = sameBuild.find((one) => one.Release!.State === 'rolled-back')?.Spec?.Name;
+  if (failure || name === undefined) return failure;
+  return explained(`the rollback of ${name}, which runs the same build`, reason('same-build', { service: name }));
+}
+
+/** The jobs that the service's new tasks wait for, also through other jobs. */
+export function awaitedJobsOf({ view, service }: JudgedService): Service[] {
+  const found = new Set([service]);
+  for (const { ID, Spec } of found) {
+    const waits = [...view.tasksOfService(ID)].some(
+      (task) => isDesiredUp(task) && hasReason(task.Status, 'dependency'),
+    );
+    for (const { service: name } of waits ? dependenciesOf(Spec!.Labels) : []) {
+      const other = view.byName('Service', name);
+      if (other && isJob(other.Spec!.Mode)) found.add(other);
+    }
+  }
+  return [...found].slice(1);
+}
+
+function failureOfJob(of: JudgedService): Explanation | undefined {
+  const slots = new ServiceSlots(of);
+  const { FinalFailure, Failures } = judgeProgress(slots);
+  // While tasks wait for a job that is retried for ever, nothing can replace those of the old release.
+  const keepsFailing =
+    restartPolicyOf(of.service).maxAttempts === 0 &&
+    slots.all.some((slot) => !slots.isComplete(slot) && slots.recentFailures(slot).length >= failures_max);
+  if (!FinalFailure && !keepsFailing) return undefined;
+  const service = of.service.Spec!.Name;
+  const cause = FinalFailure?.Message ?? (Failures[0]?.Err || 'it keeps failing');
+  return explained(`the failure of job ${service}: ${cause}`, reason('release-job-failed', { service }));
+}

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
+import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
+
+const routed = 'deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}';
+const huge = 'mem_reservation: 512G';
+
+describe('a command that waits for a release', () => {
+  let cluster: ReleasingCluster;
+  beforeEach(async () => {
+    cluster = await new ReleasingCluster(1).start();
+  });
+  afterEach(() => cluster.api.stop());
+
+  const service = (name: string, tag: string, more = '') => `${name}: {image: "${cluster.push(tag)}", ${more}}`;
+  const file = (...services: string[]) => cluster.deployment(`services: {${services.join(', ')}}`);
+  const deploy = (...services: string[]) => cluster.change(`${file(...services)} -d`);
+  const runningOf = (build: string) =>
+    [...cluster.store.list('Task')].find(
+      ({ Spec, Status }) => Status?.State === 'running' && cluster.buildOf({ TaskTemplate: Spec }) === build,
+    );
+
+  it('fails with the cause of a rollback, and says what runs', async () => {
+    await deploy(service('web', '1', routed));
+    for (const line of [file(service('web', 'bad', routed)), `service update --image ${cluster.push('bad')} shop_web`])
+      assert.match(
+        await cluster.exits(1, line),
+        /rolled back: shop_web.1 of .*:bad .*\nshop_web now runs 1 task of the previous version \(.*:1\)/,
+      );
+  });
+
+  it('fails if no node can run it, once the services of its build are back', async () => {
+    await deploy(service('web', '1'), service('worker', '1'));
+    const text = await cluster.exits(1, file(service('web', '2', huge), service('worker', '2')));
+    assert.match(text, /shop_web: rolled back: a task that no node can run: .*insufficient/);
+    assert.match(text, /shop_worker now runs 1 task of the previous version/);
+  });
+
+  it('fails if no node can run a new service, except with the defaults of 0.4', async () => {
+    const text = await cluster.exits(1, file(service('db', '1', huge), service('web', '1', 'depends_on: [db]')));
+    assert.match(text, /No node can run shop_db now.\n.*insufficient.*shop_db has no ready task/s);
+    assert.match(await cluster.exits(1, 'service update --env-add A=1 shop_db'), /keeps waiting for a node/);
+    cluster.setCluster(defaultsFields('0.4'));
+    await cluster.exits(0, file(service('db', '2', huge)));
+  });
+
+  it('says what it was waiting for when its time is over', async () => {
+    await deploy(service('web', '1'));
+    const text = await cluster.exits(1, `${file(service('web', '2', huge))} --wait-timeout 2s`);
+    assert.match(text, /not running after.*\nshop_web: .*insufficient.*\n.*1 task of the previous version/);
+  });
+
+  it('prints the rollback command if the release has served on its data', async () => {
+    const web = (tag: string) => service('web', tag, 'volumes: ["/srv/data:/data"]');
+    await deploy(web('1'));
+    const { code, err } = await cluster.wait(file(web('2')), () => {
+      if (runningOf('2')) cluster.report({ State: 'failed', Listening: { Ports: [80] } });
+    });
+    assert.match(`${code} ${err}`, /^1 .*shop_web: paused: .*may have migrated it/s);
+    await cluster.followAdvice(/If the previous version can read.*/.exec(err)![0]);
+    assert.equal(cluster.build, '1');
+  });
+
+  for (const [tag, settings] of [
+    ['bad', ''],
+    ['bad', 'deploy: {mode: replicated-job}'],
+    ['other', huge],
+  ] as const) {
+    it(`only warns of an unchanged service that was already broken: ${settings}`, async () => {
+      const other = service('other', tag, settings);
+      await deploy(service('web', '1'), other);
+      const text = await cluster.exits(0, file(service('web', '2'), other));
+      assert.match(await cluster.change(/already was not working.*: shoal (.*)/.exec(text)![1]!), /shop_other/);
+      await cluster.exits(1, file(service('web', '2'), other));
+    });
+  }
+
+  it('ends as soon as the update has completed, and says that the release is still watched', async () => {
+    await deploy(service('web', '1', routed), service('db', 'db'));
+    let looksAfterUpdate = 0;
+    const { code, out } = await cluster.wait(file(service('web', '2', routed), service('db', 'db')), () => {
+      if (cluster.store.byName('Service', 'shop_web')!.UpdateStatus?.State === 'completed') looksAfterUpdate++;
+    });
+    assert.deepEqual([code, looksAfterUpdate], [0, 1]);
+    const status = await cluster.shoal(
+      /The release of shop_web is still being watched.*: shoal (.*)\n$/.exec(out)![1]!,
+    );
+    assert.equal(status.err, '');
+  });
+
+  it('names the settings that it drops if no deployment has made them, without their values', async () => {
+    await deploy(service('web', '1', 'environment: [OLD=1]'));
+    const flags =
+      '--env-add KEY=hidden --env-add KEPT=1 --label-add a=hidden --publish-add 81:80 --limit-memory 1G --mount-add type=tmpfs,dst=/t --replicas 2';
+    await cluster.change(`service update -d ${flags} shop_web`);
+    for (const tag of ['bad', '2']) {
+      const text = await deploy(service('web', tag, `environment: [KEPT=1]`));
+      assert.deepEqual(/outside its deployments: (.*)\. To keep/.exec(text)?.[1]?.split(', ').sort(), [
+        'Resources.Limits.MemoryBytes',
+        'label a',
+        'mount /t',
+        'port 80',
+        'variable KEY',
+      ]);
+      assert.doesNotMatch(text, /hidden/);
+    }
+    assert.doesNotMatch(await deploy(service('web', '3')), /loses/);
+  });
+});

@@ -1,0 +1,147 @@
+import assert from 'node:assert/strict';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
+import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
+
+const afterJob = 'depends_on: {migrate: {condition: service_completed_successfully}}';
+
+describe('the migration job of a release', () => {
+  let cluster: ReleasingCluster;
+  beforeEach(async () => {
+    cluster = await new ReleasingCluster(1).start();
+  });
+  afterEach(() => cluster.api.stop());
+
+  const image = (tag: string) => `image: "${cluster.push(tag)}"`;
+  const file = (job: string, web: string, ofJob = '', ofWeb = afterJob) =>
+    cluster.deployment(`services: {migrate: {${image(job)}, ${ofJob}}, web: {${image(web)}, ${ofWeb}}}`);
+  const tasksOf = (name: string) => [
+    ...cluster.store.tasksOfService(cluster.store.byName('Service', `shop_${name}`)!.ID),
+  ];
+  const running = (name = 'web') => tasksOf(name).filter(({ Status }) => Status?.State === 'running');
+  const serving = () =>
+    running()
+      .map(({ Spec }) => cluster.buildOf({ TaskTemplate: Spec }))
+      .join();
+  const runsOf = (build: string) => cluster.started.filter((one) => one === build).length;
+  const release = (tag: string, seconds = 15) => cluster.change(`${file(`job${tag}`, tag)} -d`, seconds);
+
+  it('runs once if it fails, and once more with the next deployment', async () => {
+    await release('1');
+    const old = running();
+    for (const runs of [1, 2]) {
+      const text = await cluster.exits(1, file('bad', '2'));
+      assert.match(text, /shop_web: rolled back: the failure of job shop_migrate.*\n.*1 task of the previous version/);
+      cluster.pass(30);
+      assert.deepEqual([runsOf('bad'), running()], [runs, old]);
+    }
+    await cluster.exits(0, file('job3', '3'));
+  });
+
+  for (const [job, settings] of [
+    ['bad', ''],
+    ['bad', 'restart: on-failure'],
+    ['huge', 'mem_reservation: 512G'],
+  ] as const) {
+    it(`that cannot complete does not keep the old release from getting new tasks: ${settings}`, async () => {
+      await release('1');
+      await cluster.change(`${file(job, '2', settings)} -d`, 45);
+      cluster.changeLeader();
+      cluster.report({ State: 'failed' });
+      cluster.pass(10);
+      await cluster.change(`node update --availability drain ${running()[0]!.NodeID}`, 5);
+      await cluster.change('service scale -d shop_web=2', 5);
+      await cluster.exits(0, 'service restart shop_web');
+      assert.equal(serving(), '1,1');
+    });
+  }
+
+  it('shows its log, and takes back a service of its build that does not depend on it', async () => {
+    const both = (tag: string) => file(tag, tag, 'deploy: {mode: replicated-job}', '');
+    await cluster.change(`${both('1')} -d`);
+    cluster.keepsRunning = true;
+    const { code, err } = await cluster.wait(both('2'), () => {
+      if (serving() === '2') cluster.report({ State: 'failed', Output: { Log: ['no such column'] } }, 'shop_migrate');
+    });
+    assert.deepEqual([code, serving()], [1, '1']);
+    assert.match(err, /no such column/);
+  });
+
+  it('does not run beside itself when its node is lost', async () => {
+    await release('1');
+    cluster.keepsRunning = true;
+    await release('2');
+    const Node = { ID: running('migrate')[0]!.NodeID, Status: { State: 'down' as const } };
+    cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node }], Origin: 'dispatcher' });
+    cluster.pass(120);
+    assert.deepEqual([runsOf('job2'), serving()], [1, '1']);
+  });
+
+  for (const [Ports, seconds] of [
+    [[5432], 3],
+    [[], 30],
+  ] as const) {
+    it(`waits until a new database listens, but not for ever: ports [${Ports}]`, async () => {
+      const db = `db: {${image('db')}}`;
+      await cluster.change(`${cluster.deployment(`services: {${db}}`)} -d`, 1);
+      cluster.report({ State: 'running', Listening: { Ports: [] } });
+      const job = `migrate: {${image('job')}, depends_on: [db], deploy: {mode: replicated-job}}`;
+      await cluster.change(`${cluster.deployment(`services: {${db}, ${job}}`)} -d`, 10);
+      assert.equal(tasksOf('migrate')[0]!.Status!.Err, 'waits for shop_db to start');
+      cluster.report({ State: 'running', Listening: { Ports } });
+      cluster.pass(seconds);
+      assert.equal(tasksOf('migrate')[0]!.Status!.State, 'complete');
+    });
+  }
+
+  it('is run by a rollback only with the command that the rollback prints', async () => {
+    await release('1');
+    await release('2');
+    assert.match(await cluster.change('stack rollback --dry-run shop'), /is a job, and does not run/);
+    const text = await cluster.exits(0, 'stack rollback shop');
+    await cluster.exits(0, file('job1', '1'));
+    assert.deepEqual([runsOf('job1'), serving()], [1, '1']);
+    await cluster.followAdvice(text);
+    assert.equal(runsOf('job1'), 2);
+  });
+
+  it('is awaited by a rollback with --run-jobs, and by the deployment after a rollback', async () => {
+    await release('1');
+    await release('2');
+    cluster.keepsRunning = true;
+    await cluster.change('stack rollback -d --run-jobs shop');
+    assert.equal(serving(), '2');
+    await cluster.exits(0, 'stack rollback --to 1 shop');
+    assert.deepEqual([serving(), running('migrate').length], ['1', 1], 'a run that has begun goes on');
+    await release('2');
+    assert.deepEqual([serving(), runsOf('job2')], ['1', 2]);
+  });
+
+  it('that has failed holds up no rollback of a service or of the stack', async () => {
+    await release('1');
+    await release('2');
+    await cluster.change(`${file('bad', '2', 'restart: on-failure')} -d`);
+    await cluster.exits(0, 'service rollback shop_web');
+    assert.equal(serving(), '1');
+    await cluster.change('stack rollback -d shop');
+    assert.deepEqual(
+      [serving(), runsOf('job2'), (await cluster.history()).sort()],
+      ['2', 1, ['failed', 'succeeded', 'succeeded', 'succeeded']],
+    );
+    assert.doesNotMatch((await cluster.shoal('status')).out, /migrate/);
+  });
+
+  it('that has failed does not hold up the restart of an unchanged service', async () => {
+    await release('1');
+    await cluster.exits(1, file('bad', '1'));
+    await cluster.change('service restart -d shop_web');
+    assert.equal(cluster.store.byName('Service', 'shop_web')!.UpdateStatus!.State, 'completed');
+  });
+
+  it('is retried, and run by a rollback, with the defaults of 0.4', async () => {
+    cluster.setCluster(defaultsFields('0.4'));
+    await release('1');
+    await cluster.change(`${file('bad', '2')} -d`);
+    await cluster.change('stack rollback -d shop');
+    assert.deepEqual([runsOf('bad') > 2, runsOf('job1')], [true, 2]);
+  });
+});
