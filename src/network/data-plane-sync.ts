@@ -3,6 +3,7 @@ import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
 import type { LatencySummary } from '../model/network/network-check.js';
 import type { NodeLimitations } from '../model/node/node-limitations.js';
+import { drainReportOf } from '../model/task/draining.js';
 import type { NetworkService, Route, Routes } from '../model/types.js';
 import { ClientHolds } from './client-holds.js';
 import type { DataPlane, ShadowedPorts } from './data-plane.js';
@@ -260,7 +261,7 @@ export class DataPlaneSync {
     if (this.appliedRevision === undefined || this.isClosed) return;
     const revision = Math.min(this.desiredRevision, this.appliedRevision);
     const { plane, entrance } = this.options;
-    this.options.applied(revision, [...new Set([...plane.drainingTasks(), ...(entrance?.drainingTasks() ?? [])])]);
+    this.options.applied(revision, drainReportOf([...plane.drainingTasks(), ...(entrance?.drainingTasks() ?? [])]));
   }
 }
 

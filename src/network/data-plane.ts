@@ -37,7 +37,7 @@ export interface DataPlane {
     httpBackends?: readonly Route[],
   ): Promise<{ failed: readonly { routeID: string; reason: string }[] }>;
 
-  /** Tasks that left rotation and still have connections here. */
+  /** Tasks that left rotation and still have connections here: ids for requests, and `streamsOf` for others. */
   drainingTasks(): readonly string[];
 
   /** Calls back when `drainingTasks` has become shorter; the returned function unsubscribes. */

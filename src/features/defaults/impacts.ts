@@ -66,6 +66,7 @@ const backupsOf = (view: View, name: string) =>
 /** A setting without an entry changes nothing that already runs. */
 export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'connection-hold': { concerns: isPublished },
+  'drain-timeout': { concerns: isPublished },
   'on-listen-timeout': { dependency: slowStart },
   'canary-traffic': { concerns: (_, { Spec }) => canaryPolicyOf(Spec) !== undefined },
   'bind-mount-placement': {

@@ -47,6 +47,11 @@ const rows = {
     effect:
       'A release of "shoal stack deploy" starts beside the old one where that is safe, is tested with requests, and is rolled back if it fails',
   },
+  'drain-timeout': {
+    values: { '0.1': 'stop-grace-period', '0.5': 'separate' },
+    effect:
+      'Requests to a stopping task get 5 minutes while another task serves, and WebSockets and event streams do not delay its replacement',
+  },
   'restart-image': {
     values: { '0.1': 'newest', '0.5': 'pinned' },
     effect: '"shoal service restart" and the dashboard\'s restart keep the image, even if its tag has moved',

@@ -1,3 +1,4 @@
+import { streamsOf } from '../../model/task/draining.js';
 import type { BalancedEndpoint } from './endpoint-selector.js';
 
 /** Tracks which tasks are in rotation, and which have left it but still have connections. */
@@ -6,6 +7,7 @@ export class EndpointDraining {
   private readonly activeEndpoints = new Map<string, number>();
   /** Endpoints out of rotation that still have sessions. */
   private readonly draining = new Set<BalancedEndpoint>();
+  readonly #withOnlyStreams = new WeakSet<BalancedEndpoint>();
   private readonly listeners = new Set<() => void>();
 
   /** `wake` is called when `tick` is needed. */
@@ -33,14 +35,16 @@ export class EndpointDraining {
   endpointDrained(target: BalancedEndpoint): void {
     if (!this.draining.delete(target)) return;
     const { taskID } = target.address;
-    if (this.activeEndpoints.has(taskID) || [...this.draining].some((other) => other.address.taskID === taskID)) return;
+    const isBusy = (other: BalancedEndpoint) => other.address.taskID === taskID && !this.#withOnlyStreams.has(other);
+    if (this.activeEndpoints.has(taskID) || [...this.draining].some(isBusy)) return;
     for (const call of [...this.listeners]) call();
   }
 
   drainingTasks(): string[] {
     const tasks = new Set<string>();
-    for (const { address } of this.draining) {
-      if (!this.activeEndpoints.has(address.taskID)) tasks.add(address.taskID);
+    for (const target of this.draining) {
+      const { taskID } = target.address;
+      if (!this.activeEndpoints.has(taskID)) tasks.add(this.#withOnlyStreams.has(target) ? streamsOf(taskID) : taskID);
     }
     return [...tasks];
   }
@@ -53,6 +57,10 @@ export class EndpointDraining {
   tick(now_ms: number): boolean {
     for (const target of this.draining) {
       for (const attachment of [...target.sessions]) attachment.closeIfIdle(now_ms);
+      if (target.sessions.size === 0 || this.#withOnlyStreams.has(target)) continue;
+      if (![...target.sessions].every((one) => one.isStream?.(now_ms) ?? true)) continue;
+      this.#withOnlyStreams.add(target);
+      for (const call of [...this.listeners]) call();
     }
     return this.draining.size > 0;
   }

@@ -12,6 +12,8 @@ export interface EndpointSession {
   endpointRemoved(): void;
   /** Ends the session if it is idle, since its endpoint has left rotation. */
   closeIfIdle(now_ms: number): void;
+  /** Whether it is not expected to end by itself. Left out for UDP, which has no end. */
+  isStream?(now_ms: number): boolean;
 }
 
 /** After a failed connect an endpoint is not tried for this long, as long as there are others. */

@@ -1,5 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { hold_ms_max } from '../../model/service/connection-hold.js';
+import { StreamDetector } from '../stream-detector.js';
 import type { PortMetrics } from '../traffic/port-metrics.js';
 import type { HeldClient } from '../traffic/release-queue.js';
 import { RequestMeter } from '../traffic/request-meter.js';
@@ -61,6 +62,7 @@ export class ProxiedConnection implements EndpointSession, HeldClient {
   private isHttp: boolean | undefined;
   /** Inspects the traffic; set once the endpoint has left rotation. */
   private httpClose: HttpConnectionClose | undefined;
+  #detector: StreamDetector | undefined;
 
   constructor(
     private readonly host: ProxiedConnectionHost,
@@ -92,7 +94,12 @@ export class ProxiedConnection implements EndpointSession, HeldClient {
     return this.state !== 'open' && this.state !== 'closed';
   }
 
+  isStream(now_ms: number): boolean {
+    return this.#detector?.isStream(now_ms) ?? false;
+  }
+
   endpointRemoved(): void {
+    if (this.state === 'open') this.#detector = new StreamDetector(this.host.clock.monotonic());
     if (this.state === 'open' && !this.host.selector.keepsHttpUntouched) this.httpClose = new HttpConnectionClose();
     if (this.state !== 'dialing') return;
     this.releaseEndpoint();
@@ -204,6 +211,8 @@ export class ProxiedConnection implements EndpointSession, HeldClient {
     if (this.state !== 'open') return undefined;
     this.lastActivity_ms = this.host.clock.monotonic();
     this.isAwaitingResponse = side === this.client;
+    const client_bytes = side === this.client ? bytes.length : 0;
+    this.#detector?.record(client_bytes, bytes.length - client_bytes, this.lastActivity_ms);
     if (side === this.server) this.isHttp ??= isHttpResponse(bytes);
     if (side === this.server) this.requests.fromTask(bytes, this.lastActivity_ms);
     else this.requests.fromClient(bytes, this.lastActivity_ms);

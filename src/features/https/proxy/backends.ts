@@ -97,6 +97,7 @@ export class ProxyBackends {
   private remove(endpoints: readonly TaskEndpoint[]): void {
     for (const endpoint of endpoints) {
       endpoint.isRemoved = true;
+      endpoint.removedAt_ms = this.clock.monotonic();
       endpoint.closeIdle();
       if (endpoint.open > 0 && !endpoint.server) this.draining.add(endpoint);
     }

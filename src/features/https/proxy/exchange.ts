@@ -2,6 +2,7 @@ import type { HttpBackend } from '../../../model/types.js';
 import { headerValueOf, withChanges } from './forwarded-headers.js';
 import { cookieIn, type HeaderList } from './header-lists.js';
 import type { Reply, ReplySource, ResponseSink } from './reply.js';
+import { responseLimit_ms } from './stream-draining.js';
 import type { CallFailure, CallListener, TaskCall, TaskRequest } from './tasks/call.js';
 import { ConnectPatience } from './tasks/connect-patience.js';
 import { type TaskEndpoint, usesHttp2 } from './tasks/task-endpoint.js';
@@ -21,6 +22,7 @@ export class Exchange implements CallListener, ReplySource {
   private call: TaskCall | undefined;
   /** Of the task's response; 0 until it begins. */
   private status = 0;
+  #responseHeaders: HeaderList | undefined;
   private calledAt_ms = 0;
   private tried = none;
   private attempts = 0;
@@ -104,6 +106,7 @@ export class Exchange implements CallListener, ReplySource {
     if (isEnd) this.release();
     reply.error = undefined;
     this.status = status;
+    this.#responseHeaders = sent;
     this.sink.head(status, headers, isEnd, this.request.takesTrailers);
     if (reply.request.tunnel) this.call?.tunnel?.(reply.request.tunnel);
   }
@@ -174,6 +177,7 @@ export class Exchange implements CallListener, ReplySource {
     if (this.call?.isConnecting === false && now_ms - this.calledAt_ms >= reply.state.limits.continue_ms)
       this.onContinue();
     if (this.isWaiting) this.reconsider();
+    else if (endpoint?.isRemoved && this.#hasOutlastedDraining(endpoint, now_ms)) reply.cut('its task is stopping');
     else if (this.hasStalledBody(now_ms)) {
       this.cancel();
       reply.connection.isSpoiled = reply.request.version !== '2.0';
@@ -185,6 +189,15 @@ export class Exchange implements CallListener, ReplySource {
       this.call?.abort();
       this.onFailure('silent', 'its host does not respond');
     }
+  }
+
+  #hasOutlastedDraining({ server, taskID, removedAt_ms }: TaskEndpoint, now_ms: number): boolean {
+    const { streamDraining, backends } = this.reply.state;
+    if (!this.#responseHeaders || server || !streamDraining || streamDraining.MovedTaskIDs.includes(taskID))
+      return false;
+    const others = backends.get(this.backend.RouteID)?.endpoints ?? [];
+    if (others.some((one) => one.taskID === taskID)) return false; // it is back in rotation
+    return now_ms - removedAt_ms >= responseLimit_ms(this.status, this.#responseHeaders, others.length > 0);
   }
 
   private updatePatience(failure: CallFailure, endpoint: TaskEndpoint): void {

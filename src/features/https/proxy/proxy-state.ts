@@ -32,6 +32,7 @@ export class ProxyState {
   /** Key authorizations by token. */
   challenges = new Map<string, string>();
   logsAccess = false;
+  streamDraining: ProxyConfiguration['settings']['StreamDraining'];
   retiredAt_ms: number | undefined;
   /** By service, then by host. */
   private readonly hosts = new Map<string, Map<string, HostTraffic>>();

@@ -66,6 +66,7 @@ class HttpProxy implements ConnectionServer {
     state.isTrusted = subnetTest(settings.TrustedProxies);
     state.challenges = new Map(settings.Challenges.map(({ Token, KeyAuthorization }) => [Token, KeyAuthorization]));
     state.logsAccess = settings.LogsAccess;
+    state.streamDraining = settings.StreamDraining;
     this.tls.configure(certificates, settings);
     for (const connection of this.connections) {
       connection.isTrusted = state.isTrusted(connection.address);

@@ -1,8 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isBeingMoved } from '../../../manager/reconcile/placement/rebalancing.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { publishedPortKey } from '../../../model/service/published-ports.js';
-import type { HttpCertificate, HttpSettings, Node, ProxyNode, Service } from '../../../model/types.js';
+import { hasDrainLimits } from '../../../model/task/draining.js';
+import type { HttpCertificate, HttpSettings, Node, ProxyNode, Service, Task } from '../../../model/types.js';
 import type { Change, Commit, View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import { httpClusterLabels } from '../labels.js';
@@ -31,6 +33,7 @@ export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSett
       LogsAccess: httpClusterLabels.accessLog.read(labels) === 'on',
       TicketKey: keys?.TicketKey,
       Challenges: [...view.list('HttpCertificate')].flatMap(({ Challenge }) => Challenge ?? []),
+      ...(hasDrainLimits(view.cluster()) && { StreamDraining: { MovedTaskIDs: movedTaskIDs(view) } }),
     }),
     forward: complete('HttpSettings', { ...shared, Role: 'forward', Proxies: proxyNodes(view) }),
   };
@@ -39,6 +42,7 @@ export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSett
 /** Whether `settingsByRole`, or the role of a node, may be another. */
 export function affectsHttpSettings({ changes }: Commit): boolean {
   return changes.some((change) => {
+    if (change.kind === 'Task') return [change.before, change.after].some((task) => task && isBeingMoved(task as Task));
     if (change.kind === 'Service') return differIn(change, entrancePortsPublishedBy);
     if (change.kind === 'Node')
       return differIn(change, (node: Node) => [
@@ -50,6 +54,11 @@ export function affectsHttpSettings({ changes }: Commit): boolean {
     if (change.kind === 'HttpCertificate') return differIn(change, ({ Challenge }: HttpCertificate) => Challenge);
     return change.kind === 'Cluster' || change.kind === 'HttpKeys';
   });
+}
+
+function movedTaskIDs(view: View): string[] {
+  const tasks = [...view.list('Node')].flatMap(({ ID }) => [...view.allocationOf(ID).itemized]);
+  return tasks.filter((task) => isBeingMoved(task) && task.DesiredState !== 'remove').map(({ ID }) => ID);
 }
 
 function differIn<T>({ before, after }: Change, part: (object: T) => unknown): boolean {

@@ -1,15 +1,18 @@
 import { formerTasks } from '../../../model/node/restart-window.js';
+import { hasDrainLimits, mustDrain, streamsOf } from '../../../model/task/draining.js';
 import type { View } from '../../../store/view.js';
 import type { Session } from '../sessions/session.js';
-import { mustDrain } from './drain-gate.js';
 
 /**
  * The tasks behind the ids to which a node reports connections. `formerTasks` may be any that were draining when the node first said so. Those that
  * leave rotation later are known to it by id.
  */
 export function connectedTasks(store: View, session: Session, reported: readonly string[]): string[] {
-  const known = reported.filter((id) => store.get('Task', id) !== undefined);
+  // With older defaults, the other managers may not know `streamsOf`.
+  const entries = new Set(hasDrainLimits(store.cluster()) ? reported : []);
+  const entryOf = (id: string, reportedAs = id) => (entries.has(streamsOf(reportedAs)) ? streamsOf(id) : id);
+  const known = reported.filter((id) => store.get('Task', id) !== undefined).map((id) => entryOf(id));
   if (!reported.includes(formerTasks)) return known;
   session.possibleFormerTasks ??= [...store.list('Task')].filter(mustDrain).map(({ ID }) => ID);
-  return [...known, ...session.possibleFormerTasks];
+  return [...known, ...session.possibleFormerTasks.map((id) => entryOf(id, formerTasks))];
 }

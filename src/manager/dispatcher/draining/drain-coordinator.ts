@@ -1,9 +1,10 @@
+import { mustDrain } from '../../../model/task/draining.js';
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ManagerAddress } from '../publishing/managers.js';
 import type { HeartbeatPeriod } from '../sessions/heartbeat-period.js';
 import type { Session } from '../sessions/session.js';
-import { DrainGate, type DrainProgress, type DrainReport, mustDrain } from './drain-gate.js';
+import { DrainGate, type DrainProgress, type DrainReport } from './drain-gate.js';
 import { Idleness } from './idleness.js';
 import { ManagerPeers, type ManagerPeersOptions } from './manager-peers.js';
 

@@ -1,15 +1,20 @@
+import { drainLimits, hasDrainLimits, mustDrain, streamsOf } from '../../../model/task/draining.js';
+import { isTaskReady } from '../../../model/task/readiness.js';
 import { drainTime_ms_max, stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
-import { isStopRequested } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { discoveryTime_ms, hasTaskInRotation } from '../../reconcile/networking/discovering-proxies.js';
 import { isBeingMoved } from '../../reconcile/placement/rebalancing.js';
+import { isPreempted } from '../../reconcile/slots/task-state.js';
+
+/** Nodes get this long to report a task's requests, however short its stop grace period is. */
+const report_ms = 2_000;
 
 /** How far the nodes of one manager have applied the routes. */
 export interface DrainProgress {
   /** All of its sessions have applied the routes of the store up to this index. */
   revision: number;
-  /** Tasks that get no new connections, but to which one of its nodes still has open ones. */
+  /** Tasks that get no new connections, but to which one of its nodes still has open ones. See `streamsOf`. */
   tasksWithConnections: ReadonlySet<string>;
 }
 
@@ -19,8 +24,8 @@ export interface DrainReport extends DrainProgress {
 }
 
 /**
- * Decides when a task may be told to stop: when no node sends it new connections and none has open ones, or when its stop grace period is
- * over (an hour for one that moved to another node). A manager without reports blocks this for `lost_ms`; then it no longer counts, since its nodes have lost their sessions by then.
+ * Decides when a task may be told to stop: when no node sends it new connections and none has open ones, or when its time limit is
+ * over. A manager without reports blocks this for `lost_ms`; then it no longer counts, since its nodes have lost their sessions by then.
  *
  * Proxies that discover tasks acknowledge nothing, so for them the task is kept until they have had time to ask again.
  */
@@ -63,7 +68,7 @@ export class DrainGate {
     if (wait !== undefined) {
       const waited_ms = now_ms - wait.since;
       const awaitsProxies = waited_ms < wait.discovery_ms && hasTaskInRotation(this.store, task);
-      if (awaitsProxies || (waited_ms < drainTime_ms(task) && !this.isDrained(task, now_ms))) {
+      if (awaitsProxies || (waited_ms < this.#timeLimit_ms(task) && !this.isDrained(task, now_ms))) {
         this.waiting.set(task.ID, wait);
         return true;
       }
@@ -94,6 +99,21 @@ export class DrainGate {
     return { since: now_ms, discovery_ms: discoveryTime_ms(this.store, this.store.get('Service', ServiceID)) };
   }
 
+  #timeLimit_ms(task: Task): number {
+    if (isBeingMoved(task) && task.DesiredState === 'shutdown') return drainTime_ms_max; // nobody waits for it
+    const grace_ms = stopGracePeriod_ms(task.Spec);
+    if (!hasDrainLimits(this.store.cluster())) return grace_ms;
+    if (this.#isReported(task.ID)) return limitsOf(this.store, task).requests_ms;
+    const index = task.Version?.Index ?? 0;
+    const haveAllReported = [...this.progress.values()].every(({ revision }) => revision >= index);
+    if (haveAllReported && this.#isReported(streamsOf(task.ID))) return limitsOf(this.store, task).streams_ms;
+    return Math.max(grace_ms, report_ms);
+  }
+
+  #isReported(entry: string): boolean {
+    return [...this.progress.values()].some(({ tasksWithConnections }) => tasksWithConnections.has(entry));
+  }
+
   private isTracked(nodeID: string): boolean {
     return this.progress.has(nodeID) || this.silentSince.has(nodeID);
   }
@@ -101,8 +121,8 @@ export class DrainGate {
   private isDrained(task: Task, now_ms: number): boolean {
     for (const since of this.silentSince.values()) if (now_ms - since < this.lost_ms()) return false;
     const index = task.Version?.Index ?? 0;
-    for (const { revision, tasksWithConnections: busy } of this.progress.values())
-      if (revision < index || busy.has(task.ID)) return false;
+    for (const { revision } of this.progress.values()) if (revision < index) return false;
+    if (this.#isReported(task.ID) || this.#isReported(streamsOf(task.ID))) return false;
     return this.coversAllNodes();
   }
 
@@ -114,12 +134,10 @@ export class DrainGate {
   }
 }
 
-/** How long a task's open connections are waited for. Nobody waits for one that only moved, so they may take their time. */
-function drainTime_ms(task: Task): number {
-  return isBeingMoved(task) && task.DesiredState === 'shutdown' ? drainTime_ms_max : stopGracePeriod_ms(task.Spec);
-}
-
-/** Whether the task runs, has an address that clients connect to, and is to stop. */
-export function mustDrain(task: Task): boolean {
-  return isStopRequested(task.DesiredState) && task.Status?.State === 'running' && task.Status.Addresses.length > 0;
+/** Another task waits for the resources of a preempted task, and for a lease, as held clients do for the last task. */
+function limitsOf(view: View, task: Task) {
+  if (isPreempted(task) || task.Spec?.LeaseMilliseconds !== undefined) return drainLimits.held;
+  for (const other of view.tasksOfService(task.ServiceID))
+    if (other.DesiredState === 'running' && isTaskReady(other)) return drainLimits.served;
+  return drainLimits.held;
 }

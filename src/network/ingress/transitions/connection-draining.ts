@@ -2,8 +2,10 @@ import { messageOf } from '../../../model/errors.js';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
 import { formerTasks } from '../../../model/node/restart-window.js';
 import type { Runtime } from '../../../model/runtime.js';
+import { drainingTaskOf, streamsOf } from '../../../model/task/draining.js';
 import { drainTime_ms_max } from '../../../model/task/stop-grace-period.js';
 import { halfClosedTimeout_s } from '../../kernel/half-closed-connections.js';
+import { StreamDetector } from '../../stream-detector.js';
 import {
   deleteConnection,
   deleteConnections,
@@ -44,6 +46,7 @@ interface Activity {
   last: 'client' | 'task' | 'unknown';
   /** Number of scans in which both sides had sent something. */
   exchanges: number;
+  detector: StreamDetector;
 }
 
 /**
@@ -146,7 +149,8 @@ export class ConnectionDraining {
         if (retired === undefined) continue;
         observed.add(flow.key);
         const verdict = this.classify(flow, now, retired.since_ms);
-        if (verdict === 'busy') busy.add(retired.taskID);
+        const isStream = this.activity.get(flow.key)?.detector.isStream(now);
+        if (verdict === 'busy') busy.add(isStream ? streamsOf(retired.taskID) : retired.taskID);
         const key = `${flow.protocol} ${flow.address} ${flow.port}`;
         const redirects = moves.get(key) ?? { taskID: retired.taskID, flows: [], isAll: true };
         moves.set(key, redirects);
@@ -186,7 +190,7 @@ export class ConnectionDraining {
   /** A destination without connections needs no further watching: it gets no new ones. */
   private removeExpired(busy: ReadonlySet<string>, now: number): void {
     for (const [destination, { taskID, since_ms }] of this.destinations) {
-      const isOver = now - since_ms >= scanInterval_ms && !busy.has(taskID);
+      const isOver = now - since_ms >= scanInterval_ms && !busy.has(taskID) && !busy.has(streamsOf(taskID));
       if (isOver || now - since_ms > drainTime_ms_max) this.destinations.delete(destination);
     }
   }
@@ -201,8 +205,9 @@ export class ConnectionDraining {
   }
 
   /** No later scan would release the others. */
-  private watchedOf(taskIDs: ReadonlySet<string>): Set<string> {
-    return new Set([...this.destinations.values()].map(({ taskID }) => taskID).filter((one) => taskIDs.has(one)));
+  private watchedOf(busy: ReadonlySet<string>): Set<string> {
+    const watched = new Set([...this.destinations.values()].map(({ taskID }) => taskID));
+    return new Set([...busy].filter((one) => watched.has(drainingTaskOf(one))));
   }
 
   private setBusy(busy: ReadonlySet<string>): void {
@@ -256,12 +261,14 @@ export class ConnectionDraining {
     if (known !== undefined && !hasAsked && !hasAnswered) return known;
     const last = hasAsked && hasAnswered ? 'unknown' : hasAnswered ? 'task' : 'client';
     const exchanges = known === undefined ? 0 : known.exchanges + (hasAsked && hasAnswered ? 1 : 0);
+    known?.detector.record(clientPayload_bytes - known.asked_bytes, serverPayload_bytes - known.answered_bytes, now);
     const watched: Activity = {
       asked_bytes: clientPayload_bytes,
       answered_bytes: serverPayload_bytes,
       since_ms: now,
       last,
       exchanges,
+      detector: known?.detector ?? new StreamDetector(now),
     };
     this.activity.set(key, watched);
     return watched;

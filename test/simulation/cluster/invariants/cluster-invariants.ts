@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { featureLevelOf, isEnabled } from '../../../../src/model/feature-level.js';
+import { hasDrainLimits } from '../../../../src/model/task/draining.js';
 import { stopGracePeriod_ms } from '../../../../src/model/task/stop-grace-period.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Task } from '../../../../src/model/types.js';
@@ -29,6 +30,8 @@ export class ClusterInvariants {
   private readonly endingSince = new Map<string, number>();
   /** When a container was first seen that has no business to run. */
   private readonly unwantedSince = new Map<string, number>();
+  /** For how much of that time each had requests in progress. */
+  private readonly drained_ms = new Map<string, number>();
   readonly rollouts = new RollingUpdateInvariants();
   readonly displacements = new DisplacementInvariants();
   readonly volumes = new VolumeInvariants();
@@ -207,8 +210,10 @@ export class ClusterInvariants {
         this.unwantedSince.set(key, since);
         const grace_ms = (container.config.StopTimeout ?? 10) * 1000;
         const runs_ms = this.world.now_ms - since;
+        const isBusy = this.hosts.some(({ process }) => process?.plane.drainingTasks().includes(taskOf(container)));
+        if (isBusy && hasDrainLimits(view.cluster())) this.drained_ms.set(key, Math.min(runs_ms, 300_000));
         assert.ok(
-          runs_ms < 2 * grace_ms + stop_ms_max,
+          runs_ms < (this.drained_ms.get(key) ?? 0) + 2 * grace_ms + stop_ms_max,
           `${host.name} runs ${container.name} for ${runs_ms} ms though it is ${task?.DesiredState ?? 'no task any more'}`,
         );
       }

@@ -32,6 +32,7 @@ export class TaskEndpoint implements Http1Pool {
   requests = 0;
   failed = 0;
   isRemoved = false;
+  removedAt_ms = 0;
   avoidedUntil_ms = 0;
   /** When it last began an answer, or took a probe. */
   heardAt_ms = 0;

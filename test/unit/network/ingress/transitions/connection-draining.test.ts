@@ -167,7 +167,19 @@ describe('connections to tasks that left rotation', () => {
       download.answered += 100_000;
       await pass(500);
     }
-    assert.deepEqual([...retiring.drainingTasks()].sort(), ['a', 'b']);
+    assert.deepEqual([...retiring.drainingTasks()].sort(), ['a', 'b/streams']);
+  });
+
+  it('count as a request during a slow upload, and as a stream while the task sends events', async () => {
+    const [upload, events] = [new Line(1, '172.17.0.2'), new Line(2, '172.17.0.3')];
+    lines = [upload, events];
+    await retiring.destinationsChanged(both, new Map());
+    for (let round = 0; round < 60; round++) {
+      upload.asked += 100;
+      events.answered += 100;
+      await pass(500);
+      assert.deepEqual(retiring.drainingTasks(), ['a', round < 2 ? 'b' : 'b/streams']);
+    }
   });
 
   it('count for the hour that a moved task may take, and no longer', async () => {
@@ -175,7 +187,7 @@ describe('connections to tasks that left rotation', () => {
     lines = [waiting];
     await retiring.destinationsChanged(both, onlyB);
     await pass(59 * 60_000);
-    assert.deepEqual(retiring.drainingTasks(), ['a']);
+    assert.deepEqual(retiring.drainingTasks(), ['a/streams']);
     await pass(2 * 60_000);
     assert.deepEqual(retiring.drainingTasks(), []);
   });
@@ -191,7 +203,7 @@ describe('connections to tasks that left rotation', () => {
       await pass(500);
       busy.push(retiring.drainingTasks().length);
     }
-    assert.deepEqual([busy, released], [[1, 1, 1, 0, 0, 0, 0, 0], 1]);
+    assert.deepEqual([busy, released], [[1, 1, 1, 0, 0, 0, 0, 0], 2]); // as a request, and as a stream
   });
 
   it('are given time for an answer when nobody saw who spoke last', async () => {

@@ -1,0 +1,31 @@
+import { settingOf } from '../defaults/settings.js';
+import type { Cluster, Task } from '../types.js';
+import { isStopRequested } from './task-states.js';
+
+/** How long a task that has left rotation keeps its connections: while another task serves, and while none does, so that new clients are held. */
+export const drainLimits = {
+  served: { requests_ms: 300_000, streams_ms: 10_000 },
+  held: { requests_ms: 10_000, streams_ms: 1_000 },
+};
+
+/** Without `drainLimits`, the stop grace period limits draining. */
+export const hasDrainLimits = (cluster: Cluster | undefined): boolean =>
+  settingOf('drain-timeout', cluster) === 'separate';
+
+/** Whether the task runs, has an address that clients connect to, and is to stop. */
+export function mustDrain(task: Task): boolean {
+  return isStopRequested(task.DesiredState) && task.Status?.State === 'running' && task.Status.Addresses.length > 0;
+}
+
+const streamsSuffix = '/streams';
+
+/** In a list of draining tasks, stands for the task's connections that are not expected to end. Its plain id stands for requests in progress. */
+export const streamsOf = (taskID: string): string => taskID + streamsSuffix;
+
+export const drainingTaskOf = (entry: string): string => entry.replace(streamsSuffix, '');
+
+/** What a node reports: all tasks by id, which is all that a manager of 0.4.0 reads, and `streamsOf` those without requests. */
+export function drainReportOf(entries: readonly string[]): string[] {
+  const all = new Set(entries);
+  return [...new Set(entries.map(drainingTaskOf))].flatMap((id) => (all.has(id) ? id : [id, streamsOf(id)]));
+}
