@@ -18,6 +18,7 @@ export { createReceiverTestController } from './notifications/test-controller.js
 export { createOneOffController } from './one-off/controller.js';
 export { createRebalancingController } from './rebalancing/controller.js';
 export { createReleaseController } from './releases/controller.js';
+export { createReleaseWatchController } from './releases/watch/controller.js';
 export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
 export { createDeploymentOutcomeController } from './stacks/history/outcome-controller.js';

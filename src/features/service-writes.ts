@@ -6,6 +6,7 @@ import { imageUpdateRules } from './image-updates/service-writes.js';
 import { leaseRules } from './leases/service-writes.js';
 import { takeoverRules } from './migration/service-writes.js';
 import { projectRules } from './project-files/service-writes.js';
+import { releaseWatchRules } from './releases/watch/service-writes.js';
 import { scheduleRules } from './schedules/service-writes.js';
 import { stackRules } from './stacks/service-writes.js';
 import { recoveryRules } from './volume-data/recovery/service-writes.js';
@@ -21,6 +22,7 @@ export const serviceRules: readonly ServiceRules[] = [
   leaseRules,
   projectRules, // before the rules that read mounts
   recoveryRules,
+  releaseWatchRules,
   scheduleRules, // after replicas and image are final: it asks whether an update changes anything, or only starts a run
   stackRules,
   standbyRules,

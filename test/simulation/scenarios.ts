@@ -30,6 +30,7 @@ import { simulateWithoutManagers } from './cluster/without-managers/scenario.js'
 import type { Defaults } from './defaults.js';
 import { simulateDeployments } from './deployments.js';
 import { simulateRaft } from './raft/scenario.js';
+import { simulateReleases } from './releases.js';
 import { simulateStackTransactions } from './stack-transactions.js';
 
 /** Each runs one seed and returns what it counted. What goes wrong is thrown. */
@@ -69,6 +70,7 @@ export const scenarios = {
   'one-off-stories': inWorld(simulateStories(oneOffStories)),
   'stack-transactions': inWorld(simulateStackTransactions),
   deployments: simulateDeployments,
+  releases: simulateReleases,
 } satisfies Record<string, (seed: number, defaults: Defaults) => Promise<object>>;
 
 export type ScenarioName = keyof typeof scenarios;

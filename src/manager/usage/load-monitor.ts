@@ -125,12 +125,15 @@ export class LoadMonitor implements LoadSource {
   ): void {
     if (!Number.isFinite(report.Time)) return;
     const usage = usageByTask(tasks, report.Containers);
+    const traffic = groupBy(report.Tasks, ({ ServiceID }) => ServiceID);
+    const latest = groupBy(report.Latest?.Tasks ?? [], ({ ServiceID }) => ServiceID);
     for (const id of request.ServiceIDs) {
       const measured = tasks.filter((task) => task.ServiceID === id && usage.has(task.ID));
       this.services.get(id)?.measurement.add(nodeID, {
         time_s: report.Time,
         receivedAt_ms: this.options.clock.monotonic(),
-        traffic: new Map(report.Tasks.filter(({ ServiceID }) => ServiceID === id).map((one) => [one.TaskID, one])),
+        traffic: new Map(traffic.get(id)?.map((one) => [one.TaskID, one])),
+        latest: latest.get(id),
         usage: new Map(measured.map(({ ID }) => [ID, usage.get(ID)!])),
         hasOpenConnections: request.OpenConnectionsOf.includes(id),
         isAwaited: report.AwaitedServiceIDs.includes(id),

@@ -1,3 +1,5 @@
+import type { TaskTraffic } from '../../model/types.js';
+
 /** Where the leader's controllers get the load of services. It is measured, not replicated: a new leader begins without any. */
 export interface LoadSource {
   /** The latest figures. A service is measured from the first call until half a minute after the last; `extras` of one caller add to those of others. */
@@ -10,12 +12,14 @@ export type LoadExtra = 'usage' | 'traffic' | 'connections' | 'waiting';
 /** Rates are averages over this time. */
 export const rateWindow_ms = 10_000;
 
-/** Traffic is known of services whose labels ask for it: `trafficOptions`. */
+/** Traffic is known of HTTP routes, and of services whose labels ask for it: `trafficOptions`. */
 export interface ServiceLoad {
   /** By task, since the measurement began. They never go back, and stay while the task is in the store. */
   tasks: ReadonlyMap<string, RequestCounts>;
   /** The same for traffic of which nodes could count only connections and refusals. It is not in `tasks`. An open connection is enough for an entry. */
   connectionsOnly: ReadonlyMap<string, RequestCounts>;
+  /** Each HTTP proxy's latest requests to each task, also from before the measurement began. */
+  latest: readonly TaskTraffic[];
   /** Ids of nodes with such traffic at present: `requestsPerSecond` may be too low. */
   connectionsOnlyNodes: readonly string[];
   /** By task, of those with current figures. */
@@ -44,6 +48,7 @@ export interface ResourceUse {
 export const noLoad: ServiceLoad = {
   tasks: new Map(),
   connectionsOnly: new Map(),
+  latest: [],
   connectionsOnlyNodes: [],
   usage: new Map(),
   requestsPerSecond: 0,

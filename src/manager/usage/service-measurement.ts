@@ -11,6 +11,7 @@ export interface LoadSample {
   /** Both by task. */
   traffic: ReadonlyMap<string, TaskTraffic>;
   usage: ReadonlyMap<string, ContainerUsage>;
+  latest?: readonly TaskTraffic[] | undefined;
   hasOpenConnections: boolean;
   isAwaited: boolean;
 }
@@ -72,6 +73,7 @@ export class ServiceMeasurement {
       ...noLoad,
       tasks: new Map(this.totals),
       connectionsOnly: new Map(this.connectionsOnly),
+      latest: [...this.samples.values()].flatMap((samples) => samples.at(-1)?.latest ?? []),
       connectionsOnlyNodes,
       usage,
       silentNodes,

@@ -194,6 +194,8 @@ export interface ReasonFacts {
   'release-unplaced': never;
   /** The release waited for this job, which has failed. */
   'release-job-failed': 'service';
+  /** The release kept failing a clearly larger share of its requests than the release before it. */
+  'release-requests-failed': never;
   /** This service, which the same deployment gave the same image, was rolled back. */
   'same-build': 'service';
   /** The failed release was not rolled back, because it has served on the data at this path and may have migrated it. */

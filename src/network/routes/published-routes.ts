@@ -73,6 +73,7 @@ export function buildRoute(service: Service, id: string, port: RoutedPort, tasks
     ...canaryShareOf(service),
     TakesBusyPort: takesBusyPorts(labels),
     ...trafficOptions(labels),
+    ...(port.httpPorts && { CountsTraffic: true }), // the next release is compared with this one
   };
 }
 

@@ -11,6 +11,8 @@ export interface RecentTraffic {
   awaited: string[];
   /** Of an HTTP proxy: its responses by service. They cover the requests in `tasks`, where every retry counts too. */
   responses?: ReadonlyMap<string, TrafficCounts>;
+  /** Of an HTTP proxy: see `LatestTraffic`. Reading does not reset them. */
+  latest?: readonly TaskTraffic[];
 }
 
 export interface TrafficSource {
@@ -29,6 +31,7 @@ export class NodeTraffic {
   /** Services, and tasks, since the last `read`: `readTotals` must not take them away from it. */
   private readonly unread = { awaited: new Set<string>(), connectionsOnly: new Set<string>() };
   private readonly services = new ServiceTotals();
+  private latest: readonly TaskTraffic[] = [];
   private readonly startedAt_ms: number;
   private readonly readings = new SerialQueue();
   private readingTotals: Promise<TrafficTotals> | undefined;
@@ -44,7 +47,7 @@ export class NodeTraffic {
   read({
     ServiceIDs,
     OpenConnectionsOf,
-  }: Omit<LoadRequest, 'Containers'>): Promise<Pick<LoadReport, 'Tasks' | 'AwaitedServiceIDs'>> {
+  }: Omit<LoadRequest, 'Containers'>): Promise<Pick<LoadReport, 'Tasks' | 'AwaitedServiceIDs' | 'Latest'>> {
     return this.readings.run(async () => {
       await this.collect(new Set(OpenConnectionsOf));
       const { awaitedAt_ms, unread } = this;
@@ -54,7 +57,9 @@ export class NodeTraffic {
       unread.awaited.clear();
       unread.connectionsOnly.clear();
       const wanted = new Set(ServiceIDs);
+      const latest = this.latest.filter(({ ServiceID }) => wanted.has(ServiceID));
       return {
+        ...(latest.length > 0 && { Latest: { Tasks: latest } }),
         Tasks: [...this.totals.values()].filter(({ ServiceID }) => wanted.has(ServiceID)),
         AwaitedServiceIDs: ServiceIDs.filter((id) => awaitedAt_ms.has(id)),
       };
@@ -78,7 +83,8 @@ export class NodeTraffic {
     const inRotation = new Set<string>();
     const { connectionsOnly } = unread;
     for (const source of this.sources) {
-      const { tasks, awaited, responses } = await source.takeTraffic(openConnectionsOf);
+      const { tasks, awaited, responses, latest } = await source.takeTraffic(openConnectionsOf);
+      this.latest = latest ?? this.latest;
       for (const id of awaited) unread.awaited.add(id);
       for (const [id, counts] of responses ?? tasks.map(countsOfTask)) services.add(id, counts, now_ms);
       for (const { IsConnectionsOnly, ...recent } of tasks) {

@@ -13,6 +13,7 @@ import { EntranceProcesses } from './entrance-processes.js';
 import { EntranceLog, portProblem } from './entrance-reports.js';
 import { FailingHosts, failureWindow_ms } from './failing-hosts.js';
 import { HostMetrics } from './host-metrics.js';
+import { LatestRequests } from './latest-requests.js';
 import { ResolvedBackends } from './resolved-backends.js';
 import { UnreadTraffic } from './unread-traffic.js';
 
@@ -66,6 +67,7 @@ export class ProcessEntrance implements HostEntrance {
   readonly #log: EntranceLog;
   readonly #hostMetrics: HostMetrics;
   readonly #traffic = new UnreadTraffic();
+  readonly #latest = new LatestRequests();
   readonly #failing = new FailingHosts();
   #checks = 0;
   readonly #changes = new SerialQueue();
@@ -115,7 +117,7 @@ export class ProcessEntrance implements HostEntrance {
   takeTraffic(): Promise<RecentTraffic> {
     return this.#readings.run(async () => {
       if (!(await this.#askForTraffic())) throw new Error('the HTTP proxy did not report its requests');
-      return this.#traffic.take();
+      return { ...this.#traffic.take(), latest: this.#latest.list() };
     });
   }
 
@@ -208,6 +210,7 @@ export class ProcessEntrance implements HostEntrance {
     if (status) this.#updateDraining();
     if (!traffic) return;
     this.#traffic.add(traffic);
+    this.#latest.add(traffic.tasks, this.options.clock.monotonic());
     this.#failing.add(traffic.hosts);
     this.#countHosts(traffic.hosts);
   }

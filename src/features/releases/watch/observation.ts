@@ -1,0 +1,134 @@
+import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
+import { routedPortsOf } from '../../../manager/reconcile/routed-ports.js';
+import { isInTheFuture, parseTime } from '../../../manager/reconcile/time.js';
+import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
+import type { JudgedService } from '../../../manager/status/judgement.js';
+import { isTaskWanted } from '../../../manager/status/service-slots.js';
+import type { LoadSource, ServiceLoad } from '../../../manager/usage/service-load.js';
+import type { Explanation } from '../../../model/reasons/reasons.js';
+import { asBackgroundWrite } from '../../../model/service/background-writes.js';
+import { canaryPolicyOf } from '../../../model/service/canary-policy.js';
+import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { hasServedOnData, isReleaseTask, withFailedRelease } from '../../../model/service/release.js';
+import { scheduleOf } from '../../../model/service/schedule.js';
+import { usualStart_ms } from '../../../model/task/readiness.js';
+import type { Release, ReleaseBaseline, Service, Task } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { CrashRecord, usualCrashes } from './crashes.js';
+import { Outages } from './outages.js';
+import { RequestSamples } from './request-samples.js';
+
+const watch_ms = 5 * 60_000;
+/** Unlike canaries, the two releases are measured at different times, with different visitors. */
+const tolerance_min = 0.05;
+
+/** Whether nothing can be learnt about an open release until its update is resumed, or it gets its first task. */
+export function isDormant(view: View, service: Service): boolean {
+  const { ID, Release, SpecVersion, UpdateStatus } = service;
+  if (isPaused(UpdateStatus)) return true;
+  if (Release!.Watch || SpecVersion === Release!.FormerSpecVersion || scheduleOf(service)) return false;
+  return ![...view.tasksOfService(ID)].some((task) => isTaskWanted(task) || isReleaseTask(service, task));
+}
+
+const keyOf = ({ Release }: Service) => `${Release!.FormerSpecVersion} ${Release!.DeploymentID}`;
+
+/** What this leader has seen of one release. The next leader has the stored baseline, and collects its own evidence. */
+export class ReleaseObservation {
+  readonly #key: string;
+  readonly #load: LoadSource;
+  readonly #since_ms: number;
+  readonly #formerTaskIDs: ReadonlySet<string>;
+  readonly #requests = new RequestSamples();
+  readonly #crashes: CrashRecord;
+  readonly #outages: Outages;
+  #baseline: ReleaseBaseline;
+  #hasServed = false;
+
+  constructor(of: JudgedService, load: LoadSource) {
+    const { service, now_ms } = of;
+    const former = formerTasksOf(of);
+    this.#key = keyOf(service);
+    this.#load = load;
+    this.#since_ms = now_ms;
+    this.#formerTaskIDs = new Set(former.map(({ ID }) => ID));
+    this.#outages = new Outages(parseTime(service.UpdateStatus?.StartedAt) ?? now_ms);
+    this.#crashes = new CrashRecord(now_ms, this.#outages, this.#requests);
+    this.#baseline = service.Release!.Watch?.Baseline ?? {
+      Requests: 0,
+      FailedRequests: 0,
+      ...usualCrashes(of, former, this.#outages),
+    };
+  }
+
+  isOf(service: Service): boolean {
+    return keyOf(service) === this.#key;
+  }
+
+  /** Takes a sample. Returns the service if it is to be written. */
+  advance(of: JudgedService): Service | undefined {
+    const { view, service, now_ms } = of;
+    const isJudged = !scheduleOf(service) && !service.UpdateStatus?.State.startsWith('rollback');
+    const tasks = isJudged ? [...view.tasksOfService(service.ID)].filter((task) => isReleaseTask(service, task)) : [];
+    this.#hasServed ||= hasServedOnData(service, tasks, now_ms);
+    const withRelease = (fields: Partial<Release>) => ({
+      ...service,
+      Release: { ...service.Release!, HasServed: this.#hasServed, ...fields },
+    });
+    const progress = this.#progress(of, tasks);
+    const hasNewTasks = isJudged && service.SpecVersion > service.Release!.FormerSpecVersion;
+    const cause = hasNewTasks && progress?.State !== 'settled' ? this.#judge(of, tasks) : undefined;
+    if (cause) return withFailedRelease(withRelease({}), cause);
+    return progress && asBackgroundWrite(withRelease(progress), new Date(now_ms).toISOString());
+  }
+
+  #judge(of: JudgedService, tasks: readonly Task[]): Explanation | undefined {
+    const { view, service } = of;
+    const { Monitor, MaxFailureRatio = 0 } = service.Spec!.UpdateConfig ?? {};
+    if (openCanariesOf(service)) return undefined; // they have their own verdict
+    if (routedPortsOf(service, view.cluster()).size > 0 || this.#crashes.isUndecided)
+      this.#count(of, tasks, this.#load.of(service.ID, ['traffic']));
+    // The update itself counts the crashes within a stated monitoring period.
+    const crashed = Monitor ? undefined : this.#crashes.judge(of, tasks, this.#baseline);
+    const tolerance = Math.max(tolerance_min, MaxFailureRatio, canaryPolicyOf(service.Spec)?.tolerance ?? 0);
+    if (crashed || !this.#requests.judge(this.#baseline, tolerance)) return crashed;
+    // Only now, because the search for outages reads other services.
+    this.#requests.forgetUntil(this.#outages.find(of).reduce((last, { to_ms }) => Math.max(last, to_ms), 0));
+    return this.#requests.judge(this.#baseline, tolerance);
+  }
+
+  #count({ view, now_ms }: JudgedService, tasks: readonly Task[], load: ServiceLoad): void {
+    this.#outages.noteSilence(load.silentNodes, now_ms);
+    const reachable = tasks.filter(({ NodeID }) => !this.#outages.isLost(view, NodeID, now_ms)).map(({ ID }) => ID);
+    this.#requests.add(load.tasks, new Set(reachable), this.#formerTaskIDs, now_ms);
+    const former = load.latest.filter(({ TaskID }) => this.#formerTaskIDs.has(TaskID));
+    const Requests = former.reduce((sum, one) => sum + one.Requests, 0);
+    const FailedRequests = former.reduce((sum, one) => sum + one.Failed, 0);
+    // With fewer, a node has forgotten its part.
+    if (Requests >= this.#baseline.Requests) this.#baseline = { ...this.#baseline, Requests, FailedRequests };
+  }
+
+  /** What is to be stored of a release that has not failed. */
+  #progress({ service, now_ms }: JudgedService, tasks: readonly Task[]): Partial<Release> | undefined {
+    const { Release, UpdateStatus, Spec, LastChange } = service;
+    const [stored, settled] = [Release!.Watch, { State: 'settled' as const, Watch: undefined }];
+    if (isUpdating(UpdateStatus)) return undefined;
+    if (!stored && tasks.length === 0) {
+      // An update may still follow, if a route now leads to a closed port.
+      const changedAt_ms = Math.max(this.#since_ms, parseTime(LastChange?.At) ?? 0);
+      return Math.abs(now_ms - changedAt_ms) > usualStart_ms ? settled : undefined;
+    }
+    const until_ms = parseTime(stored?.Until) ?? (parseTime(UpdateStatus?.CompletedAt) ?? now_ms) + watch_ms;
+    if (Spec!.UpdateConfig?.Monitor || now_ms >= until_ms || isInTheFuture(until_ms - watch_ms, now_ms)) return settled;
+    if (stored?.Baseline?.Requests === this.#baseline.Requests) return undefined;
+    return { Watch: { Until: new Date(until_ms).toISOString(), Baseline: this.#baseline } };
+  }
+}
+
+/** The tasks of the spec that a rollback leads to. The history may also have those of failed releases. */
+function formerTasksOf({ view, service }: JudgedService): Task[] {
+  if (service.PreviousSpec === null) return [];
+  const [current, former] = [new CurrentTasks(view), { ...service, Spec: service.PreviousSpec }];
+  return [...view.tasksOfService(service.ID)].filter(
+    (task) => !isReleaseTask(service, task) && current.has(former, task),
+  );
+}

@@ -1,0 +1,108 @@
+import type { RequestCounts } from '../../../manager/usage/service-load.js';
+import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
+import type { ReleaseBaseline } from '../../../model/types.js';
+import { type CanaryCounts, failMoreOften } from '../../canaries/failure-rates.js';
+
+/** As often as nodes are polled. */
+export const sample_ms = 2_000;
+
+/**
+ * A release must be worse in every slice of one window, which ends now. So good minutes hide nothing, and a burst of errors fails nothing: one of 12 s
+ * cannot touch eight samples. Longer slices show smaller differences, and those of quiet sites.
+ */
+const windows = [
+  { slices: 8, samplesEach: 1 },
+  { slices: 5, samplesEach: 2 },
+  { slices: 6, samplesEach: 4 },
+  { slices: 6, samplesEach: 8 },
+  { slices: 6, samplesEach: 20 },
+];
+const samples_max = Math.max(...windows.map(({ slices, samplesEach }) => slices * samplesEach));
+/** Fewer may be those of one visitor. */
+const failures_min = 20;
+/** However few requests the old release had, its true error rate is taken to be at most this much above the counted one. */
+const uncertainty_max = 0.15;
+
+/** The other requests are those that tasks of the old release got at the same time. */
+type Sample = CanaryCounts & { at_ms: number };
+
+/** The requests to a release over time. */
+export class RequestSamples {
+  /** Only those with requests, the newest first. */
+  #samples: Sample[] = [];
+  #seen: ReadonlyMap<string, RequestCounts> | undefined;
+
+  /** `totals`: by task. The first call only sets the starting point. */
+  add(
+    totals: ReadonlyMap<string, RequestCounts>,
+    taskIDs: ReadonlySet<string>,
+    formerTaskIDs: ReadonlySet<string>,
+    at_ms: number,
+  ): void {
+    const seen = this.#seen ?? totals;
+    const increase = (ids: ReadonlySet<string>, of: keyof RequestCounts) =>
+      [...ids].reduce((sum, id) => sum + Math.max(0, (totals.get(id)?.[of] ?? 0) - (seen.get(id)?.[of] ?? 0)), 0);
+    this.#seen = totals;
+    const [Requests, FailedRequests] = [increase(taskIDs, 'requests'), increase(taskIDs, 'failed')];
+    if (Requests + FailedRequests === 0) return;
+    const others = {
+      OtherRequests: increase(formerTaskIDs, 'requests'),
+      OtherFailedRequests: increase(formerTaskIDs, 'failed'),
+    };
+    this.#samples = [{ at_ms, Requests, FailedRequests, ...others }, ...this.#samples.slice(0, samples_max - 1)];
+  }
+
+  forgetUntil(time_ms: number): void {
+    this.#samples = this.#samples.filter(({ at_ms }) => at_ms > time_ms);
+  }
+
+  /** Whether requests failed for longer than a task takes to leave rotation when it has crashed. */
+  hasBurstSince(time_ms: number, baseline: ReleaseBaseline): boolean {
+    const isBad = (sample: Sample) => exceedsBaseline(sample, baseline, uncertainty_max, 'final');
+    return this.#samples.filter((sample) => sample.at_ms >= time_ms && isBad(sample)).length > 1;
+  }
+
+  /** Why the release has failed, if it has. */
+  judge(baseline: ReleaseBaseline, tolerance: number): Explanation | undefined {
+    for (const { slices, samplesEach } of windows) {
+      if (this.#samples.length < slices * samplesEach) break;
+      const all = sumOf(this.#samples.slice(0, slices * samplesEach));
+      if (all.FailedRequests < failures_min || !failMoreOften(all, tolerance, 'early')) continue;
+      const isLasting = Array.from({ length: slices }, (_, at) =>
+        sumOf(this.#samples.slice(at * samplesEach, (at + 1) * samplesEach)),
+      ).every((slice) => exceedsBaseline(slice, baseline, tolerance, 'final'));
+      if (isLasting && exceedsBaseline(all, baseline, tolerance, 'early')) return explainFailures(all, baseline);
+    }
+    return undefined;
+  }
+}
+
+function exceedsBaseline(
+  counts: CanaryCounts,
+  { Requests, FailedRequests }: ReleaseBaseline,
+  tolerance: number,
+  when: 'early' | 'final',
+): boolean {
+  const highestRate = FailedRequests / (Requests || 1) + uncertainty_max;
+  if (failMoreOften({ ...counts, OtherRequests: 0 }, highestRate + tolerance, when)) return true;
+  const compared = { ...counts, OtherRequests: Requests, OtherFailedRequests: FailedRequests };
+  return Requests > 0 && failMoreOften(compared, tolerance, when);
+}
+
+function sumOf(samples: readonly Sample[]): CanaryCounts {
+  const total = (field: keyof CanaryCounts) => samples.reduce((sum, sample) => sum + sample[field], 0);
+  return {
+    Requests: Math.max(total('Requests'), total('FailedRequests')), // a slow request fails in a later sample
+    FailedRequests: total('FailedRequests'),
+    OtherRequests: total('OtherRequests'),
+    OtherFailedRequests: total('OtherFailedRequests'),
+  };
+}
+
+function explainFailures({ Requests, FailedRequests }: CanaryCounts, old: ReleaseBaseline): Explanation {
+  const before = old.Requests > 0 ? `, compared with ${old.FailedRequests} of ${old.Requests} before the update` : '';
+  return explained(
+    `a high error rate: ${FailedRequests} of ${Requests} requests failed${before}`,
+    reason('release-requests-failed', {}),
+  );
+}

@@ -1,0 +1,8 @@
+import { simulateSeeds } from './run-seeds.js';
+
+describe('watched releases', function () {
+  this.timeout(3_600_000);
+
+  it('are rolled back within 30 s if they crash or fail requests, and never for faults around them', () =>
+    simulateSeeds('releases', { short: 1, full: 20 }, ['good', 'crashes', 'failsHalf', 'lostLeaders']));
+});

@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict';
+import { defaultsFields } from '../../../../src/model/defaults/versions.js';
+import { isUpToDate } from '../../../../src/model/service/background-writes.js';
+import { type Program, routed, VisitedCluster } from '../../../helpers/deployments/visited-cluster.js';
+import { itInFull } from '../../../helpers/seeds.js';
+
+const failsHalf = { errors: () => 0.5 };
+const crashes = { exitsAfter_s: 40 };
+
+describe('the watch of a release', () => {
+  let cluster: VisitedCluster;
+  beforeEach(async () => {
+    cluster = await new VisitedCluster(1).start();
+  });
+  afterEach(() => cluster.api.stop());
+
+  async function release(program: Program, settings = routed(), old: Program = {}): Promise<void> {
+    await cluster.ship('1', old, settings);
+    cluster.visit(old.exitsAfter_s ? 110 : 30);
+    await cluster.ship('2', program, settings);
+  }
+  function outcome(): string {
+    cluster.visit(400, () => !/open|failing/.test(cluster.state));
+    return cluster.state;
+  }
+
+  it('shows in "service inspect --pretty", and ends after five minutes without outdating what clients have read', async () => {
+    const inspect = () => cluster.change('service inspect --pretty shop_web', 0);
+    await release({ exitsAfter_s: 320 });
+    const { Index } = cluster.stored().Version!;
+    cluster.visit(10);
+    assert.match(await inspect(), /being watched for failures \(.* minutes left\)/);
+    cluster.visit(340);
+    assert.deepEqual([cluster.state, isUpToDate(cluster.stored(), Index)], ['2 settled', true]);
+    assert.doesNotMatch(await inspect(), /watched/);
+  });
+
+  it("remembers the old release's error rate through a restart of the only daemon", async () => {
+    await release(failsHalf, routed(), failsHalf);
+    cluster.visit(8);
+    cluster.restartDaemon();
+    assert.equal(outcome(), '2 settled');
+  });
+
+  const config = (text: string) => routed(`update_config: {${text}}`);
+  const cases: [string, Parameters<typeof release>, string][] = [
+    ['rolls back a site that fails 15 % of its requests', [{ errors: () => 0.15 }], '1 rolled-back'],
+    ['rolls back a site that exits with 0', [{ ...crashes, exitState: 'complete' }], '1 rolled-back'],
+    ['rolls back a worker that keeps crashing', [crashes, ''], '1 rolled-back'],
+    ['keeps a worker that crashes once', [{ exitsAfter_s: 200 }, ''], '2 settled'],
+    ['keeps a worker that exits with 0', [{ ...crashes, exitState: 'complete' }, ''], '2 settled'],
+    ['keeps a worker that crashed as often before', [crashes, '', crashes], '2 settled'],
+    ['ends with a stated monitoring period', [crashes, config('monitor: 20s')], '2 settled'],
+    ['counts requests during a stated monitoring period', [failsHalf, config('monitor: 60s')], '1 rolled-back'],
+    ['obeys max_failure_ratio', [{ ...crashes, ...failsHalf }, config('max_failure_ratio: 1')], '2 settled'],
+    ['obeys failure_action: pause', [failsHalf, config('failure_action: pause')], '2 failed'],
+  ];
+  for (const [title, given, expected] of cases)
+    itInFull(title, async () => {
+      await release(...given);
+      assert.equal(outcome(), expected);
+    });
+
+  for (const [requestsPerSecond, expected] of [
+    [0.03, '2 settled'],
+    [0.5, '1 rolled-back'],
+  ] as const)
+    itInFull(`needs more than a handful of failed requests: ${requestsPerSecond} a second`, async () => {
+      cluster.requestsPerSecond = requestsPerSecond;
+      await release({ errors: () => 1 });
+      assert.equal(outcome(), expected);
+    });
+
+  itInFull('stops a slow rollout at its first task, but not for an outage that hits the old tasks too', async () => {
+    await release({ errors: (age_s) => (age_s > 100 ? 0.5 : 0) }, routed('replicas: 3, update_config: {delay: 3m}'));
+    cluster.visit(10);
+    cluster.visitWithoutDatabase(40);
+    cluster.visit(45);
+    assert.equal(cluster.state, '2 open');
+    assert.deepEqual([outcome(), cluster.started.filter((build) => build === '2').length], ['1 rolled-back', 1]);
+  });
+
+  itInFull('begins once a service without tasks gets one', async () => {
+    await release(failsHalf, routed('replicas: 0'));
+    assert.equal(outcome(), '2 open');
+    await cluster.change('service scale -d shop_web=1', 0);
+    assert.equal(outcome(), '1 rolled-back');
+  });
+
+  itInFull('does not blame a change that replaced no task', async () => {
+    await cluster.ship('1', crashes);
+    cluster.visit(30);
+    await cluster.change('service update -d --label-add a=b shop_web', 0);
+    assert.equal(outcome(), '1 settled');
+  });
+
+  itInFull('notices a crash without a task history', async () => {
+    await cluster.change('swarm update --task-history-limit 0', 0);
+    await release(crashes);
+    assert.equal(outcome(), '1 rolled-back');
+  });
+
+  itInFull('excuses the outage of a database outside the stack, but not its endless crash loop', async () => {
+    await cluster.change(`service create -d --name pg -p 5432:5432 --mount src=pg,dst=/pg ${cluster.push('pg')}`, 5);
+    await release({ errors: (age_s) => (age_s > 120 ? 0.5 : 0) });
+    cluster.visit(20);
+    await cluster.change('service scale -d pg=0', 0);
+    cluster.visitWithoutDatabase(60);
+    assert.equal(cluster.state, '2 open');
+    await cluster.change(`service update -d --replicas 1 --image ${cluster.push('bad')} pg`, 0);
+    assert.equal(outcome(), '1 rolled-back');
+  });
+
+  itInFull('does not exist with the defaults of 0.4', async () => {
+    cluster.setCluster(defaultsFields('0.4'));
+    await release({ ...crashes, ...failsHalf });
+    cluster.visit(120);
+    assert.equal(cluster.state, '2 undefined');
+  });
+});
