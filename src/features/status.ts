@@ -14,6 +14,7 @@ export { notificationsStatus } from './notifications/status.js';
 export { overlapStatus } from './overlap-guard/status.js';
 export { readinessStatus } from './readiness/status.js';
 export { redundancyStatus } from './redundancy/status.js';
+export { probeStatus } from './releases/probe/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { stacksStatus } from './stacks/status.js';
 export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';

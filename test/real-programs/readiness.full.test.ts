@@ -87,6 +87,7 @@ describe('nginx without a health check', function () {
 
   it("fails Docker's client when its only replica does not listen", async () => {
     await create('alone', '--listen-timeout 8s');
+    await dockerOutput(manager(), ...'run --rm --network net shoal/web:1 wget -qO- alone'.split(' '));
     await assert.rejects(
       dockerOutput(manager(), ...'service update --env-add START=999 alone'.split(' ')),
       /listens on no TCP port, but earlier tasks listened on port 80/,

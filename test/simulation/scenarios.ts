@@ -13,6 +13,7 @@ import { simulateAnonymousVolume } from './cluster/owner/anonymous-volume.js';
 import { simulateComposeTakeover } from './cluster/owner/compose-takeover.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
+import { probeStories } from './cluster/readiness/probe-stories.js';
 import { readinessStories } from './cluster/readiness/stories.js';
 import { simulateRestarts } from './cluster/restarts/scenario.js';
 import { simulateCluster } from './cluster/scenario.js';
@@ -28,6 +29,7 @@ import { simulateVolumeMoves } from './cluster/volume-moves/scenario.js';
 import { simulateVolumes } from './cluster/volumes.js';
 import { simulateWithoutManagers } from './cluster/without-managers/scenario.js';
 import type { Defaults } from './defaults.js';
+import { newClusterDefaults } from './defaults.js';
 import { simulateDeployments } from './deployments.js';
 import { simulateRaft } from './raft/scenario.js';
 import { simulateReleases } from './releases.js';
@@ -67,6 +69,7 @@ export const scenarios = {
   'without-managers': inWorld(simulateWithoutManagers),
   schedules: inWorld(simulateSchedules),
   readiness: inWorld(simulateStories(readinessStories)),
+  probes: (seed) => inWorld(simulateStories(probeStories))(seed, newClusterDefaults),
   'one-off-stories': inWorld(simulateStories(oneOffStories)),
   'stack-transactions': inWorld(simulateStackTransactions),
   deployments: simulateDeployments,

@@ -1,9 +1,11 @@
 import { mustListen } from '../../manager/reconcile/updates/expected-ports.js';
+import { adviceByCode } from '../../manager/status/advice.js';
 import { type FeatureStatus, type JudgedService, serviceProblem } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
 import { httpPortsOfTask } from '../../model/service/http-backends.js';
 import { listenLabels } from '../../model/service/listen-labels.js';
 import type { Problem } from '../../model/status/report.js';
+import { pendingProbeOf } from '../../model/task/probe.js';
 import {
   awaitsPorts,
   declaredPorts,
@@ -99,7 +101,7 @@ function notListeningProblem(of: JudgedService, affected: Task[], running: numbe
     Severity: isFailing ? 'error' : 'warning',
     Message: `${new ServiceSlots(of).nameOf(task)} ${why.text}`,
     Details: running > 1 ? `Affects ${affected.length} of ${running} running tasks.` : '',
-    Remedy: `${advice}${canUndo ? ' To end the wait and roll back:' : ''}`,
+    Remedy: `${pendingProbeOf(task) ? adviceByCode['probe-failed'] : advice}${canUndo ? ' To end the wait and roll back:' : ''}`,
     Command: canUndo ? `shoal service rollback ${service.Spec?.Name}` : '',
     Facts: { task: task.ID, ...why.reasons[0]!.Facts },
   });

@@ -1,5 +1,6 @@
 import type { Random } from '../../model/random.js';
 import type { View } from '../../store/view.js';
+import type { RequestFinder } from './feature-planning.js';
 import type { PublishedPorts } from './networking/endpoint.js';
 import type { IPAllocator } from './networking/ip-allocator.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';
@@ -19,5 +20,6 @@ export interface ReconcileContext {
   ports: PublishedPorts;
   addresses: IPAllocator;
   supersededTaskIDs: ReadonlySet<string>;
+  requestFinders: readonly RequestFinder[];
   plan: PlanBuilder;
 }

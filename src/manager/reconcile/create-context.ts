@@ -4,6 +4,7 @@ import { supersededTaskIDs } from '../volumes/volume-checks.js';
 import type { ReconcileContext } from './context.js';
 import { PublishedPorts } from './networking/endpoint.js';
 import { IPAllocator } from './networking/ip-allocator.js';
+import { requestFindersOf } from './networking/visitor-requests.js';
 import { ClusterNodes } from './placement/cluster-nodes.js';
 import { CompanionTasks } from './placement/companion-tasks.js';
 import { PlanBuilder } from './plan/plan-builder.js';
@@ -17,6 +18,7 @@ export function createReconcileContext(
   nodesWithinCapacity?: ReadonlySet<string>,
 ): ReconcileContext {
   return {
+    requestFinders: requestFindersOf(view),
     view,
     now,
     random,

@@ -24,6 +24,7 @@ import { awaitsFirstRun, runOf, withoutKeptRuns } from './slots/scheduled-runs.j
 import { prepareCanaries, recordCanaries } from './updates/canaries.js';
 import { restartAfterUpdates } from './updates/restart-after-updates.js';
 import { advanceUpdate, checkFailureRatio, isUpdateTask, startTrial } from './updates/rolling-update.js';
+import { planProbes } from './updates/task-probes.js';
 
 /**
  * Plans everything that one service needs now, except for the nodes of new tasks: placeTasks chooses those for all services together.
@@ -37,7 +38,10 @@ export function reconcileService(context: ReconcileContext, service: Service): S
   finishRemoval(context, reconciler.beingRemoved);
   removeTasks(context, withoutKeptRuns(reconciler));
   if (awaitsFirstRun(reconciler.service)) return reconciler;
-  return isSkippedJob(service) ? endSkippedJob(reconciler) : reconcileTasks(reconciler);
+  if (isSkippedJob(service)) return endSkippedJob(reconciler);
+  const planned = reconcileTasks(reconciler);
+  if (planned) planProbes(planned);
+  return planned;
 }
 
 /** Plans the tasks of one run of a job that goes on beside the latest one. */

@@ -1,4 +1,5 @@
 import { getOrAdd } from '../../model/collections.js';
+import { complete } from '../../model/encoding/codec.js';
 import { newID } from '../../model/ids.js';
 import { constraintMatcher } from '../../model/node/constraints.js';
 import type { LabelledPorts } from '../../model/service/http-backends.js';
@@ -6,9 +7,10 @@ import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { RestartPolicy } from '../../model/task/restart-policy.js';
 import { restartTotalOf } from '../../model/task/restart-total.js';
-import type { Node, Service, Task, TaskSpec } from '../../model/types.js';
+import type { Node, ProbeRequest, Service, Task, TaskSpec } from '../../model/types.js';
 import type { ReconcileContext } from './context.js';
 import { changedHttpPorts, newHttpPorts } from './networking/http-ports.js';
+import { visitorRequestsOf } from './networking/visitor-requests.js';
 import type { ClusterNodes } from './placement/cluster-nodes.js';
 import { isBeingMoved } from './placement/rebalancing.js';
 import { recentFailures } from './placement/recent-failures.js';
@@ -51,6 +53,7 @@ export class ServiceReconciler {
   isTrial = false;
   readonly expectedPorts = new ExpectedPorts(this);
   readonly httpPorts: LabelledPorts;
+  readonly visitorRequests: ProbeRequest[];
   readonly #newTasks = new Set<Task>();
 
   /** `jobIteration`: of a run that goes on beside the latest one. */
@@ -60,6 +63,7 @@ export class ServiceReconciler {
     this.service = service;
     this.taskTemplate = taskTemplateOf(service, cluster?.TaskDefaults?.LogDriver ?? null);
     this.httpPorts = routedPortsOf(service, context.view.cluster());
+    this.visitorRequests = visitorRequestsOf(context, service, this.httpPorts);
     const mode = service.Spec?.Mode;
     this.isGlobal = isGlobal(mode);
     this.jobIteration = isJob(mode) ? (jobIteration ?? service.JobStatus?.JobIteration?.Index ?? 0) : undefined;
@@ -205,6 +209,7 @@ export class ServiceReconciler {
     if (restartTotal > 0) task.RestartTotal = restartTotal;
     const readiness = this.expectedPorts.ofNewTask(task, slot);
     if (readiness !== undefined) task.Readiness = readiness;
+    if (this.visitorRequests.length > 0) task.Probe = complete('TaskProbe', { Requests: this.visitorRequests });
     slot.live.push(task);
     this.#newTasks.add(task);
     this.plan.addTask({

@@ -58,6 +58,8 @@ export const adviceByCode: Readonly<Partial<Record<ReasonCode, string>>> = {
   'image-unavailable': 'Check the image name, and that the nodes have access to pull the image.',
   unhealthy:
     'Fix the program or its health check. If it needs more time to start, raise --health-start-period. For an image without curl or wget, --no-healthcheck with --health-http lets the node make the request.',
+  'probe-failed':
+    "Check the service's log for the cause. If the program responds like this only while it starts, add a health check. If the response is intended, give the service the label shoal.listen=off.",
   'hook-failed': 'Fix the post-start hook, or remove it.',
   'outside-change': 'Another program or a user on the node stopped, killed or changed the container.',
   'out-of-memory': 'The kernel killed a process in the container because it ran out of memory.',

@@ -59,7 +59,7 @@ export function judgeSpec(of: JudgedService): SpecOutcome {
     };
   if (IsReached && !deaf && unproven.length === 0 && !isUpdating(update)) {
     if (hasFailingRoute(slots)) return { state: 'failed', message: `most requests to ${service.Spec?.Name} fail` };
-    if (!isPaused(update) || hasReason(update, 'task-failed', 'not-listening', 'by-user'))
+    if (!isPaused(update) || hasReason(update, 'task-failed', 'not-listening', 'probe-failed', 'by-user'))
       return { state: 'succeeded' };
   }
   if (isPaused(update) && !hasReason(update, 'by-user'))
@@ -98,7 +98,7 @@ function hasLostItsPorts(task: Task): boolean {
   const [listening, expected] = [Status?.Listening, expectedPortsOf(task)];
   if (!listening || expected.length === 0 || listening.Awaited.length > 0 || Readiness?.IsOff) return false;
   const hasNone = listening.Ports.length === 0 && NetworksAttachments.some(({ Addresses }) => Addresses.length > 0); // without an overlay only declared ports are reported
-  return hasNone || expected.every((port) => listening.Closed.includes(port));
+  return (hasNone && !Readiness?.IsUnused) || expected.every((port) => listening.Closed.includes(port));
 }
 
 /** The newest first. */

@@ -33,6 +33,15 @@ const rows = {
     effect: 'An update fails if a new task does not listen on its ports in time',
     label: 'shoal.listen.on-timeout',
   },
+  'unused-ports': {
+    values: { '0.1': 'expected', '0.5': 'optional' },
+    effect:
+      "An update by Docker's clients may drop a port that is neither published nor routed, and has never had a client",
+  },
+  'check-requests': {
+    values: { '0.1': 'localhost', '0.5': 'as-visitor' },
+    effect: 'Nodes test a routed service with the hostname and headers of its visitors, also for --health-http',
+  },
   'rollback-target': {
     values: { '0.1': 'previous', '0.4': 'working' },
     effect: 'Rollbacks skip versions that failed',

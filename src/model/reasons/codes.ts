@@ -147,6 +147,8 @@ export interface ReasonFacts {
   'not-listening': 'ports' | 'sockets';
   /** The HTTP health check that the node runs has failed, or has not passed yet. */
   'http-check-failed': 'port' | 'result';
+  /** The task has not passed the request with which its node tests a route. `former` is the result of the previous version. */
+  'probe-failed': 'url' | 'result' | 'former';
   /** Secondary reason: the kernel killed a process in the container because it ran out of memory (OOM). */
   'out-of-memory': never;
   /** Secondary reason: the image was built for this platform, which the node cannot run. */

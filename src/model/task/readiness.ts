@@ -9,6 +9,7 @@ import {
 } from '../service/http-backends.js';
 import type { Service, Task, TaskHttpPort } from '../types.js';
 import { isRestarting } from './local-restarts.js';
+import { explainProbe, pendingProbeOf } from './probe.js';
 
 // What follows from TaskStatus.Listening. A task without it was not observed, and counts as ready once it runs.
 
@@ -21,7 +22,7 @@ export const lateListening_ms = 25_000;
 /** After this time a closed port that nobody expects gets traffic again: its program may open it on demand. */
 export const usualStart_ms = 60_000;
 
-/** Whether it has yet to listen on a port of the tasks before it, or has ended without. */
+/** Whether it has yet to listen on a port of the tasks before it and to pass its probe there, or has ended without. */
 export const awaitsPorts = ({ Status }: Pick<Task, 'Status'>): boolean => Boolean(Status?.Listening?.Awaited.length);
 
 export const isTaskReady = (task: Task): boolean =>
@@ -64,10 +65,12 @@ export function expectedPortsOf(task: Task): number[] {
   return [...new Set(ports)];
 }
 
-/** What a running task listens on instead of the ports that it should. The text follows the task's name. */
+/** What a running task listens on instead of the ports that it should, or how it fails its probe. The text follows the task's name. */
 export function explainNotListening(task: Task): Explanation | undefined {
   const { Closed = [], Sockets = [] } = task.Status?.Listening ?? {};
   if (task.Status?.State !== 'running' || Closed.length === 0) return undefined;
+  const probe = pendingProbeOf(task);
+  if (probe) return explainProbe(task, probe);
   const found = Sockets.length > 0 ? `listens on ${Sockets.join(', ')}` : 'listens on no TCP port';
   return explained(
     `${found}, but ${describeNeed(task, Closed[0]!)}`,

@@ -8,12 +8,16 @@ import { declaredPorts } from '../../model/task/readiness.js';
 import type { Task } from '../../model/types.js';
 import type { ContainerHealth } from '../engine/container.js';
 import type { TaskContext } from '../tasks/task-context.js';
-import type { PortProbe, ProbedContainer } from './port-probe.js';
+import type { CheckRequest, PortProbe, ProbedContainer } from './port-probe.js';
+import { probeRequestsOf } from './route-probes.js';
 
 /** Docker's, except that the first success is noticed sooner. In nanoseconds. */
 const defaults = { Interval: 30e9, Timeout: 30e9, StartInterval: 0.5e9, Retries: 3 };
 /** Each is a Raft entry. */
 const startReports_max = 5;
+
+const isStatus = (result: string, ...classes: number[]) =>
+  classes.some((digit) => result.startsWith(`status ${digit}`));
 
 /** The health check of the label `shoal.health-http`, which the node makes itself. */
 export class HttpCheck {
@@ -79,11 +83,22 @@ export class HttpCheck {
     // The URL of another service's route must not move the check.
     const firstDeclared = [...declaredPorts(this.task)].find(([label]) => !isUrlPortLabel(label))?.[1] ?? 80;
     const { port = firstDeclared, path } = parseHttpCheck(this.#label!);
-    const result = await probe.requestStatus(container, port, path, timeout_ms).then(
-      (status) => (status >= 200 && status < 400 ? undefined : `status ${status}`),
-      (error: NodeJS.ErrnoException) => (error.code === 'ECONNREFUSED' ? 'connection refused' : messageOf(error)),
-    );
-    if (result === undefined) return undefined;
+    const endsAt_ms = this.context.clock.monotonic() + timeout_ms;
+    const send = (request: Omit<CheckRequest, 'Path'>) =>
+      probe.request(container, port, { ...request, Path: path }, timeout_ms).then(
+        ({ status }) => `status ${status}`,
+        (error: NodeJS.ErrnoException) => (error.code === 'ECONNREFUSED' ? 'connection refused' : messageOf(error)),
+      );
+    const local = { Protocol: 'http', Host: `localhost:${port}`, Headers: [] };
+    const visitor = probeRequestsOf(this.task).get(port);
+    let result = await send(visitor ?? local);
+    const isClear = isStatus(result, 2) || (isStatus(result, 5) && !visitor?.IsGuess);
+    // The path may be meant for local clients only, and visitors be refused or sent to a login.
+    if (visitor && !isClear && this.context.clock.monotonic() < endsAt_ms) {
+      const second = await send(local);
+      if (isStatus(second, 2, 5) || (isStatus(second, 3) && !isStatus(result, 5))) result = second;
+    }
+    if (isStatus(result, 2, 3)) return undefined;
     // The query may hold a token, and the text goes into notifications.
     const text = `HTTP check of ${path.split('?')[0]} on port ${port}: ${result}`;
     return explained(text, reason('http-check-failed', { port: String(port), result }));

@@ -1,12 +1,19 @@
 import { readFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { get } from 'node:http';
 import { connect, type Socket, SocketAddress } from 'node:net';
 import { endianness } from 'node:os';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { controlGroupsOf } from '../usage/cgroup-usage.js';
-import type { ListeningSocket, PortProbe, ProbedContainer, SocketTable } from './port-probe.js';
+import { sendCheckRequest } from './check-request.js';
+import type {
+  CheckRequest,
+  CheckResponse,
+  ListeningSocket,
+  PortProbe,
+  ProbedContainer,
+  SocketTable,
+} from './port-probe.js';
 
 /** The engine's DNS server, which listens in the namespaces of containers. */
 const engineResolver = '127.0.0.11';
@@ -61,18 +68,28 @@ export class MachinePortProbe implements PortProbe {
     });
   }
 
-  requestStatus(container: ProbedContainer, port: number, path: string, timeout_ms: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const headers = { Host: `localhost:${port}`, 'User-Agent': 'shoal-http-check', Connection: 'close' };
-      const createConnection = () => this.#connect(container, port, timeout_ms);
-      get({ path, headers, createConnection }, (response) => {
-        // Servers log an error if their response is cut off, but an endless one must not keep the daemon busy.
-        response.on('data', () => response.socket.bytesRead > 1 << 20 && response.destroy());
-        resolve(response.statusCode ?? 0);
-      })
-        .on('error', reject)
-        .on('close', () => reject(new Error('no HTTP response')));
-    });
+  async request(
+    container: ProbedContainer,
+    port: number,
+    request: CheckRequest,
+    timeout_ms: number,
+  ): Promise<CheckResponse> {
+    const Host = request.Host || `${container.address}:${port}`;
+    return sendCheckRequest(this.#connect(container, port, timeout_ms), { ...request, Host });
+  }
+
+  hasHadClients({ pid }: ProbedContainer): boolean | undefined {
+    const read = (file: string) => readFileSync(`${this.proc}/${pid}/net/${file}`, 'latin1');
+    try {
+      const [names, values] = read('snmp')
+        .match(/^Tcp:.*/gm)!
+        .map((line) => line.split(' '));
+      const counter = (name: string) => values![names!.indexOf(name)];
+      // If all segments have come over loopback, the client is the container's own health check.
+      return counter('PassiveOpens') !== '0' && counter('InSegs') !== /^ *lo: *\d+ +(\d+)/m.exec(read('dev'))?.[1];
+    } catch {
+      return undefined;
+    }
   }
 
   #connect({ address }: ProbedContainer, port: number, timeout_ms: number): Socket {

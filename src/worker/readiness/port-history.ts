@@ -19,6 +19,8 @@ const sockets_max = 5;
 const firstEphemeralPort = 32_768;
 /** A release may drop or move a port that is not declared. It is awaited for this long after the task has opened another one. */
 const undeclaredPort_ms = 30_000;
+/** Such a port that has never had a client is awaited for this long in all, which is less than `lateListening_ms`. */
+const unusedPort_ms = 20_000;
 
 export const isOnOverlay = (task: Task) => task.NetworksAttachments.some(({ Addresses }) => Addresses.length > 0);
 
@@ -33,8 +35,13 @@ export class PortHistory {
   /** It has had traffic, which is never taken away again: a server may close its port while it serves a client. */
   #hasServed: boolean;
 
-  /** `before`: the last report. `isAdopted`: the task has been reported as running. */
-  constructor(task: Task, before: TaskListening | undefined, isAdopted: boolean) {
+  /** `before`: the last report. `isAdopted`: the task has been reported as running. `isUnproven`: the port has yet to pass its probe. */
+  constructor(
+    task: Task,
+    before: TaskListening | undefined,
+    isAdopted: boolean,
+    private readonly isUnproven: (port: number) => boolean,
+  ) {
     this.#awaited = (isAdopted ? before?.Awaited : expectedPortsOf(task).filter(Boolean)) ?? [];
     this.#hasServed = isAdopted && !before?.Closed.length;
     for (const port of before?.Ports ?? []) {
@@ -58,13 +65,16 @@ export class PortHistory {
     this.#recordOpen(task, reachable.filter(counts), declared, age_ms);
 
     const timeout_ms = task.Readiness?.TimeoutMilliseconds || listenLabels.timeout.read({});
+    const isProbed = (port: number) => this.#open.has(port) && this.#awaited.includes(port) && this.isUnproven(port);
     const hasSocket = (port: number) => sockets.some((one) => one.port === port);
     const hasSettled = age_ms - (this.#firstOpen_ms ?? age_ms) >= undeclaredPort_ms;
     const wasRouted = (port: number) => task.Http?.Ports.some(({ FormerPort }) => FormerPort === port);
-    const isDropped = (port: number) => (hasSettled || wasRouted(port)) && !declared.has(port) && !hasSocket(port);
+    const isUnused = task.Readiness?.IsUnused && age_ms >= Math.min(unusedPort_ms, timeout_ms);
+    const isDropped = (port: number) =>
+      !declared.has(port) && (isUnused || ((hasSettled || wasRouted(port)) && !hasSocket(port)));
     const isGivenUp = age_ms >= timeout_ms && !task.Readiness?.IsRequired;
     const Awaited = this.#awaited.filter(
-      (port) => counts(port) && !this.#open.has(port) && !isDropped(port) && !isGivenUp,
+      (port) => counts(port) && (!this.#open.has(port) || isProbed(port)) && !isDropped(port) && !isGivenUp,
     );
     this.#awaited = Awaited;
 
@@ -86,7 +96,13 @@ export class PortHistory {
       Ports: [...this.#stable].filter((port) => this.#open.has(port)).sort((a, b) => a - b),
       Awaited,
       Closed,
-      Sockets: Closed.length > 0 ? describeSockets(sockets, Closed) : [],
+      Sockets:
+        Closed.length > 0
+          ? describeSockets(
+              sockets.filter(({ port }) => !isProbed(port)),
+              Closed,
+            )
+          : [],
       WaitedMilliseconds: Closed.length > 0 ? waited_ms : 0,
     };
   }

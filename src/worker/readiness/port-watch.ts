@@ -7,12 +7,15 @@ import { takesHttpPorts } from '../container/ports.js';
 import type { TaskContext } from '../tasks/task-context.js';
 import { isOnOverlay, PortHistory } from './port-history.js';
 import { acceptsClients, type PortProbe, type ProbedContainer } from './port-probe.js';
+import { RouteProbes } from './route-probes.js';
 
 /** Most servers listen within this time. Waiting for them saves a second report, which is a Raft entry. */
 const firstReport_ms = 300;
 const firstConnect_ms = 2_000;
 /** A container that has ended cannot be observed either, and must not pass for ready before its engine says so. */
 const unknownAfter_ms = 5_000;
+/** An update has to learn of a first client before it stops waiting for an unused port. */
+const unusedInterval_ms_max = 10_000;
 /** Reports that only name other sockets. */
 const socketReports_max = 5;
 
@@ -29,6 +32,10 @@ export class PortWatch {
   #connectFailure: unknown;
   readonly #redirected = new Set<number>();
   #socketReports = 0;
+  readonly #probes: RouteProbes;
+  #lookNow: (() => Promise<void>) | undefined;
+  #container: ProbedContainer | undefined;
+  #hasHadClients = false;
 
   constructor(
     private task: Task,
@@ -36,12 +43,14 @@ export class PortWatch {
     private readonly onChange: () => void,
   ) {
     this.listening = task.Status?.Listening ?? undefined;
+    this.#probes = new RouteProbes(task, context.clock, () => void this.#lookNow?.());
   }
 
   /** Returns whether `observe` has to be called again. */
   update(task: Task): boolean {
     const before = this.task;
     this.task = task;
+    if (this.#probes.update(task) && !task.Readiness?.IsOff) void this.#lookNow?.();
     return Boolean(before.Readiness?.IsOff) !== Boolean(task.Readiness?.IsOff);
   }
 
@@ -60,8 +69,9 @@ export class PortWatch {
     const { signal } = this.#observing;
     if (isFirst) this.#began_ms = clock.monotonic() - (this.listening?.WaitedMilliseconds ?? 0);
     this.#nextConnect_ms = isAdopted ? 0 : firstConnect_ms;
-    const history = new PortHistory(this.task, this.listening, isAdopted);
+    const history = new PortHistory(this.task, this.listening, isAdopted, (port) => this.#probes.withholds(port));
     const look = () => this.#look(probe, container, history, signal);
+    [this.#lookNow, this.#container] = [look, container];
     const waitAndLook = () => pause(clock, this.#interval_ms(), signal).then(look);
     if (!isAdopted) {
       await look();
@@ -75,7 +85,10 @@ export class PortWatch {
 
   /** `listening` stays as it was before the program began to shut down. */
   end(): void {
+    if (!this.#hasEnded && this.listening?.IsUnused && !this.#isUnused())
+      this.listening = { ...this.listening, IsUnused: false };
     this.#hasEnded = true;
+    this.#probes.end();
     this.#pause();
   }
 
@@ -84,16 +97,32 @@ export class PortWatch {
     this.context.observation.unobserved.clear(this.task.ID);
   }
 
+  #isUnused(): boolean {
+    if (!this.task.ReportsUse || this.#hasHadClients || !this.#container) return false;
+    const found = this.context.observation.probe?.hasHadClients(this.#container);
+    this.#hasHadClients = found ?? !this.listening?.IsUnused;
+    return !this.#hasHadClients;
+  }
+
+  /** Begins to probe the ports that have opened, and adds what is known of their responses and clients. */
+  #withRequests(found: TaskListening, probe: PortProbe, container: ProbedContainer): TaskListening {
+    this.#probes.send(probe, container, found.Ports);
+    const Results = this.#probes.results;
+    const declared = [...declaredPorts(this.task).values()];
+    const IsUnused = found.Ports.some((port) => !declared.includes(port)) && this.#isUnused();
+    return { ...found, ...(Results.length > 0 && { Probe: { Results } }), ...(IsUnused && { IsUnused }) };
+  }
+
   get #age_ms(): number {
     return this.context.clock.monotonic() - this.#began_ms;
   }
 
   #interval_ms(): number {
-    const { Closed = [], Awaited = [], Ports } = this.listening ?? {};
+    const { Closed = [], Awaited = [], Ports, IsUnused } = this.listening ?? {};
     const age_ms = this.#age_ms;
     if (age_ms < usualStart_ms && Closed.length > 0) return Math.min(20 + age_ms / 10, 250);
     if (Awaited.length > 0 || (age_ms < usualStart_ms && Ports?.length === 0)) return 500;
-    return Math.min(1_000 + age_ms / 10, Closed.length > 0 ? 5_000 : 30_000);
+    return Math.min(1_000 + age_ms / 10, Closed.length > 0 ? 5_000 : IsUnused ? unusedInterval_ms_max : 30_000);
   }
 
   async #look(probe: PortProbe, container: ProbedContainer, history: PortHistory, signal: AbortSignal): Promise<void> {
@@ -111,6 +140,7 @@ export class PortWatch {
       failure = messageOf(error);
     }
     if (signal.aborted) return;
+    found &&= this.#withRequests(found, probe, container);
     const { unobserved } = this.context.observation;
     if (failure === undefined) unobserved.clear(this.task.ID);
     else unobserved.set(this.task, failure);
@@ -130,10 +160,11 @@ export class PortWatch {
     for (const { port } of table.filter(acceptsClients)) this.#redirected.delete(port);
     const record = () => history.record(this.task, table, this.#redirected, this.#age_ms);
     const found = record();
-    if (found.Closed.length === 0) return found;
+    const closed = found.Closed.filter((port) => !found.Ports.includes(port));
+    if (closed.length === 0) return found;
     const isNewlyClosed = found.WaitedMilliseconds !== (this.listening ?? found).WaitedMilliseconds;
     const isDue = isNewlyClosed || this.#age_ms >= this.#nextConnect_ms;
-    if (isDue) await Promise.all(found.Closed.map((port) => this.#connect(probe, container, port)));
+    if (isDue) await Promise.all(closed.map((port) => this.#connect(probe, container, port)));
     if (this.#connectFailure && !this.#wasRefused) throw this.#connectFailure;
     return isDue ? record() : found;
   }

@@ -4,6 +4,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
 import { isRestarting } from '../../model/task/local-restarts.js';
+import { awaitsPorts } from '../../model/task/readiness.js';
 import {
   allowsRestart,
   compactRestarts,
@@ -170,6 +171,7 @@ function restartedTask(task: Task, { addresses, ports, ended_ms = 0, began_ms = 
     ...task,
     ChecksHealthEarly: true,
     Readiness: complete('TaskReadiness', { ...task.Readiness, ExpectedPorts: ports }),
+    ...(task.Probe && !awaitsPorts(task) && { Probe: { ...task.Probe, IsRequired: false } }),
     Status: {
       ...initialStatus,
       Timestamp: now,

@@ -2,13 +2,17 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createTlsServer } from 'node:https';
+import type { AddressInfo, Server as TcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
+import { fallbackCertificate } from '../../../src/features/https/proxy/clients/self-signed.js';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { MachinePortProbe } from '../../../src/worker/readiness/machine-port-probe.js';
 
 describe("the probe of a machine's ports", () => {
   const container = { id: 'c0ffee', pid: 7, address: '127.0.0.1' };
+  const visit = { Protocol: 'http', Host: 'shop.test', Path: '/up', Headers: ['X-Forwarded-Proto', 'https'] };
   const servers: Server[] = [];
   let proc: string;
   let probe: MachinePortProbe;
@@ -59,7 +63,36 @@ describe("the probe of a machine's ports", () => {
     const port = await listen('127.0.0.1', ({ url }, response) => {
       if (url === '/up') response.writeHead(302, { Location: '/silent' }).end('x'.repeat(3 << 20));
     });
-    assert.equal(await probe.requestStatus(container, port, '/up', 30_000), 302);
-    await assert.rejects(probe.requestStatus(container, port, '/silent', 50), /no response within/);
+    assert.equal((await probe.request(container, port, visit, 30_000)).status, 302);
+    await assert.rejects(probe.request(container, port, { ...visit, Path: '/silent' }, 50), /no response within/);
   });
+
+  for (const Protocol of ['http', 'https', 'h2c']) {
+    it(`sends a visitor's headers over ${Protocol}, and survives a server that is silent, gone or speaks another protocol`, async () => {
+      const { ChainPEM: cert, KeyPEM: key } = fallbackCertificate();
+      const server: TcpServer =
+        Protocol === 'h2c'
+          ? createHttp2Server()
+          : Protocol === 'https'
+            ? createTlsServer({ cert, key })
+            : createServer();
+      server.on('request', ({ url, headers }, response) => {
+        const location = `${headers['x-forwarded-proto']}://${headers.host ?? headers[':authority']}${url}`;
+        if (url === '/up') response.writeHead(301, { location }).end('moved');
+      });
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const { port } = server.address() as AddressInfo;
+      const send = (own = {}, timeout_ms = 30_000) =>
+        probe.request(container, port, { ...visit, Protocol, ...own }, timeout_ms);
+      try {
+        assert.equal((await send()).headers.location, 'https://shop.test/up');
+        await assert.rejects(send({ Path: '/silent' }, 50));
+        for (const other of ['http', 'https', 'h2c'])
+          if (other !== Protocol) await assert.rejects(send({ Protocol: other }, 200));
+      } finally {
+        await once(server.close(), 'close');
+      }
+      await assert.rejects(send(), { code: 'ECONNREFUSED' });
+    });
+  }
 });

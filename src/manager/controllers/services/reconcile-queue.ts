@@ -218,6 +218,8 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (hasReason(after.Status, 'unmanaged-predecessor')) return true; // it may be held needlessly
   if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))
     return true;
+  // Its successor is judged by what it reports.
+  if (after.Probe?.IsReference || (awaitingProgress && before.Status?.Listening?.IsUnused)) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';
   // An update also waits for a task that replaces none, such as an added replica, if that must listen.
   const holdsUpdate = after.ReplacesTaskID !== '' || after.IsTrial || after.Readiness?.IsRequired === true;

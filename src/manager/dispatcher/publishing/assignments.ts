@@ -19,6 +19,7 @@ import type {
   TaskState,
 } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { ignoresUnusedPorts } from '../../reconcile/updates/expected-ports.js';
 
 /** Whether the node must be sent the change. Status reports came from there, and are not sent back. */
 export function affectsNode(before: Task | undefined, after: Task | undefined): boolean {
@@ -177,7 +178,8 @@ export class AssignmentLedger {
 
 /** Adds the fields that are sent, but never stored. */
 function withNodeFields(view: View, stored: Task): Task {
-  const task = withPortsForNode(view, stored);
+  const reportsUse = stored.NetworksAttachments.length > 0 && ignoresUnusedPorts(view.cluster());
+  const task = withPortsForNode(view, reportsUse ? { ...stored, ReportsUse: true } : stored);
   const RegistryAuth = registryAuthOf(view, task);
   const sent = RegistryAuth === '' ? task : { ...task, RegistryAuth };
   const mayBeAwaited = task.ReplacesTaskID !== '' && holdTime_ms(task.ServiceLabels, view.cluster()) > 0;

@@ -1,4 +1,5 @@
 import { isOneOf } from '../../../model/collections.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
@@ -8,6 +9,7 @@ import {
   declaredPorts,
   expectedPortsOf,
   hasWaited,
+  isTaskReady,
   lacksNeededPort,
   routesMovedFromOpenPort,
   usualStart_ms,
@@ -42,6 +44,7 @@ const nothingExpected: TaskReadiness = {
 export class ExpectedPorts {
   readonly #bySpecVersion = new Map<number, number[]>();
   #hasOutdatedTask: boolean | undefined;
+  #isUnused: boolean | undefined;
 
   constructor(private readonly reconciler: PlannedService) {}
 
@@ -58,23 +61,36 @@ export class ExpectedPorts {
     return {
       ...settings,
       ExpectedPorts: ports,
-      IsRequired: mayFail && mustListen(service, cluster) && this.#isInUpdate(),
+      IsRequired: mayFail && mustListen(service, cluster) && this.isInUpdate(),
       IsAlone: slots.size === 1 && !(updatePolicy.startFirst && slot.runningTask),
+      ...(this.#mayDropPorts() && { IsUnused: true }),
     };
   }
 
-  /** A change of the labels reaches running tasks, without a restart. */
+  /** A change of the labels reaches running tasks, without a restart. So does the first client of the tasks before them. */
   followLabels({ live }: Slot): void {
     const { service, context } = this.reconciler;
     const settings = settingsOf(service);
     for (const task of live) {
-      if (hasSettings(task, settings) || !isEnabled('readiness', context.view.cluster())) continue;
-      context.plan.changeTask(task, { Readiness: { ...(task.Readiness ?? nothingExpected), ...settings } });
+      const hasGotClient = task.Readiness?.IsUnused && !isTaskReady(task) && !this.#mayDropPorts();
+      if ((hasSettings(task, settings) && !hasGotClient) || !isEnabled('readiness', context.view.cluster())) continue;
+      context.plan.changeTask(task, {
+        Readiness: { ...(task.Readiness ?? nothingExpected), ...settings, ...(hasGotClient && { IsUnused: false }) },
+      });
     }
   }
 
+  /** Docker Swarm would accept the update, and no client can miss the ports. Shoal's own releases are held to more. */
+  #mayDropPorts(): boolean {
+    const { service, context } = this.reconciler;
+    if (service.Release || listenLabels.mode.read(service.Spec?.Labels) === 'required') return false;
+    this.#isUnused ??=
+      ignoresUnusedPorts(context.view.cluster()) && ![...context.view.tasksOfService(service.ID)].some(mayHaveClients);
+    return this.#isUnused;
+  }
+
   /** A change that also adds replicas gets those before its update has a status. */
-  #isInUpdate(): boolean {
+  isInUpdate(): boolean {
     const { service, slots, specMatch } = this.reconciler;
     if (service.UpdateStatus !== null) return isOneOf(service.UpdateStatus.State, ['updating', 'paused']);
     this.#hasOutdatedTask ??= [...slots.values()].some(
@@ -108,6 +124,15 @@ export class ExpectedPorts {
     const mode = `service:${service.Spec?.Name}`;
     return [...context.view.list('Service')].some(({ Spec }) => Spec?.Labels['shoal.network-mode'] === mode);
   }
+}
+
+export const ignoresUnusedPorts = (cluster: Cluster | undefined): boolean =>
+  isEnabled('releases', cluster) && settingOf('unused-ports', cluster) === 'optional';
+
+/** Clients of the tasks before it count: they may come only once a day. */
+function mayHaveClients({ Status, Readiness }: Task): boolean {
+  if (Readiness?.ExpectedPorts.length && !Readiness.IsUnused) return true;
+  return Boolean(Status?.Listening?.Ports.length) && !Status?.Listening?.IsUnused;
 }
 
 type Settings = Pick<TaskReadiness, 'IsOff' | 'TimeoutMilliseconds'>;

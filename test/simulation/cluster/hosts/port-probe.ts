@@ -22,8 +22,9 @@ export function simulatedPortProbe(engine: WatchedEngine, server: SimulatedServe
   return {
     readSockets: async (container) => stateOf(container).listening,
     accepts,
-    async requestStatus(container, port) {
-      if (await accepts(container, port)) return stateOf(container).status;
+    hasHadClients: () => true,
+    async request(container, port) {
+      if (await accepts(container, port)) return { status: stateOf(container).status, headers: {} };
       throw Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
     },
   };

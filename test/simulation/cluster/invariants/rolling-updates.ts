@@ -81,7 +81,7 @@ export class RollingUpdateInvariants {
     const allows = [service.Spec?.UpdateConfig, service.Spec?.RollbackConfig].some(
       (config) => config?.Order === 'start-first',
     );
-    noteLast(this.startFirstAt, service.ID, allows, index);
+    noteLast(this.startFirstAt, service.ID, allows || service.Release?.StartsFirst === true, index);
     noteLast(this.unorderedAt, service.ID, !service.Spec?.UpdateConfig?.Order, index);
   }
 

@@ -16,7 +16,7 @@ export class Owner extends ScriptedScenario {
   fewestEndpoints = Number.POSITIVE_INFINITY;
   hasRoutedToClosedPort = false;
 
-  private readonly server: SimulatedServer = (container, age_ms) => {
+  protected readonly server: SimulatedServer = (container, age_ms) => {
     const { ADDRESS: address = '0.0.0.0', PORT = '80', START = '0', LOCK, NAT, HIDDEN } = variablesOf(container);
     if (HIDDEN) throw new Error('it is in a sandbox');
     const isLockedOut =

@@ -21,7 +21,8 @@ function watch(init: TaskInit, portsAt: (age_s: number) => number[], own: Partia
   const observation = new PortObservation({
     readSockets: async () => portsAt(clock.monotonic() / 1000).map(socketOf),
     accepts: async () => ++counts.connections < 0,
-    requestStatus: () => assert.fail(),
+    request: () => assert.fail(),
+    hasHadClients: () => true,
     ...own,
   });
   observation.isEnabled = true;
@@ -49,6 +50,21 @@ describe("the watch on a task's ports", () => {
   it('keeps a task out of its virtual IP until all ports of its predecessor listen', async () => {
     const { at } = watch(expecting(5432, 9100), (age_s) => (age_s < 20 ? [9100] : [9100, 5432]));
     assert.deepEqual([isPortWithheld(await at(19)), isPortWithheld(await at(20.3))], [true, false]);
+  });
+
+  it('stops waiting for an unused port after 20 s, unless it is published', async () => {
+    const unused = { ...onOverlay, Readiness: { ExpectedPorts: [80, 81], IsRequired: true, IsUnused: true } };
+    const { at } = watch({ ...unused, ...publishing(81) }, () => []);
+    assert.deepEqual((await at(19)).Status?.Listening?.Awaited, [80, 81]);
+    assert.deepEqual((await at(21)).Status?.Listening?.Awaited, [81]);
+  });
+
+  it('reports the first client of an undeclared port within 10 s', async () => {
+    let hasClient = false;
+    const { at } = watch({ ...onOverlay, ReportsUse: true }, () => [80], { hasHadClients: () => hasClient });
+    assert.ok((await at(600)).Status?.Listening?.IsUnused);
+    hasClient = true;
+    assert.ok(!(await at(610)).Status?.Listening?.IsUnused);
   });
 
   it('lets a release move an undeclared port after 30 s, but not to loopback, and not close all', async () => {

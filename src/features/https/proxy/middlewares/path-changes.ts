@@ -3,9 +3,18 @@ import { requirePattern } from '../routing/linear-pattern.js';
 import { spelt } from '../routing/matcher.js';
 import { replaced } from '../routing/redirects.js';
 import { isSafeRewrite } from '../routing/request-target.js';
-import { answered, type RouteStep } from './step.js';
 
-export function pathStep({ Kind, Values }: HttpPathChange): RouteStep {
+/** What the steps before have made of a request: a part of `StepsOutcome`. */
+export interface Rewritten {
+  path?: string;
+  isPathEmpty?: boolean;
+  requestHeaders?: Readonly<Record<string, string>>;
+}
+
+/** Keeps the other fields of `before`. Undefined if the new path would be ambiguous. */
+type PathChange = (request: { path: string }, before: Rewritten) => Rewritten | undefined;
+
+export function pathChangeOf({ Kind, Values }: HttpPathChange): PathChange {
   if (Kind === 'replace') return replacingStep(() => Values[0]);
   if (Kind === 'replace-pattern') {
     const pattern = requirePattern(Values[0]!, 'g');
@@ -29,7 +38,7 @@ export function pathStep({ Kind, Values }: HttpPathChange): RouteStep {
     const rest = whole.slice(prefix.length);
     const path = rest.startsWith('/') ? rest : `/${rest}`;
     // Of "/shop../admin" there remains "/../admin".
-    if (!isSafeRewrite(path)) return answered(before, 400, 'The request path is ambiguous.');
+    if (!isSafeRewrite(path)) return undefined;
     const requestHeaders = { ...before.requestHeaders, 'x-forwarded-prefix': prefix };
     return { ...before, path, isPathEmpty: rest === '', requestHeaders };
   };
@@ -48,7 +57,7 @@ function prefixFinder(kind: string, value: string): (path: string) => string | u
   };
 }
 
-function replacingStep(replace: (path: string) => string | undefined): RouteStep {
+function replacingStep(replace: (path: string) => string | undefined): PathChange {
   return (request, before) => {
     const whole = before.path ?? request.path;
     const result = replace(whole);
@@ -56,7 +65,7 @@ function replacingStep(replace: (path: string) => string | undefined): RouteStep
     const requestHeaders = { 'x-replaced-path': '', ...before.requestHeaders };
     if (result === undefined) return { ...before, requestHeaders };
     const path = spelt(result.replace(/^\/*/, '/'));
-    if (!isSafeRewrite(path)) return answered(before, 400, 'The request path is ambiguous.');
+    if (!isSafeRewrite(path)) return undefined;
     requestHeaders['x-replaced-path'] ||= whole;
     return { ...before, path, isPathEmpty: result === '', requestHeaders };
   };

@@ -3,7 +3,10 @@ import { requirePattern } from './linear-pattern.js';
 import type { RoutedRequest } from './routed-request.js';
 
 /** Where a request is sent; undefined if it goes on. `target`: its path, as earlier steps have left it, and its query. */
-export type Locator = (request: RoutedRequest, target: string) => string | undefined;
+export type Locator = (
+  request: Pick<RoutedRequest, 'scheme' | 'host' | 'authority'>,
+  target: string,
+) => string | undefined;
 
 /** Each search may read all that follows, so their number is bounded. */
 const replacements_max = 8;

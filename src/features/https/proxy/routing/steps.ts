@@ -1,11 +1,11 @@
-import type { HttpHeaders, HttpPasswords, HttpRedirect, HttpStep } from '../../../../model/types.js';
+import type { HttpHeaders, HttpPasswords, HttpPathChange, HttpRedirect, HttpStep } from '../../../../model/types.js';
 import { aliasHeadersStep } from '../middlewares/alias-headers.js';
 import { allowedHostsStep, allowedSourcesStep } from '../middlewares/allow-lists.js';
 import { compressionStep } from '../middlewares/compression.js';
 import { corsStep } from '../middlewares/cors.js';
 import { errorPagesStep } from '../middlewares/error-pages.js';
 import { forwardAuthStep } from '../middlewares/forward-auth.js';
-import { pathStep } from '../middlewares/path-changes.js';
+import { pathChangeOf } from '../middlewares/path-changes.js';
 import { bodyLimitStep, inFlightLimitStep, rateLimitStep } from '../middlewares/request-limits.js';
 import {
   answered,
@@ -106,6 +106,11 @@ function passwordsStep({ Users, Realm, RemovesHeader, UserHeader }: HttpPassword
     const verdict = passwords.check(typeof authorization === 'string' ? authorization : '', clientAddress);
     return verdict instanceof Promise ? verdict.then((one) => conclude(one, before)) : conclude(verdict, before);
   };
+}
+
+function pathStep(given: HttpPathChange): RouteStep {
+  const change = pathChangeOf(given);
+  return (request, before) => change(request, before) ?? answered(before, 400, 'The request path is ambiguous.');
 }
 
 function redirectStep(redirect: HttpRedirect): RouteStep {
