@@ -1932,6 +1932,61 @@ paths:
           $ref: "#/components/responses/Forbidden"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/http-routes/logs:
+    get:
+      operationId: getAccessLogs
+      tags:
+        - HTTP routes and certificates
+      summary: Read or follow the access logs of all HTTP proxies
+      description: "Required role: view."
+      x-required-role: view
+      parameters:
+        - name: service
+          in: query
+          description: Name or ID of the service
+          schema:
+            type: string
+        - name: host
+          in: query
+          description: Requested hostname
+          schema:
+            type: string
+        - name: since
+          in: query
+          description: Unix timestamp of the start
+          schema:
+            type: string
+        - name: until
+          in: query
+          description: Unix timestamp of the end
+          schema:
+            type: string
+        - name: grep
+          in: query
+          description: Regular expression that lines must match
+          schema:
+            type: string
+        - name: tail
+          in: query
+          description: How many of the newest matching lines of each proxy to return, or `all`
+          schema:
+            type: string
+        - name: follow
+          in: query
+          description: Keep sending new lines
+          schema:
+            type: boolean
+      responses:
+        "200":
+          description: Frames as in container logs. Stream 1 has a JSON line per request, 0 warnings, and 3 an error
+          content:
+            application/vnd.docker.multiplexed-stream: {}
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/certificates:
     get:
       operationId: listCertificates
@@ -6476,6 +6531,11 @@ components:
           type: number
         isHostMode:
           type: boolean
+        addresses:
+          type: array
+          description: The host addresses that it is limited to.
+          items:
+            type: string
       required:
         - protocol
         - target
@@ -7653,6 +7713,11 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/PortRow"
+        startsFirst:
+          type: boolean
+          description: Its latest release does so although the spec does not ask for it.
+        rollsBack:
+          type: boolean
         networks:
           type: array
           description: Ids.

@@ -3,6 +3,7 @@
 export { startDiskService } from './disk-usage/node.js';
 export { startPathReporter } from './host-paths/node.js';
 export { startLeaseKeeper } from './leases/node.js';
+export { startNodeLogs } from './logs/node.js';
 export { startComposeContainers } from './migration/compose/node.js';
 export { startOverlapGuard } from './overlap-guard/node.js';
 export { startProjectFiles } from './project-files/node.js';

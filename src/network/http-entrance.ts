@@ -42,4 +42,6 @@ export interface HostEntranceOptions extends Omit<Runtime, 'random'> {
   /** '' is all of the node's addresses. */
   publishAddress: string;
   loopbackAccess: LoopbackAccess;
+  /** Keeps lines for `shoal route logs`. */
+  accessLog?: { add(lines: readonly string[]): void } | undefined;
 }

@@ -34,6 +34,8 @@ export interface PortRow {
   target: number;
   published: number;
   isHostMode: boolean;
+  /** The host addresses that it is limited to. */
+  addresses?: readonly string[];
 }
 
 export interface ServiceRow {
@@ -48,6 +50,9 @@ export interface ServiceRow {
   replicas?: number;
   health: ServiceHealth;
   ports?: readonly PortRow[];
+  /** Its latest release does so although the spec does not ask for it. */
+  startsFirst?: boolean;
+  rollsBack?: boolean;
   /** Ids. */
   networks?: readonly string[];
   secrets?: readonly string[];

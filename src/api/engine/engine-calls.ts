@@ -2,7 +2,8 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ShoalError } from '../../model/errors.js';
 import { tryParseJSON } from '../../model/text.js';
-import { type Connect, failureMessage, openRequest, readResponse, waitForResponse } from './engine-request.js';
+import { failureMessage } from '../../worker/engine/failure-message.js';
+import { type Connect, openRequest, readResponse, waitForResponse } from './engine-request.js';
 
 /** An error response of an engine, with its message. */
 export class EngineRefusal extends ShoalError {

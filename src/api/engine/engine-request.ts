@@ -1,7 +1,6 @@
 import http from 'node:http';
 import type { Duplex } from 'node:stream';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { tryParseJSON } from '../../model/text.js';
 import { KeepAliveAgent } from './keep-alive-agent.js';
 
 /** Opens a byte stream to an engine's API. */
@@ -119,12 +118,6 @@ export async function readResponse(response: http.IncomingMessage): Promise<Buff
     throw engineUnavailable(thrown);
   }
   return Buffer.concat(chunks);
-}
-
-/** The engine's own words in the body of a failed request. They are JSON; what is not is shown as it came. */
-export function failureMessage({ statusCode }: http.IncomingMessage, body: string): string {
-  const { message = body.trim() } = (tryParseJSON(body) ?? {}) as { message?: unknown };
-  return String(message) || `the engine responded with status ${statusCode}`;
 }
 
 function engineUnavailable(thrown: unknown): ShoalError {

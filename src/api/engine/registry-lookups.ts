@@ -5,7 +5,8 @@ import { messageOf } from '../../model/errors.js';
 import { registryOf, repositoryOf } from '../../model/service/image-name.js';
 import { classifyFailure } from '../../model/service/registry-failure.js';
 import { tryParseJSON } from '../../model/text.js';
-import { type Connect, failureMessage, readResponse, sendSafeRequest } from './engine-request.js';
+import { failureMessage } from '../../worker/engine/failure-message.js';
+import { type Connect, readResponse, sendSafeRequest } from './engine-request.js';
 
 /** `short`: a cluster without internet access must not be held up. `long`: clients of 0.3.0 give up after 20 s. */
 export const registryWait_ms = { short: 3_000, client: 5_000, long: 15_000 };

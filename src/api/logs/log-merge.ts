@@ -1,6 +1,6 @@
 import type { Clock } from '../../model/async/clock.js';
 import { waitAtMost } from '../../model/async/pause.js';
-import type { LogMessage } from './log-parser.js';
+import type { LogMessage } from '../../model/encoding/log-parser.js';
 
 /** A message together with what it came from. */
 export interface MergedMessage<S> {

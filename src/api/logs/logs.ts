@@ -1,35 +1,26 @@
-import { Limiter } from '../../model/async/limiter.js';
-import { encodeLogFrame, errorStream } from '../../model/encoding/log-frames.js';
-import { ShoalError } from '../../model/errors.js';
+import { archivesTaskLogs, readNodeLog } from '../../manager/logs/node-log-client.js';
+import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Task } from '../../model/types.js';
-import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
+import type { LogRequestInit, Node, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
-import { waitForDrain } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { resolveReference } from '../objects/resolve-reference.js';
-import { LogMerge } from './log-merge.js';
-import type { LogMessage } from './log-parser.js';
-import { type LogQuery, TaskLog } from './task-log.js';
+import { parseLogQuery } from './log-query.js';
+import { LogResponse } from './log-response.js';
+import { TaskLog } from './task-log.js';
 
 export const logRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/services/{id}/logs', access: 'viewers', handle: serviceLogs },
   { method: 'GET', pattern: '/tasks/{id}/logs', access: 'viewers', handle: taskLogs },
 ];
 
-/** How long a message waits for older ones of other tasks: while following hardly noticed, else until an engine hangs. */
-const followMergeTimeout_ms = 100;
-const mergeTimeout_ms = 5_000;
-/**
- * Containers whose logs are read at a time for one request: each holds a connection and up to 64 KB. The others follow as those end; where
- * that is never, because they are being followed, the newest tasks of so large a service are heard once an older one ends.
- */
-const concurrentLogsMax = 500;
-
 /** The tasks whose log was requested, and when that log ends. */
 interface LogScope {
+  /** Set if the log also has the service's tasks that have left the task history. */
+  serviceID?: string;
   includes(task: Task): boolean;
   tasks(view: View): Iterable<Task>;
   /** Whether none of its tasks can write any more. */
@@ -42,8 +33,9 @@ async function serviceLogs(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const view = await manager.read();
   const { ID, Spec } = resolveReference(view, 'Service', context.params.id!);
-  const isRaw = Spec?.TaskTemplate?.ContainerSpec?.TTY === true;
-  await streamLogs(api, context, manager, isRaw, {
+  const hasTerminal = Spec?.TaskTemplate?.ContainerSpec?.TTY === true;
+  await streamLogs(api, context, manager, hasTerminal, {
+    serviceID: ID,
     includes: (task) => task.ServiceID === ID,
     tasks: (current) => current.tasksOfService(ID),
     hasEnded: (current) => current.get('Service', ID) === undefined,
@@ -70,112 +62,87 @@ async function streamLogs(
   api: Api,
   context: RequestContext,
   manager: ManagerBackend,
-  isRaw: boolean,
+  hasTerminal: boolean,
   scope: LogScope,
 ): Promise<void> {
-  const { response, closed: over } = context;
-  const options = parseLogQuery(context);
-  const merge = new LogMerge<Task>(api.clock, options.follow ? followMergeTimeout_ms : mergeTimeout_ms);
-  const sources = new Map<string, TaskLog>();
-  const failures = new Map<string, string>();
-  const limiter = new Limiter(concurrentLogsMax);
-  const reading = new Set<Promise<void>>();
+  const Selection = parseLogQuery(context);
+  // Only on request: Docker's client inspects the task of each line, and fails if that is gone.
+  const readsArchive = booleanParameter(context, 'archive');
+  const style = { timestamps: booleanParameter(context, 'timestamps'), details: Selection.Details };
+  const view = await manager.read();
+  const output = new LogResponse(context, api.clock, Selection, hasTerminal && !readsArchive);
+  const tasks = [...scope.tasks(view)].filter(hasContainer);
+
+  const ServiceID = scope.serviceID ?? '';
+  const nodes = readsArchive && ServiceID && Selection.Tail !== '0' ? [...view.list('Node')] : [];
+  const archives = nodes
+    .filter((node) => !node.SuccessorID && archivesTaskLogs(node, view.cluster()))
+    .map((node) => {
+      const SkippedTaskIDs = tasks.filter(({ NodeID }) => NodeID === node.ID).map(({ ID }) => ID);
+      const log = readArchive(manager, node, { Selection, Tasks: { ServiceID, SkippedTaskIDs } }, output);
+      return output.add(log, (one) => formatMessage({ ID: one.taskID ?? '', NodeID: node.ID, ServiceID }, one, style));
+    });
+  // A followed log hardly waits for older lines, so the archives go first.
+  const start = Promise.all(Selection.Follow ? archives : []);
+
+  const added = new Set<string>();
   const add = (task: Task) => {
-    if (sources.has(task.ID) || !task.Status?.ContainerStatus?.ContainerID) return;
-    const fail = (nodeID: string, reason: string) => failures.set(nodeID, reason);
-    const source = new TaskLog(task, manager, api.clock, options, fail);
-    sources.set(task.ID, source);
-    const read = limiter.run(() => merge.add(task, source.batches()));
-    reading.add(read);
-    void read.then(() => reading.delete(read));
+    if (added.has(task.ID) || !hasContainer(task)) return;
+    added.add(task.ID);
+    const log = new TaskLog(task, manager, api.clock, Selection, output);
+    void start.then(() => output.add(log.batches(), (message) => formatMessage(task, message, style)));
   };
-  const unwatch = !options.follow
-    ? undefined
-    : manager.watch((commit) => {
-        for (const change of commit.changes) {
-          const { after } = change as Change<'Task'>;
-          if (change.kind === 'Task' && after !== undefined && scope.includes(after)) add(after);
-          if (change.kind === 'Task' && after === undefined) sources.delete(change.id); // it ends by itself
-          if (scope.isEndedBy(change)) merge.close();
-        }
-      });
-  const stop = () => {
-    unwatch?.();
-    for (const source of sources.values()) source.stop();
-    merge.close();
-  };
-  over.addEventListener('abort', stop);
-  response.writeHead(200, {
-    'Content-Type':
-      context.minor >= 42 && !isRaw ? 'application/vnd.docker.multiplexed-stream' : 'application/vnd.docker.raw-stream',
-  });
-  response.flushHeaders();
-  try {
-    const view = await manager.read();
-    if (over.aborted) return;
-    for (const task of scope.tasks(view)) add(task);
-    if (!options.follow || scope.hasEnded(view)) void Promise.all([...reading]).then(() => merge.close());
-    for await (const { source, message } of merge) {
-      const payload = formatMessage(source, message, options);
-      const hasRoom = response.write(isRaw ? payload : encodeLogFrame(message.stream, payload));
-      if (!hasRoom) await waitForDrain(response);
-      if (response.destroyed) return;
+  const close = () => void start.then(() => output.close());
+  for (const task of tasks) add(task);
+  if (!Selection.Follow || scope.hasEnded(view)) {
+    close();
+    return output.send();
+  }
+  const unwatch = manager.watch((commit) => {
+    for (const change of commit.changes) {
+      const { after } = change as Change<'Task'>;
+      if (change.kind === 'Task' && after !== undefined && scope.includes(after)) add(after);
+      if (change.kind === 'Task' && after === undefined) added.delete(change.id); // it ends by itself
+      if (scope.isEndedBy(change)) close();
     }
-    if (!isRaw && failures.size > 0)
-      response.write(encodeLogFrame(errorStream, Buffer.from(incompleteWarning(failures))));
-    response.end();
-  } finally {
-    stop();
+  });
+  await output.send().finally(unwatch);
+}
+
+const hasContainer = ({ Status }: Task) => Boolean(Status?.ContainerStatus?.ContainerID);
+
+/** A failure is only a warning, because the service may never have run on that node. */
+async function* readArchive(
+  manager: ManagerBackend,
+  node: Node,
+  request: LogRequestInit,
+  output: LogResponse,
+): LogBatches {
+  try {
+    yield* readNodeLog(manager.nodes, node, request, output.signal);
+  } catch (thrown) {
+    const reason = output.explain(thrown);
+    if (reason) output.warn(`older logs on node ${nodeDisplayName(node)} may be missing: ${reason}`);
   }
 }
 
-function incompleteWarning(failures: ReadonlyMap<string, string>): string {
-  const reasons = [...failures].map(([nodeID, reason]) => `node ${nodeID}: ${reason}`);
-  return `warning: incomplete log stream. some logs could not be retrieved for the following reasons: ${reasons.join('; ')}\n`;
-}
-
 /** A message as Docker writes it: its time, then whose it is, each when asked for. */
-function formatMessage(task: Task, message: LogMessage, options: LogQuery): Buffer {
+function formatMessage(
+  task: Pick<Task, 'ID' | 'NodeID' | 'ServiceID'>,
+  message: LogMessage,
+  style: { timestamps: boolean; details: boolean },
+): Buffer {
   let prefix = '';
-  if (options.timestamps) prefix += `${message.timestamp} `;
-  if (options.details) {
+  if (style.timestamps) prefix += `${message.timestamp} `;
+  if (style.details) {
     const context = [
       `com.docker.swarm.node.id=${task.NodeID}`,
       `com.docker.swarm.service.id=${task.ServiceID}`,
       `com.docker.swarm.task.id=${task.ID}`,
+      ...(message.slot ? [`com.docker.swarm.task.slot=${message.slot}`] : []),
       ...(message.details === '' ? [] : message.details.split(',')),
     ];
     prefix += `${context.sort().join(',')} `;
   }
   return prefix === '' ? message.line : Buffer.concat([Buffer.from(prefix), message.line]);
-}
-
-function parseLogQuery(context: RequestContext): LogQuery {
-  const { query } = context;
-  const stdout = booleanParameter(context, 'stdout');
-  const stderr = booleanParameter(context, 'stderr');
-  if (!stdout && !stderr) {
-    throw new ShoalError('invalid-argument', 'Bad parameters: you must choose at least one stream (stdout, stderr)');
-  }
-  const tail = query.get('tail') || 'all';
-  if (tail !== 'all' && parseUnsignedInteger(tail, 999_999_999) === undefined) {
-    throw new ShoalError('invalid-argument', 'tail value must be a positive integer or "all"');
-  }
-  const instant = (name: string) => {
-    const text = query.get(name) || '0';
-    if (!/^\d{1,12}(\.\d{1,9})?$/.test(text)) {
-      throw new ShoalError('invalid-argument', `${name}: must be a Unix timestamp`);
-    }
-    return text;
-  };
-  return {
-    stdout,
-    stderr,
-    tail,
-    follow: booleanParameter(context, 'follow'),
-    timestamps: booleanParameter(context, 'timestamps'),
-    details: booleanParameter(context, 'details'),
-    since: instant('since'),
-    until: instant('until'),
-  };
 }

@@ -1,4 +1,4 @@
-import type { LogMessage } from './log-parser.js';
+import type { LogMessage } from '../../model/encoding/log-parser.js';
 
 /** The engine repeats what was written in the moments after a rotation. */
 const remembered_max = 10_000;

@@ -1,160 +1,119 @@
 import type { IncomingMessage } from 'node:http';
+import { archivesTaskLogs, readNodeLog, searchesLogs } from '../../manager/logs/node-log-client.js';
 import { type Clock, timestamp } from '../../model/async/clock.js';
-import { waitAtMost } from '../../model/async/pause.js';
+import { pause } from '../../model/async/pause.js';
 import { errorStream, stderrStream } from '../../model/encoding/log-frames.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
+import { codeOf, ShoalError } from '../../model/errors.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Task } from '../../model/types.js';
+import type { LogSelection, Node, Task } from '../../model/types.js';
+import { needsSearch, readContainerLog, searchContainerLog } from '../../worker/logs/container-log.js';
+import { LogSearch } from '../../worker/logs/log-search.js';
 import type { ManagerBackend } from '../backend.js';
-import { failureMessage, openRequest, waitForResponse } from '../engine/engine-request.js';
+import { openRequest, waitForResponse } from '../engine/engine-request.js';
 import { EngineWatch } from '../engine/engine-watch.js';
-import { type LogMessage, LogParser } from './log-parser.js';
+import { type LogResponse, logRetry_ms } from './log-response.js';
 import { createRepeatFilter } from './repeated-lines.js';
 
-/** What the client asked for, checked. */
-export interface LogQuery {
-  stdout: boolean;
-  stderr: boolean;
-  follow: boolean;
-  timestamps: boolean;
-  details: boolean;
-  since: string;
-  until: string;
-  tail: string;
-}
-
-/** Delay before a followed log is requested again after its connection broke. */
-const retry_ms = 1_000;
-
-/** The log of one task, from the engine that has its container. */
+/** The log of one task: from its container, or from its node's archive once that is gone. */
 export class TaskLog {
-  readonly taskID: string;
-  private request: { destroy(): void } | undefined;
-  private isStopped = false;
-  private lastTimestamp = '';
-  private lastError = '';
-  private wake: () => void = () => undefined;
+  #lastTimestamp = '';
+  #lastError = '';
 
   constructor(
-    task: Task,
+    private readonly task: Task,
     private readonly manager: ManagerBackend,
     private readonly clock: Clock,
-    private readonly options: LogQuery,
-    private readonly onFailure: (nodeID: string, reason: string) => void,
-  ) {
-    this.taskID = task.ID;
-  }
+    private readonly selection: LogSelection,
+    private readonly output: LogResponse,
+  ) {}
 
-  stop(): void {
-    this.isStopped = true;
-    this.request?.destroy();
-    this.wake();
-  }
-
-  /** Batches of messages. When following, it reconnects after a broken connection until the task can write no more. Never throws. */
-  async *batches(): AsyncGenerator<readonly LogMessage[]> {
-    while (!this.isStopped) {
-      const task = await this.task();
-      if (task === undefined) return;
+  /** When following, it reconnects after a broken connection until the task can write no more. Never throws. */
+  async *batches(): LogBatches {
+    const { output, selection } = this;
+    let task: Task | undefined = this.task;
+    while (!output.signal.aborted) {
       try {
-        yield* this.readOnce(task);
+        yield* this.#readNewMessages(task);
       } catch (thrown) {
-        if (!this.isStopped && !this.options.follow) this.onFailure(task.NodeID, messageOf(thrown));
+        const reason = output.explain(thrown);
+        if (reason !== undefined && !selection.Follow) output.recordFailure(task.NodeID, reason);
       }
-      const after = await this.task();
-      if (!this.options.follow || after === undefined || isFinal(after.Status?.State ?? '')) return;
-      await waitAtMost(this.clock, retry_ms, (end) => (this.wake = end));
+      task = selection.Follow ? await this.#currentTask() : undefined;
+      if (task === undefined || isFinal(task.Status?.State ?? '')) return;
+      await pause(this.clock, logRetry_ms, output.signal);
     }
   }
 
-  private async task(): Promise<Task | undefined> {
+  async #currentTask(): Promise<Task | undefined> {
     try {
-      return (await this.manager.read()).get('Task', this.taskID);
+      return (await this.manager.read()).get('Task', this.task.ID);
     } catch {
-      return undefined; // without a leader the task's node is unknown
+      return undefined; // without a leader the task's state is unknown
     }
   }
 
-  private async *readOnce(task: Task): AsyncGenerator<readonly LogMessage[]> {
+  async *#readNewMessages(task: Task): LogBatches {
     const node = (await this.manager.read()).get('Node', task.NodeID);
     if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
-    const connect = () => this.manager.nodes.connectEngineOf(node);
-    const request = await openRequest(connect, {
-      method: 'GET',
-      path: `/containers/${task.Status?.ContainerStatus?.ContainerID}/logs?${this.query()}`,
-    });
-    if (this.isStopped) {
-      request.destroy();
-      return;
-    }
-    this.request = request;
-    try {
-      request.end();
-      yield* this.read(await new EngineWatch(connect, this.clock, node.ID).waitFor(waitForResponse(request)), task);
-    } finally {
-      request.destroy(); // also of an answer that is not read to its end
+    const version = node.Description?.Engine?.EngineVersion;
+    const isNew = this.selection.Follow && version?.startsWith('20.') ? createRepeatFilter() : () => true;
+    const resumeAfter = this.#lastTimestamp;
+    const resumed = resumeAfter !== '' && { Tail: 'all', Since: String(Math.floor(Date.parse(resumeAfter) / 1000)) };
+    for await (const messages of this.#read(task, node, { ...this.selection, ...resumed })) {
+      const logged = messages.filter((one) => one.stream !== errorStream && isNew(one));
+      const unseen = resumeAfter === '' ? logged : logged.filter((one) => one.timestamp > resumeAfter);
+      this.#lastTimestamp = unseen.at(-1)?.timestamp || this.#lastTimestamp;
+      const errors = messages.filter((one) => one.stream === errorStream);
+      yield [...unseen, ...errors.flatMap(({ line }) => this.#reportEngineError(line))];
     }
   }
 
-  private async *read(answer: IncomingMessage, task: Task): AsyncGenerator<readonly LogMessage[]> {
-    if (answer.statusCode === 404) return; // the container is gone, and its log with it
-    if (answer.statusCode !== 200) throw new ShoalError('unavailable', await responseError(answer));
-    const reader = new LogParser({
-      isRaw: task.Spec?.ContainerSpec?.TTY === true,
-      hasDetails: this.options.details,
-    });
-    const version = this.manager.view.get('Node', task.NodeID)?.Description?.Engine?.EngineVersion;
-    const isNew = this.options.follow && version?.startsWith('20.') ? createRepeatFilter() : () => true;
-    const resumeAfter = this.lastTimestamp;
-    const newMessages = (messages: readonly LogMessage[]) => {
-      const logged = messages.filter((one) => one.stream !== errorStream && isNew(one));
-      const unseen = resumeAfter === '' ? logged : logged.filter((one) => one.timestamp > resumeAfter);
-      this.lastTimestamp = unseen.at(-1)?.timestamp || this.lastTimestamp;
-      const errors = messages
-        .filter((one) => one.stream === errorStream)
-        .flatMap(({ line }) => this.reportEngineError(task, line));
-      return [...unseen, ...errors];
-    };
-    for await (const chunk of answer as AsyncIterable<Buffer>) yield newMessages(reader.push(chunk));
-    yield newMessages(reader.end());
+  async *#read({ ID, ServiceID, Spec, Status }: Task, node: Node, Selection: LogSelection): LogBatches {
+    const { nodes, view } = this.manager;
+    const { signal } = this.output;
+    const Container = { ID: Status?.ContainerStatus?.ContainerID ?? '', TTY: Spec?.ContainerSpec?.TTY === true };
+    const engine = (path: string) => this.#get(node, path);
+    try {
+      if (!needsSearch(Selection)) yield* readContainerLog(engine, Container, Selection);
+      else if (searchesLogs(node)) yield* readNodeLog(nodes, node, { Selection, Container }, signal);
+      else yield* searchContainerLog(engine, Container, new LogSearch(Selection, this.clock, signal));
+    } catch (thrown) {
+      if (codeOf(thrown) !== 'not-found') throw thrown;
+      if (archivesTaskLogs(node, view.cluster()))
+        yield* readNodeLog(nodes, node, { Selection, Tasks: { ServiceID, TaskID: ID } }, signal);
+    }
+  }
+
+  async #get(node: Node, path: string): Promise<IncomingMessage> {
+    const { signal } = this.output;
+    const connect = () => this.manager.nodes.connectEngineOf(node);
+    const request = await openRequest(connect, { method: 'GET', path });
+    const abort = () => request.destroy();
+    signal.addEventListener('abort', abort);
+    request.once('close', () => signal.removeEventListener('abort', abort));
+    try {
+      signal.throwIfAborted();
+      request.end();
+      return await new EngineWatch(connect, this.clock, node.ID).waitFor(waitForResponse(request));
+    } catch (thrown) {
+      abort();
+      throw thrown;
+    }
   }
 
   /**
    * What the engine says of a log that it cannot read. On the same stream it would end the whole at the client, other tasks' logs too: so it is
    * told at the end or, where that may never be, once as a line on stderr.
    */
-  private reportEngineError(task: Task, line: Buffer): LogMessage[] {
+  #reportEngineError(line: Buffer): LogMessage[] {
     const reason = line.toString('utf8').trim();
-    if (!this.options.follow) this.onFailure(task.NodeID, reason);
-    if (!this.options.follow || reason === this.lastError) return [];
-    this.lastError = reason;
-    const text = Buffer.from(`node ${task.NodeID}: ${reason}\n`);
+    if (!this.selection.Follow) this.output.recordFailure(this.task.NodeID, reason);
+    if (!this.selection.Follow || reason === this.#lastError) return [];
+    this.#lastError = reason;
+    const text = Buffer.from(`node ${this.task.NodeID}: ${reason}\n`);
     return [
       { stream: stderrStream, timestamp: timestamp(this.clock).replace('Z', '000000Z'), details: '', line: text },
     ];
   }
-
-  private query(): string {
-    const { options } = this;
-    return new URLSearchParams({
-      stdout: options.stdout ? '1' : '0',
-      stderr: options.stderr ? '1' : '0',
-      follow: options.follow ? '1' : '0',
-      details: options.details ? '1' : '0',
-      timestamps: '1',
-      tail: this.lastTimestamp === '' ? options.tail : 'all',
-      since: this.lastTimestamp === '' ? options.since : String(Math.floor(Date.parse(this.lastTimestamp) / 1000)),
-      until: options.until,
-    }).toString();
-  }
-}
-
-/** The engine's own words for why it gives no log, such as a log driver that cannot be read. */
-async function responseError(answer: IncomingMessage): Promise<string> {
-  let text = '';
-  for await (const chunk of answer as AsyncIterable<Buffer>) {
-    text += chunk.toString('utf8');
-    if (text.length > 10_000) break;
-  }
-  return failureMessage(answer, text);
 }

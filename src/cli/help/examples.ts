@@ -75,6 +75,10 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Forward local port 8080 to port 80 of replica 2': 'shoal port-forward web.2 8080:80',
   },
   'shoal raft dump': { 'Print a range of log entries': 'shoal raft dump --from 1200 --to 1210' },
+  'shoal route logs': {
+    'Follow the requests for a hostname': 'shoal route logs --tail 20 --follow shop.example.com',
+    'Show the server errors of the last hour': `shoal route logs --since 1h --grep '"status":5'`,
+  },
   'shoal route ls': {
     'Show the middlewares of each route': "shoal route ls --format '{{.Hosts}}{{.Match}}: {{.Steps}}'",
   },
@@ -95,7 +99,10 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Compare a service with the result of an update': 'shoal service diff --image nginx:alpine web',
   },
   'shoal service inspect': { 'Show the settings of a service in readable form': 'shoal service inspect --pretty web' },
-  'shoal service logs': { 'Show recent log lines, then follow the log': 'shoal service logs --tail 100 --follow web' },
+  'shoal service logs': {
+    'Show recent log lines, then follow the log': 'shoal service logs --tail 100 --follow web',
+    "Search yesterday's logs": "shoal service logs --since 48h --until 24h --grep '(?i)error' web",
+  },
   'shoal service ls': { 'List the services whose names start with "shop"': 'shoal service ls --filter name=shop' },
   'shoal service outdated': { 'Check all services for newer minor versions': 'shoal service outdated --follow minor' },
   'shoal service promote': { 'Approve a canary deployment': 'shoal service promote web' },

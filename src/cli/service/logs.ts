@@ -1,59 +1,33 @@
 import type { Node, Service, Task } from '../../model/api-types.js';
-import { stderrStream } from '../../model/encoding/log-frames.js';
-import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
+import { logSearchHeader, stdoutStream } from '../../model/encoding/log-frames.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, type FlagValues, textFlag, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, type FlagValues } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError, DaemonError } from '../base/errors.js';
-import { parseDuration } from '../base/output/units.js';
+import { logFilterFlags, logFilterQuery } from './log-filters.js';
 import { readLogFrames } from './output/log-frames.js';
 import { formatLogLine, type LogNames, parseLogLine } from './output/log-lines.js';
 
 const detailsFlag = booleanFlag('details', 'Show extra details provided to logs');
-export const followFlag = booleanFlag('follow', 'Follow log output', { short: 'f' });
 const noResolveFlag = booleanFlag('no-resolve', 'Do not map IDs to Names in output');
 const noTaskIDsFlag = booleanFlag('no-task-ids', 'Do not include task IDs in output');
 const noTruncFlag = booleanFlag('no-trunc', 'Do not truncate output');
 const rawFlag = booleanFlag('raw', 'Do not neatly format logs');
-const sinceFlag = textFlag(
-  'since',
-  'Show logs since timestamp (e.g. "2013-01-02T13:23:37Z") or relative (e.g. "42m" for 42 minutes)',
-);
-const tailFlag = valueFlag(
-  'tail',
-  'string',
-  'Number of lines to show from the end of the logs',
-  (word) => {
-    if (word !== 'all' && parseUnsignedInteger(word) === undefined) throw new Error('use a number of lines, or all');
-    return word;
-  },
-  { short: 'n', defaultText: '"all"' },
-);
 const timestampsFlag = booleanFlag('timestamps', 'Show timestamps', { short: 't' });
 
 export const serviceLogs: CommandSpec = {
   usage: '[OPTIONS] SERVICE|TASK',
-  flags: [
-    detailsFlag,
-    followFlag,
-    noResolveFlag,
-    noTaskIDsFlag,
-    noTruncFlag,
-    rawFlag,
-    sinceFlag,
-    tailFlag,
-    timestampsFlag,
-  ],
+  flags: [detailsFlag, ...logFilterFlags, noResolveFlag, noTaskIDsFlag, noTruncFlag, rawFlag, timestampsFlag],
   run: (context, values, [reference = '']) => printLogs(context, values, reference),
 };
 
 /** Prints the log of a service or task, with the flags of `service logs`. */
 export async function printLogs(context: CommandContext, values: FlagValues, reference: string): Promise<void> {
+  const filters = logFilterQuery(values, context.clock.now());
   const source = await findLogSource(context, reference);
   const isRaw = values.get(rawFlag) ?? false;
-  if (source.isTty && !isRaw) throw new CliError('tty service logs only supported with --raw');
   const timestamps = values.get(timestampsFlag) ?? false;
   const stream = await context.client.stream(source.path, {
     query: {
@@ -61,13 +35,20 @@ export async function printLogs(context: CommandContext, values: FlagValues, ref
       stderr: true,
       // Details contain the task and node of each line.
       details: isRaw ? (values.get(detailsFlag) ?? false) : true,
-      follow: values.get(followFlag) ?? false,
-      since: sinceSeconds(values.get(sinceFlag), context.clock.now()),
-      tail: values.get(tailFlag) ?? 'all',
+      ...filters,
+      archive: true,
       timestamps,
     },
   });
-  if (source.isTty) {
+  const isOlderDaemon = stream.headers[logSearchHeader.toLowerCase()] === undefined;
+  const refuse = (message: string) => {
+    stream.destroy();
+    throw new CliError(message);
+  };
+  if (isOlderDaemon && (filters.grep || filters.until))
+    refuse('the daemon cannot apply --grep or --until: it needs Shoal 0.5.0 or newer');
+  if (isOlderDaemon && source.isTty) {
+    if (!isRaw) refuse('tty service logs only supported with --raw');
     for await (const chunk of stream) context.out.write(chunk);
     return;
   }
@@ -81,14 +62,14 @@ export async function printLogs(context: CommandContext, values: FlagValues, ref
   const requested = new Set<string>();
   for await (const frame of readLogFrames(stream)) {
     const { payload } = frame;
-    const out = frame.stream === stderrStream ? context.err : context.out;
+    const out = frame.stream === stdoutStream ? context.out : context.err;
     const line = isRaw ? undefined : parseLogLine(payload.toString('utf8'), timestamps);
     if (line === undefined) {
       out.write(payload);
       continue;
     }
     // The task started after the names were fetched.
-    if (!values.get(noResolveFlag) && names.task(line.taskID) === undefined && !requested.has(line.taskID)) {
+    if (!values.get(noResolveFlag) && names.task(line) === undefined && !requested.has(line.taskID)) {
       requested.add(line.taskID);
       names = await fetchNames(context, source.serviceID);
     }
@@ -130,23 +111,6 @@ async function findLogSource(context: CommandContext, reference: string): Promis
   }
 }
 
-/** Converts `--since` to Unix seconds, as the API expects. Throws for invalid values. */
-export function sinceSeconds(since: string | undefined, now_ms: number, flag = 'since'): string | undefined {
-  if (since === undefined || since === '') return undefined;
-  if (/^\d+(\.\d{1,9})?$/.test(since)) return since;
-  try {
-    return String((now_ms - parseDuration(since) / 1e6) / 1000);
-  } catch {
-    const time = /^\d{4}-\d\d-\d\d/.test(since) ? Date.parse(since) : Number.NaN;
-    if (Number.isNaN(time)) {
-      throw new CliError(
-        `invalid value for "${flag}": ${JSON.stringify(since)}: use a time such as 2013-01-02T13:23:37Z, or 42m`,
-      );
-    }
-    return String(time / 1000);
-  }
-}
-
 const noNames: LogNames = { task: () => undefined, node: () => undefined };
 
 /** Fetches the names of the service's tasks and of all nodes. */
@@ -162,5 +126,7 @@ async function fetchNames(context: CommandContext, serviceID: string): Promise<L
     tasks.map(({ ID, Slot, NodeID }) => [ID ?? '', { name: `${service}.${Slot || NodeID}`, slot: Slot ?? 0 }]),
   );
   const hosts = new Map(nodes.map(({ ID, Spec, Description }) => [ID ?? '', Spec?.Name || Description?.Hostname]));
-  return { task: (id) => byID.get(id), node: (id) => hosts.get(id) };
+  const archived = (slot: string | undefined) =>
+    slot ? { name: `${service}.${slot}`, slot: Number(slot) || 0 } : undefined;
+  return { task: ({ taskID, slot }) => byID.get(taskID) ?? archived(slot), node: (id) => hosts.get(id) };
 }

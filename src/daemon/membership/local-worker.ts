@@ -30,6 +30,7 @@ import { publicPortRange } from '../../worker/container/ports.js';
 import type { Engine } from '../../worker/engine/engine.js';
 import type { EngineAccess } from '../../worker/engine/engine-requests.js';
 import { NodeImages, type NodeImagesOptions } from '../../worker/images/node-images.js';
+import { openStoredLogs } from '../../worker/logs/stored-logs.js';
 import { EngineDns } from '../../worker/networks/engine-dns.js';
 import { HostNetwork, hostAddresses, hostNameservers } from '../../worker/networks/host-network.js';
 import { cleanUpEngine } from '../../worker/node-cleanup.js';
@@ -195,10 +196,12 @@ export function startLocalWorker(
       : { addresses: [publishAddress] }),
   });
   const tmpfsDirectory = createTmpfsDirectory(state.nodeID, tmpfsLocations(process.env), log, limitations);
+  const logs = parts.engineAccess && parts.disks && openStoredLogs({ ...parts.disks, clock, limitations });
   const httpEntrance = proxy?.createHttpEntrance?.({
     directory: tmpfsDirectory && `${tmpfsDirectory}.http`,
     publishAddress,
     loopbackAccess,
+    accessLog: logs?.access,
     ...runtimeOf(parts, 'http'),
   });
   const engineDns = new EngineDns();
@@ -267,7 +270,7 @@ export function startLocalWorker(
     engine,
     images,
     imageReporter: images?.reporter,
-    host: { ...parts, diskReserve, tmpfsDirectory, clusterPort, dialer: credentials, callManager },
+    host: { ...parts, logs, diskReserve, tmpfsDirectory, clusterPort, dialer: credentials, callManager },
     dataPlane:
       hasTunnel && kernel
         ? new KernelDataPlane({ userSpace, kernel, ownRoutes, isReceiveOnly: !isInKernel })

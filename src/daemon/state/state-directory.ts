@@ -106,6 +106,7 @@ export class StateDirectory {
   async clear(): Promise<void> {
     await rm(this.nodeFile, { recursive: true, force: true }); // whatever was put in its place
     await rm(this.certificates, { recursive: true, force: true });
+    await rm(join(this.path, 'logs'), { recursive: true, force: true });
     await this.clearRaft();
   }
 

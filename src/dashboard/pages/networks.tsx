@@ -8,6 +8,7 @@ import { Table } from '../components/table.js';
 import type { ClusterState } from '../data/cluster-state.js';
 import { useCluster } from '../data/live-connection.js';
 import { pageAddress } from '../data/route.js';
+import { portReach } from '../service/overview/port-reach.js';
 
 export function NetworksPage({ path: [id] }: { path: readonly string[] }) {
   return id === undefined ? (
@@ -63,7 +64,10 @@ function NetworkList() {
             {
               title: 'Port',
               sortBy: ({ published }) => published,
-              render: ({ published, protocol }) => (protocol === 'tcp' ? published : `${published}/${protocol}`),
+              render: ({ published, protocol, addresses }) => {
+                const port = protocol === 'tcp' ? published : `${published}/${protocol}`;
+                return addresses ? `${port} ${portReach({ HostIPs: addresses })}` : port;
+              },
             },
             {
               title: 'Service',

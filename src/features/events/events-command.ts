@@ -5,7 +5,7 @@ import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import { booleanFlag, choiceFlag, type FlagValues, listFlag, textFlag } from '../../cli/base/command-line/flag.js';
 import { CliError, type DaemonError, isUnknownToDaemon } from '../../cli/base/errors.js';
 import { formatList, listFormatFlag } from '../../cli/base/output/list-format.js';
-import { sinceSeconds } from '../../cli/service/logs.js';
+import { sinceSeconds } from '../../cli/service/log-filters.js';
 import { type ClusterEvent, type EventPage, eventTypes } from '../../model/events/cluster-event.js';
 import { countOf } from '../../model/wording.js';
 import { eventList } from './event-list.js';

@@ -3,7 +3,10 @@ import { entry, type FeatureCommands } from '../../cli/base/command-line/command
 export const routeCommands: FeatureCommands = {
   group: 'route',
   summary: 'Show which hostnames are routed to which services',
-  commands: [entry(['ls', 'list'], 'List HTTP routes', () => import('./cli/routes.js').then((m) => m.routeLs))],
+  commands: [
+    entry('logs', 'Fetch the access logs of all HTTP proxies', () => import('./cli/logs.js').then((m) => m.routeLogs)),
+    entry(['ls', 'list'], 'List HTTP routes', () => import('./cli/routes.js').then((m) => m.routeLs)),
+  ],
 };
 
 export const certificateCommands: FeatureCommands = {

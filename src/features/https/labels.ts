@@ -115,8 +115,7 @@ export const httpClusterLabels = {
   accessLog: labelRow('shoal.http.access-log', oneOf('on', 'off'), {
     ...onCluster,
     flag: 'http-access-log',
-    help: 'Write an access log line for each HTTP request ("on", "off")',
-    default: 'off',
+    help: 'Also write the HTTP access log to the log of each daemon ("on"), or keep no access log at all ("off")',
   }),
 };
 

@@ -1,6 +1,6 @@
 import type Docker from 'dockerode';
 import type { ManagerBackend } from '../../api/backend.js';
-import { failureMessage, getJSON } from '../../api/engine/engine-request.js';
+import { getJSON } from '../../api/engine/engine-request.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
@@ -8,6 +8,7 @@ import type { Node } from '../../model/types.js';
 import { labelNames } from '../../worker/container/labels.js';
 import type { ListedContainer } from '../../worker/engine/container.js';
 import { parseContainerSummary } from '../../worker/engine/docker-responses.js';
+import { failureMessage } from '../../worker/engine/failure-message.js';
 
 export interface NodeInventory {
   node: Node;

@@ -209,6 +209,11 @@ const rows = {
     effect: 'The logs of new tasks are rotated',
     label: 'shoal.log-rotation',
   },
+  'log-archive': {
+    values: { '0.1': 'off', '0.5': 'on' },
+    effect:
+      'Nodes keep the logs of ended tasks, and an HTTP access log with client addresses, for 7 days in at most 512 MiB',
+  },
   'image-expiry': {
     values: { '0.1': 'builds', '0.4': 'all' },
     effect: 'Nodes remove unused images that the cluster pulled, and its build cache',

@@ -37,6 +37,7 @@ export function protobufRoot(): protobuf.Root {
         'usage',
         'images',
         'disk-usage',
+        'logs',
         'buildkit',
         'membership',
         'raft',

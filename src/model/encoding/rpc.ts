@@ -54,6 +54,7 @@ export interface RPCServices {
     definition: model.ImageSourceDefinition;
   };
   NodeDisk: { client: model.NodeDiskClient; handlers: model.NodeDiskHandlers; definition: model.NodeDiskDefinition };
+  NodeLogs: { client: model.NodeLogsClient; handlers: model.NodeLogsHandlers; definition: model.NodeLogsDefinition };
   NodeProjects: {
     client: model.NodeProjectsClient;
     handlers: model.NodeProjectsHandlers;

@@ -331,6 +331,11 @@ const rows = {
     command: (name) => `shoal service restart ${name}`,
     affects: isNamedService,
   },
+  'logs-not-archived': {
+    effect: 'could not store or read some logs of ended tasks or HTTP requests',
+    fix: "Free space on the disk of the daemon's state directory, or fix the reported error.",
+    affects: (_service, causes) => !causes.includes('disk-low'), // which is a problem of its own
+  },
   'disk-not-monitored': {
     effect: 'notices a full engine disk only when a task fails',
     fix: "If the daemon runs in a container, mount the engine's data directory into it at the same path.",

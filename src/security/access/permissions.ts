@@ -38,6 +38,7 @@ const allowedRoles: ReadonlyMap<string, readonly CallerRole[]> = new Map([
   ['/shoal.NodeDisk/Measure', managers],
   ['/shoal.NodeDisk/Prune', managers],
   ['/shoal.NodeDisk/RecordBuild', managers],
+  ['/shoal.NodeLogs/Read', managers],
   ['/shoal.NodeProjects/Compare', managers],
   ['/shoal.NodeProjects/Recognise', managers],
   ['/shoal.NodeUsage/Read', managers],

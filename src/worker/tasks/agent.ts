@@ -210,7 +210,7 @@ class NodeAgent implements Agent {
     });
     this.unmanagedContainers = new UnmanagedContainers({ engine, networks, attached: this.attached, log });
     this.concurrency = new AdaptiveConcurrency(this.context.changeLimiter, concurrentChanges_min, clock);
-    this.orphans = new OrphanedContainers(engine, log, this.context.cleanupFailures);
+    this.orphans = new OrphanedContainers(engine, log, this.context.cleanupFailures, this.features);
     this.monitor = new EngineMonitor({
       engine,
       labels: { [labelNames.nodeID]: node.id },

@@ -3,10 +3,11 @@ import type { Explanation } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { FromNodeInit, Task, TaskStatus, ToNode } from '../../model/types.js';
 import type { Dialer, ServiceHost } from '../../security/identity.js';
-import type { Container, MountConfig } from '../engine/container.js';
+import type { Container, ContainerSummary, MountConfig } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
 import type { EngineAccess } from '../engine/engine-requests.js';
 import type { ClusterImages } from '../images/node-images.js';
+import type { StoredLogs } from '../logs/stored-logs.js';
 
 /** A feature's line in src/features/node.ts, called when the worker starts. Undefined: it has nothing to do on this node. */
 export type StartNodeFeature = (node: NodeContext) => NodeFeature | undefined;
@@ -32,6 +33,8 @@ export interface NodeHost extends Runtime {
   /** Whether tasks could pull the image of a NodeImage. Only a manager has their credentials. */
   isInRegistry?(reference: string): Promise<boolean>;
   diskReserve: DiskReserve;
+  /** Undefined with a simulated engine. */
+  logs?: StoredLogs | undefined;
   /** Takes the RPC services of features. */
   clusterPort: ServiceHost;
   dialer: Dialer;
@@ -58,6 +61,8 @@ export interface NodeFeature {
   recordEnding?(taskID: string): void;
   /** The removal of a task's container waits for it, and so does the report that a removed task has stopped. Never rejects. */
   beforeRemoval?(): Promise<void> | undefined;
+  /** The last chance to read a container before its removal, also one whose task this node does not know. Never rejects. */
+  salvage?(container: Pick<ContainerSummary, 'id' | 'labels'>): Promise<void>;
   recordStatus?(taskID: string, status: TaskStatus): void;
   /** Every message of the node's manager. */
   receive?(message: ToNode): void;

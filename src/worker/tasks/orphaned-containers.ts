@@ -5,6 +5,7 @@ import { labelNames } from '../container/labels.js';
 import type { ContainerEvent, ContainerSummary } from '../engine/container.js';
 import type { Engine } from '../engine/engine.js';
 import type { CleanupFailures } from './cleanup-failures.js';
+import type { NodeFeature } from './node-feature.js';
 
 /** Containers of tasks that are not assigned to this node. They are kept until the full assignments are known, then removed. */
 export class OrphanedContainers {
@@ -16,6 +17,7 @@ export class OrphanedContainers {
     private readonly engine: Engine,
     private readonly log: Logger,
     private readonly failures: CleanupFailures,
+    private readonly features: readonly NodeFeature[],
   ) {}
 
   /** Replaces the set with the result of a full container list. */
@@ -70,12 +72,13 @@ export class OrphanedContainers {
     this.found.delete(id);
   }
 
-  private async remove({ id, phase }: ContainerSummary): Promise<void> {
+  private async remove({ id, phase, labels }: ContainerSummary): Promise<void> {
     const container = await this.engine.inspect(id).catch((error) => {
       if (codeOf(error) === 'unavailable') throw error;
       return { phase, stopGrace_ms: stopGracePeriod_ms(null) }; // its files are damaged
     });
     if (container?.phase === 'running' && !this.stopped) await this.engine.stop(id, container.stopGrace_ms);
+    for (const feature of this.features) if (feature.salvage) await feature.salvage({ id, labels });
     if (container !== undefined && !this.stopped) await this.engine.remove(id);
   }
 }

@@ -260,6 +260,7 @@ export class TaskContainer {
 
   async remove(container: Container): Promise<void> {
     await this.prepareRemoval();
+    for (const feature of this.context.features) if (feature.salvage) await feature.salvage(container);
     return this.context.changeLimiter.run(() => this.context.engine.remove(container.id));
   }
 

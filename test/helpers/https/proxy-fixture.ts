@@ -78,7 +78,7 @@ export class ProxyFixture {
     this.proxy = createProxy({
       clock,
       limits,
-      logAccess: (line) => accessLines.push(line),
+      logAccess: (line) => accessLines.push(line()),
       log: (line) => messages.push(line),
     });
   }

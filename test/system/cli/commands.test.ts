@@ -493,6 +493,7 @@ describe('service logs', () => {
     assert.deepEqual(query, {
       stdout: '1',
       stderr: '1',
+      archive: '1',
       details: '1',
       follow: '1',
       since: String(now_ms / 1000 - 60),

@@ -2,7 +2,7 @@ import { shortID } from '../../base/output/short-id.js';
 /** Resolves the IDs in log lines. */
 export interface LogNames {
   /** The name of a task, such as `web.1`. */
-  task(id: string): { name: string; slot: number } | undefined;
+  task(line: LogLine): { name: string; slot: number } | undefined;
   node(id: string): string | undefined;
 }
 
@@ -20,6 +20,8 @@ export interface LogLine {
   readonly time: string;
   readonly taskID: string;
   readonly nodeID: string;
+  /** Of a line from a node's archive, whose task the managers may no longer know. */
+  readonly slot: string | undefined;
   /** Details of the log driver, without the cluster's own. */
   readonly details: readonly string[];
   readonly message: string;
@@ -39,19 +41,20 @@ export function parseLogLine(payload: string, timestamps: boolean): LogLine | un
   const nodeID = details.get(`${labelPrefix}node.id`);
   if (taskID === undefined || nodeID === undefined) return undefined;
   const own = [...details].filter(([key]) => !key.startsWith(labelPrefix)).map(([key, value]) => `${key}=${value}`);
-  return { time, taskID, nodeID, details: own, message };
+  return { time, taskID, nodeID, slot: details.get(`${labelPrefix}task.slot`), details: own, message };
 }
 
 /** Formats a log line: `web.1.abc@host    | text`. */
 export function formatLogLine(line: LogLine, names: LogNames, style: LogFormat): string {
   const time = line.time === '' ? '' : `${line.time} `;
   const details = style.details && line.details.length > 0 ? `${line.details.join(',')} ` : '';
-  return `${time}${formatSource(line.taskID, line.nodeID, names, style)}    | ${details}${line.message}`;
+  return `${time}${formatSource(line, names, style)}    | ${details}${line.message}`;
 }
 
-function formatSource(taskID: string, nodeID: string, names: LogNames, style: LogFormat): string {
+function formatSource(line: LogLine, names: LogNames, style: LogFormat): string {
+  const { taskID, nodeID } = line;
   const short = (id: string) => shortID(id, style.truncates);
-  const task = names.task(taskID);
+  const task = names.task(line);
   const name = task === undefined ? short(taskID) : `${task.name}${style.taskIDs ? `.${short(taskID)}` : ''}`;
   const padding = style.slotDigits - String(task?.slot ?? 0).length;
   return `${name}@${names.node(nodeID) ?? short(nodeID)}${' '.repeat(Math.max(0, padding))}`;

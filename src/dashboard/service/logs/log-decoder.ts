@@ -6,6 +6,7 @@ export interface ShownLine {
   /** Id; '' for what the manager says itself. */
   task: string;
   isError: boolean;
+  isArchived?: true;
   /** As it was written, with colours. */
   raw: string;
   /** Without them. */
@@ -13,7 +14,7 @@ export interface ShownLine {
 }
 
 const headerLength = 8;
-const managerStream = 3;
+const managerStreams = [0, 3];
 const prefix = /^(\S+) (\S*)(?: |$)/;
 const taskDetail = /(?:^|,)com\.docker\.swarm\.task\.id=([^,]+)/;
 
@@ -59,11 +60,12 @@ export class LogDecoder {
 }
 
 function parseLine(payload: string, stream: number): ShownLine {
-  const found = stream === managerStream ? null : prefix.exec(payload);
+  const found = managerStreams.includes(stream) ? null : prefix.exec(payload);
   const raw = payload.slice(found?.[0].length ?? 0).replace(/\r?\n?$/, '');
   return {
     time: found?.[1] ?? '',
     task: taskDetail.exec(found?.[2] ?? '')?.[1] ?? '',
+    ...(found?.[2]?.includes('com.docker.swarm.task.slot=') && { isArchived: true as const }),
     isError: stream !== 1,
     raw,
     text: /[\x00-\x08\x0a-\x1f\x7f-\x9f]/.test(raw) ? stripAnsi(raw) : raw,

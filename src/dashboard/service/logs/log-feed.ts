@@ -63,6 +63,7 @@ export class LogFeed {
       timestamps: '1',
       details: '1',
       follow: '1',
+      archive: '1',
       tail: this.tail,
     });
     // After a lost connection the log begins anew, so that no line is missing or there twice.
@@ -88,8 +89,9 @@ export class LogFeed {
           if (line.time === '') line.time = this.lines.at(-1)?.time ?? '';
           this.lines.push(line);
           if (line.task === '' || line.time >= startedAt) continue;
-          const count = (past.get(line.task) ?? 0) + 1;
-          past.set(line.task, count);
+          const source = line.isArchived ? 'archive' : line.task; // archived tasks share one tail
+          const count = (past.get(source) ?? 0) + 1;
+          past.set(source, count);
           hasOlder ||= count >= Number(this.tail);
         }
         if (this.lines.length > keptLines_max) this.lines = this.lines.slice(dropped_lines);

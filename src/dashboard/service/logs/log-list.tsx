@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useCluster } from '../../data/live-connection.js';
 import type { ShownLine } from './log-decoder.js';
 import type { LogFilter } from './log-filter.js';
@@ -30,7 +30,7 @@ export function LogList(props: {
   const [top_px, setTop] = useState(0);
   const [height_px, setHeight] = useState(600);
   const isAtEnd = useRef(true);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const observer = new ResizeObserver(() => setHeight(box.current?.clientHeight ?? 600));
     observer.observe(box.current!);
     return () => observer.disconnect();
@@ -66,7 +66,8 @@ export function LogList(props: {
     onSelect(line);
   };
   const scroll = () => {
-    const element = box.current!;
+    const element = box.current;
+    if (element === null) return; // a scroll event arrives a frame late, when the view may have been left
     const wasAtEnd = isAtEnd.current;
     isAtEnd.current = element.scrollTop + element.clientHeight >= element.scrollHeight - row_px;
     if (wasAtEnd && !isAtEnd.current && element.scrollTop < top_px) props.onScrollBack();

@@ -24,11 +24,12 @@ export function LogPage({ service }: { service: ServiceRow }) {
   const cluster = useCluster();
   const search = query.get('search') ?? '';
   const requestedTask = query.get('task') ?? '';
-  const isGone = requestedTask !== '' && cluster.get('tasks', requestedTask) === undefined;
-  const task = isGone ? '' : requestedTask;
   const [tail, setTail] = useState(firstLines);
   const [feed, setFeed] = useState<LogFeed>();
   const { lines, isLoading, hasOlder, problem } = useObservable(feed?.state ?? nothing);
+  const isKnown = requestedTask === '' || cluster.get('tasks', requestedTask) !== undefined;
+  const isGone = !isKnown && !isLoading && !lines.some((line) => line.task === requestedTask);
+  const task = isGone ? '' : requestedTask;
   const [paused, setPaused] = useState<readonly ShownLine[]>();
   const [showsTime, setShowsTime] = useState(() => !matchMedia('(max-width: 760px)').matches); // a phone has no room
   const [selected, setSelected] = useState<ShownLine>();
@@ -83,7 +84,8 @@ export function LogPage({ service }: { service: ServiceRow }) {
       </div>
       {isGone && (
         <p class="log-note">
-          The linked task has left the task history, and its log was removed. These are the logs of all tasks.{' '}
+          The linked task has left the task history, and{' '}
+          {hasOlder ? 'none of the latest lines are from it' : 'its log was removed'}. These are the logs of all tasks.{' '}
           <button type="button" class="link" onClick={() => setQuery('task', '')}>
             OK
           </button>
@@ -119,6 +121,7 @@ function TaskChoice({ service, chosen }: { service: ServiceRow; chosen: string }
   return (
     <select aria-label="Task" value={chosen} onChange={(event) => setQuery('task', event.currentTarget.value)}>
       <option value="">All tasks</option>
+      {chosen !== '' && !cluster.get('tasks', chosen) && <option value={chosen}>{chosen.slice(0, 8)}, removed</option>}
       {tasks.map((task) => (
         <option key={task.id} value={task.id}>
           {taskTitle(cluster, task)}

@@ -8,6 +8,7 @@ import { bytesText, commandLine, countOf, numberText } from '../../data/format.j
 import { useCluster } from '../../data/live-connection.js';
 import { pageAddress } from '../../data/route.js';
 import type { ServiceObject, SpecObject } from '../api-objects.js';
+import { portReach } from './port-reach.js';
 
 type TaskTemplate = NonNullable<SpecObject['TaskTemplate']>;
 type Container = NonNullable<TaskTemplate['ContainerSpec']>;
@@ -39,7 +40,7 @@ export function Configuration({ service, details }: { service: ServiceRow; detai
         <Facts facts={[...resourceFacts(template), ...placementFacts(template)]} />
       </Section>
       <Section title="Updates">
-        <Facts facts={updateFacts(details.Spec?.UpdateConfig)} />
+        <Facts facts={updateFacts(service, details.Spec?.UpdateConfig)} />
       </Section>
       {Object.keys(labels).length > 0 && <List title="Labels" items={Object.entries(labels)} />}
     </>
@@ -76,9 +77,8 @@ function Ports({ service, details }: { service: ServiceRow; details: ServiceObje
     <List
       title="Ports"
       items={ports.map((port) => {
-        const from = port.PublishMode === 'host' ? 'on the node of each task' : 'on every node';
         const protocol = port.Protocol === 'tcp' ? '' : `/${port.Protocol}`;
-        return [`${port.PublishedPort}${protocol} ${from}`, `port ${port.TargetPort} of ${targets}`];
+        return [`${port.PublishedPort}${protocol} ${portReach(port)}`, `port ${port.TargetPort} of ${targets}`];
       })}
     />
   );
@@ -189,8 +189,10 @@ function placementFacts({ Placement, RestartPolicy }: TaskTemplate): Fact[] {
   ];
 }
 
-function updateFacts(config: SpecObject['UpdateConfig'] = {}): Fact[] {
-  const { Parallelism: together = 1, Order: order = 'stop-first', FailureAction: onFailure = 'pause' } = config;
+function updateFacts(service: ServiceRow, config: SpecObject['UpdateConfig'] = {}): Fact[] {
+  const { Parallelism: together = 1, Order, FailureAction = 'pause' } = config;
+  const order = service.startsFirst ? 'start-first' : Order;
+  const onFailure = service.rollsBack ? 'rollback' : FailureAction;
   return [
     ['Tasks at a time', together === 0 ? 'all' : String(together)],
     ['Order', order === 'start-first' ? 'the new task starts first' : 'the old task stops first'],

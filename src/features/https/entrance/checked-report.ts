@@ -46,7 +46,9 @@ const isReport = shape({
       hosts: listOf(shape({ host: text, serviceID: text, answers: listOf(amount), duration_s: amount })),
     }),
   ),
-  log: optional(shape({ access: listOf(text), messages: listOf(text), dropped: amount })),
+  log: optional(
+    shape({ access: listOf(text), messages: listOf(text), dropped: amount, isArchiveOnly: optional(flag) }),
+  ),
 });
 
 /** The process faces the public, and the daemon is root: it takes nothing from there unchecked. Throws if the message is no report. */

@@ -1,25 +1,30 @@
 import type { Logger } from 'winston';
-import type { Clock } from '../../../model/async/clock.js';
+import { type Clock, timestamp } from '../../../model/async/clock.js';
+import type { HostEntranceOptions } from '../../../network/http-entrance.js';
 import type { LogLines, ProcessStatus } from '../process/control-messages.js';
 
 const droppedInterval_ms = 10_000;
 
-/** Writes the lines of the processes into the daemon's log. */
+/** Writes the lines of the processes into the daemon's log and the node's archive. */
 export class EntranceLog {
   #dropped = 0;
 
   constructor(
     private readonly log: Logger,
     private readonly clock: Clock,
+    private readonly accessLog: HostEntranceOptions['accessLog'],
   ) {}
 
-  write({ access, messages, dropped }: LogLines): void {
+  write({ access, messages, dropped, isArchiveOnly }: LogLines): void {
     const { log, clock } = this;
-    for (const request of access) log.info('HTTP request', { request });
+    this.accessLog?.add(access);
+    if (!isArchiveOnly) for (const request of access) log.info('HTTP request', { request });
     for (const reason of messages) log.warn('the process of HTTP routes reports a problem', { reason });
     if (dropped > 0 && this.#dropped === 0) {
       clock.after(droppedInterval_ms, () => {
-        log.warn('too many lines about HTTP requests; some were left out', { count: this.#dropped });
+        this.accessLog?.add([JSON.stringify({ time: timestamp(clock), dropped: this.#dropped })]);
+        if (!isArchiveOnly)
+          log.warn('too many lines about HTTP requests; some were left out', { count: this.#dropped });
         this.#dropped = 0;
       });
     }

@@ -78,7 +78,7 @@ export class ProcessEntrance implements HostEntrance {
     this.#build = options.build ?? [...Object.values(installedBuild()), process.version].join(' ');
     this.#limits = { ...defaultLimits, ...options.limits };
     this.#backends = new ResolvedBackends(options.loopbackAccess);
-    this.#log = new EntranceLog(options.log, options.clock);
+    this.#log = new EntranceLog(options.log, options.clock, options.accessLog);
     this.#hostMetrics = new HostMetrics(options.metrics?.child('http'));
     options.metrics?.onRead('http', () => this.#collectMetrics());
     this.#processes = new EntranceProcesses({

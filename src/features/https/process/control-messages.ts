@@ -55,6 +55,8 @@ export interface ControlReport {
 }
 
 export interface LogLines {
+  /** `access` is not for the daemon's log. A daemon that has just started does not know the settings yet. */
+  isArchiveOnly?: boolean;
   access: string[];
   messages: string[];
   /** Lines that were left out. */

@@ -92,6 +92,7 @@ export class EntranceService {
     const configuration = changedConfiguration(before, change);
     this.#configuration = configuration;
     if (configuration.settings !== before?.settings) this.#reception.configure(configuration.settings);
+    this.options.lines.isArchiveOnly = !configuration.settings.LogsAccess && !!configuration.settings.ArchivesAccess;
     this.#server!.configure(configuration);
   }
 

@@ -8,12 +8,14 @@ const budgets = { access: { perSecond: 200, burst: 1000 }, messages: { perSecond
 /** Collects lines for the daemon's log. Clients decide how many there are, so their rate, length and number are limited. */
 export class LogBudget {
   #lines: LogLines = { access: [], messages: [], dropped: 0 };
+  /** See LogLines. */
+  isArchiveOnly = false;
   /** When each budget is full again. */
   readonly #fullAt_ms = { access: Number.NEGATIVE_INFINITY, messages: Number.NEGATIVE_INFINITY };
 
   constructor(private readonly clock: Clock) {}
 
-  add(kind: keyof typeof budgets, line: string): void {
+  add(kind: keyof typeof budgets, line: string | (() => string)): void {
     const { perSecond, burst } = budgets[kind];
     const now_ms = this.clock.monotonic();
     const owed_ms = Math.max(0, this.#fullAt_ms[kind] - now_ms) + 1000 / perSecond;
@@ -22,7 +24,7 @@ export class LogBudget {
       return;
     }
     this.#fullAt_ms[kind] = now_ms + owed_ms;
-    this.#lines[kind].push(line.slice(0, line_characters_max));
+    this.#lines[kind].push((typeof line === 'string' ? line : line()).slice(0, line_characters_max));
   }
 
   /** Undefined if there is nothing to tell. */
@@ -30,6 +32,6 @@ export class LogBudget {
     const lines = this.#lines;
     if (lines.access.length + lines.messages.length + lines.dropped === 0) return undefined;
     this.#lines = { access: [], messages: [], dropped: 0 };
-    return lines;
+    return this.isArchiveOnly ? { ...lines, isArchiveOnly: true } : lines;
   }
 }

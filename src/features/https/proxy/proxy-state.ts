@@ -9,7 +9,8 @@ import { TokenBuckets } from './middlewares/token-buckets.js';
 export interface ProxyOptions {
   clock: Clock;
   /** A JSON object, without a line break. */
-  logAccess(line: string): void;
+  /** `line` is called at once, or not at all if there are too many. */
+  logAccess(line: () => string): void;
   log(message: string): void;
   /** Whether the process could not bind one of the node's HTTP ports. */
   hasFailedPorts?(): boolean;

@@ -65,7 +65,7 @@ class HttpProxy implements ConnectionServer {
     state.backends.configure(backends, routes);
     state.isTrusted = subnetTest(settings.TrustedProxies);
     state.challenges = new Map(settings.Challenges.map(({ Token, KeyAuthorization }) => [Token, KeyAuthorization]));
-    state.logsAccess = settings.LogsAccess;
+    state.logsAccess = settings.LogsAccess || settings.ArchivesAccess === true;
     state.streamDraining = settings.StreamDraining;
     this.tls.configure(certificates, settings);
     for (const connection of this.connections) {

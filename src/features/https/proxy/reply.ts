@@ -207,7 +207,7 @@ export class Reply implements OpenRequest, ResponseSink {
     connection.share.requests -= 1;
     state.total.requests -= 1;
     this.request.body?.resume(); // what is left of it is dropped, so that the client gets to read the answer
-    if (state.logsAccess && this.isRecorded) state.options.logAccess(this.logLine(now_ms));
+    if (state.logsAccess && this.isRecorded) state.options.logAccess(() => this.logLine(now_ms));
   }
 
   /** Without the query, which often has secrets. */
@@ -226,6 +226,7 @@ export class Reply implements OpenRequest, ResponseSink {
       bytes: this.sent_bytes,
       duration_ms: Math.round((now_ms - this.began_ms) * 10) / 10,
       service: this.entry?.route.ServiceName,
+      service_id: this.entry?.route.ServiceID,
       task: this.taskID,
       agent: request.fields['user-agent'],
       error: this.error,

@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isBeingMoved } from '../../../manager/reconcile/placement/rebalancing.js';
+import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { publishedPortKey } from '../../../model/service/published-ports.js';
 import { hasDrainLimits } from '../../../model/task/draining.js';
-import type { HttpCertificate, HttpSettings, Node, ProxyNode, Service, Task } from '../../../model/types.js';
+import type { Cluster, HttpCertificate, HttpSettings, Node, ProxyNode, Service, Task } from '../../../model/types.js';
 import type { Change, Commit, View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import { httpClusterLabels } from '../labels.js';
@@ -31,6 +32,7 @@ export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSett
       ...shared,
       Role: 'proxy',
       LogsAccess: httpClusterLabels.accessLog.read(labels) === 'on',
+      ...(archivesAccessLog(view.cluster()) && { ArchivesAccess: true }),
       TicketKey: keys?.TicketKey,
       Challenges: [...view.list('HttpCertificate')].flatMap(({ Challenge }) => Challenge ?? []),
       ...(hasDrainLimits(view.cluster()) && { StreamDraining: { MovedTaskIDs: movedTaskIDs(view) } }),
@@ -38,6 +40,9 @@ export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSett
     forward: complete('HttpSettings', { ...shared, Role: 'forward', Proxies: proxyNodes(view) }),
   };
 }
+
+export const archivesAccessLog = (cluster: Cluster | undefined): boolean =>
+  (httpClusterLabels.accessLog.read(cluster?.Spec?.Labels) ?? settingOf('log-archive', cluster)) === 'on';
 
 /** Whether `settingsByRole`, or the role of a node, may be another. */
 export function affectsHttpSettings({ changes }: Commit): boolean {

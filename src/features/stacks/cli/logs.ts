@@ -1,7 +1,9 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { CliError } from '../../../cli/base/errors.js';
-import { followFlag, printLogs, serviceLogs } from '../../../cli/service/logs.js';
+import { followFlag } from '../../../cli/service/log-filters.js';
+import { printLogs, serviceLogs } from '../../../cli/service/logs.js';
 import { checkStackName } from '../../../compose/names.js';
+import { getOrAdd } from '../../../model/collections.js';
 import { getStackServices } from './apply/stack-objects.js';
 
 /** Takes the flags of `service logs`. */
@@ -13,14 +15,15 @@ export const stackLogs: CommandSpec = {
     const services = await getStackServices(context, stack);
     if (services.length === 0) throw new CliError(`nothing found in stack: ${stack}`);
     const names = services.map(({ Spec }) => Spec?.Name ?? '').sort();
-    const failures: string[] = [];
+    const failures = new Map<string, string[]>();
     const print = (name: string) =>
       printLogs(context, values, name).catch((thrown: unknown) => {
         if (!(thrown instanceof CliError)) throw thrown;
-        failures.push(`${name}: ${thrown.message}`); // the logs of the others are still of use
+        getOrAdd(failures, thrown.message, () => []).push(name); // the logs of the others are still of use
       });
     if (values.get(followFlag)) await Promise.all(names.map(print));
     else for (const name of names) await print(name);
-    if (failures.length > 0) throw new CliError(failures.join('\n'));
+    const lines = Array.from(failures, ([message, failed]) => `${failed.join(', ')}: ${message}`);
+    if (lines.length > 0) throw new CliError(lines.join('\n'));
   },
 };

@@ -1,3 +1,4 @@
+import { settingOf } from '../../../model/defaults/settings.js';
 import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
@@ -111,6 +112,7 @@ export class AssignmentLedger {
       ...files,
       ...ports,
       ...(clusterSetting(diskLabels.logRotation, view.cluster()) === 'on' && { RotatesLogs: true }),
+      ...(settingOf('log-archive', view.cluster()) === 'on' && { ArchivesLogs: true }),
       ...this.dataPathKeys(view),
       ...this.portObservation(view),
       ...this.localRestarts(view),

@@ -232,6 +232,24 @@ export const serviceOperations: OperationGroups = {
       filters: ['host', 'service', 'source', 'stack', 'state'],
       responses: ok(list(typed('HttpRoute'))),
     },
+    'GET /shoal/http-routes/logs': {
+      id: 'getAccessLogs',
+      summary: 'Read or follow the access logs of all HTTP proxies',
+      query: {
+        service: text(nameOrID('service')),
+        host: text('Requested hostname'),
+        since: text('Unix timestamp of the start'),
+        until: text('Unix timestamp of the end'),
+        grep: text('Regular expression that lines must match'),
+        tail: text('How many of the newest matching lines of each proxy to return, or `all`'),
+        follow: flag('Keep sending new lines'),
+      },
+      responses: {
+        200: response('Frames as in container logs. Stream 1 has a JSON line per request, 0 warnings, and 3 an error', {
+          'application/vnd.docker.multiplexed-stream': {},
+        }),
+      },
+    },
     'GET /shoal/certificates': {
       id: 'listCertificates',
       summary: 'List certificates, without their keys',

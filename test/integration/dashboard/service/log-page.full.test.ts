@@ -76,4 +76,12 @@ describe('the logs of a service in the dashboard', () => {
     await list.getByRole('button', { name: 'Search older lines' }).click();
     await list.getByText('GET /cart 500').first().waitFor();
   });
+
+  it('ignore a scroll event that arrives after the view was left', async () => {
+    const list = (await page.getByLabel('Log lines').elementHandle())!;
+    await page.goto(`${dashboard.url}#/services/whoami`);
+    await page.getByLabel('Log lines').waitFor({ state: 'detached' });
+    await list.evaluate((element) => element.dispatchEvent(new Event('scroll')));
+    assert.deepEqual(browser.errors, []);
+  });
 });

@@ -12,7 +12,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /secrets/{id}, GET /configs, GET /configs/{id}, GET /networks, GET /networks/{id}, GET /shoal/volumes, GET /shoal/volumes/{id},
     GET /shoal/usage, GET /shoal/services/{id}/usage, GET /shoal/nodes/{id}/usage,
     GET /shoal/live, GET /shoal/live/load, GET /shoal/volume-moves, GET /shoal/volume-moves/{id}, GET /shoal/volume-copies,
-    GET /shoal/volume-backups, GET /shoal/volume-backups/{id}, GET /shoal/http-routes, GET /shoal/certificates, GET /shoal/certificate-authority`,
+    GET /shoal/volume-backups, GET /shoal/volume-backups/{id}, GET /shoal/http-routes, GET /shoal/http-routes/logs, GET /shoal/certificates, GET /shoal/certificate-authority`,
   viewersOfAll: `
     GET /shoal/daemon, GET /shoal/networks/verify, GET /shoal/metrics, HEAD /shoal/metrics, GET /shoal/healthz, HEAD /shoal/healthz,
     GET /shoal/readyz, HEAD /shoal/readyz, GET /shoal/status/node`,

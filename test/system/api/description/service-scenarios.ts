@@ -95,5 +95,6 @@ export const serviceScenarios: Scenarios = {
     await call('GET /shoal/certificate-authority');
     await call('GET /shoal/certificates');
     await call('GET /shoal/http-routes');
+    await call('GET /shoal/http-routes/logs');
   },
 };

@@ -2,16 +2,11 @@ import type { IncomingMessage } from 'node:http';
 import { posix } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import {
-  type Connect,
-  failureMessage,
-  getJSON,
-  readResponse,
-  sendSafeRequest,
-} from '../../../../api/engine/engine-request.js';
+import { type Connect, getJSON, readResponse, sendSafeRequest } from '../../../../api/engine/engine-request.js';
 import { readTar } from '../../../../model/encoding/read-tar.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { tryParseJSON } from '../../../../model/text.js';
+import { failureMessage } from '../../../../worker/engine/failure-message.js';
 import type { TraefikContainer } from './container-files.js';
 
 /** For all files together. */

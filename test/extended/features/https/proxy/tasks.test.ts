@@ -223,6 +223,7 @@ describe('the proxy and the tasks of a service', () => {
         path: '/200',
       },
       ...{ protocol: 'HTTP/1.1', status: 200, bytes: 5, duration_ms: 20, service: 'shop', task: 'a' },
+      service_id: 's1',
     });
   });
 

@@ -36,6 +36,7 @@ describe('a line of the access log', () => {
     const others = {
       ...{ time: '2030-01-01T00:00:00.000Z', scheme: 'https', protocol: 'HTTP/1.1', status: 200 },
       ...{ bytes: Number.MAX_SAFE_INTEGER, duration_ms: 31_536_000_000.5, task: 't'.repeat(64) },
+      service_id: 's'.repeat(25),
     };
     for (const piece of ['a', '"', '\\', '\x01', 'é', '🐟', 'a\x01🐟']) {
       const long = piece.repeat(3000);

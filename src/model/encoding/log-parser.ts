@@ -1,5 +1,5 @@
-import { errorStream, type LogFrame, LogFrameDecoder, stdoutStream } from '../../model/encoding/log-frames.js';
-import { ShoalError } from '../../model/errors.js';
+import { ShoalError } from '../errors.js';
+import { errorStream, type LogFrame, LogFrameDecoder, stdoutStream } from './log-frames.js';
 
 /** A piece of a container's log: one line, or a part of a long one. */
 export interface LogMessage {
@@ -9,12 +9,17 @@ export interface LogMessage {
   /** The engine's own details of the message, `key=value` by comma; mostly empty. */
   details: string;
   line: Buffer;
+  /** Set in messages from a node's archive. */
+  taskID?: string;
+  slot?: string;
 }
+
+export type LogBatches = AsyncIterable<readonly LogMessage[]>;
 
 /** Far above what an engine sends, which splits lines at 16 KiB. */
 const frameMax_bytes = 1024 * 1024;
 /** An engine logs a longer line in parts of so many bytes, each with a time stamp of its own (moby daemon/logger/copier.go). */
-const part_bytes = 16 * 1024;
+export const logPart_bytes = 16 * 1024;
 /** A terminal may never send a line feed: after this many bytes the text counts as a line. */
 const lineMax_bytes = 64 * 1024;
 
@@ -78,7 +83,7 @@ export class LogParser {
   private endOfText(from: number, isEnd: boolean): number | undefined {
     const { rest } = this;
     const lineEnd = rest.indexOf(lineFeed, from) + 1;
-    const partEnd = from + part_bytes;
+    const partEnd = from + logPart_bytes;
     if (lineEnd > 0 && lineEnd <= partEnd) return lineEnd;
     if (parseTimestamp(rest, partEnd) !== undefined) return partEnd;
     if (lineEnd > 0) return lineEnd;
