@@ -1467,6 +1467,176 @@ paths:
                 $ref: "#/components/schemas/Error"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/stop:
+    post:
+      operationId: stopStack
+      tags:
+        - Stacks
+      summary: Stop a stack
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DowntimeRequestInput"
+      responses:
+        "200":
+          description: The change is stored. `ServiceStatus.Downtime` of each service shows its progress
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/DowntimeResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/start:
+    post:
+      operationId: startStack
+      tags:
+        - Stacks
+      summary: Start a stopped stack
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DowntimeRequestInput"
+      responses:
+        "200":
+          description: The change is stored. `ServiceStatus.Downtime` of each service shows its progress
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/DowntimeResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/restart:
+    post:
+      operationId: restartStack
+      tags:
+        - Stacks
+      summary: Stop a stack, and start it again
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DowntimeRequestInput"
+      responses:
+        "200":
+          description: The change is stored. `ServiceStatus.Downtime` of each service shows its progress
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/DowntimeResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/maintenance/on:
+    post:
+      operationId: beginMaintenance
+      tags:
+        - Stacks
+      summary: Turn on maintenance mode for a stack
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DowntimeRequestInput"
+      responses:
+        "200":
+          description: The change is stored. `ServiceStatus.Downtime` of each service shows its progress
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/DowntimeResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/maintenance/off:
+    post:
+      operationId: endMaintenance
+      tags:
+        - Stacks
+      summary: Turn off maintenance mode for a stack
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/DowntimeRequestInput"
+      responses:
+        "200":
+          description: The change is stored. `ServiceStatus.Downtime` of each service shows its progress
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/DowntimeResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/stacks/{name}/history:
     get:
       operationId: getStackHistory
@@ -5135,6 +5305,33 @@ components:
         - Fix
         - Command
         - Traffic
+    DowntimeRequestInput:
+      type: object
+      properties:
+        Page:
+          type: string
+          description: "HTML of the maintenance page; empty: the built-in page"
+        RetryAfterSeconds:
+          type: integer
+          format: int64
+    DowntimeResult:
+      type: object
+      properties:
+        ServiceIDs:
+          type: array
+          items:
+            type: string
+        UpdatedServiceIDs:
+          type: array
+          description: those whose last update has not finished
+          items:
+            type: string
+        Warnings:
+          type: array
+          items:
+            type: string
+      required:
+        - ServiceIDs
     DriverInput:
       type: object
       properties:

@@ -4,6 +4,7 @@ export { upgradeCommands } from './cluster-upgrade/commands.js';
 export { defaultsCommands } from './defaults/commands.js';
 export { diskCommands } from './disk-usage/commands.js';
 export { doctorCommands } from './doctor/commands.js';
+export { downtimeCommands } from './downtime/commands.js';
 export { eventCommands } from './events/commands.js';
 export { certificateCommands, routeCommands } from './https/commands.js';
 export { imageUpdateCommands } from './image-updates/commands.js';

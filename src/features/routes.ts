@@ -5,6 +5,7 @@ export { upgradeTransferRoutes } from './cluster-upgrade/transfer/routes.js';
 export { settingsRoutes } from './defaults/routes.js';
 export { diskRoutes } from './disk-usage/routes.js';
 export { doctorRoutes } from './doctor/routes.js';
+export { downtimeRoutes } from './downtime/routes.js';
 export { eventHistoryRoutes } from './events/routes.js';
 export { httpsRoutes } from './https/routes.js';
 export { imageUpdateRoutes } from './image-updates/routes.js';

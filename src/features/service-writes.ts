@@ -1,5 +1,6 @@
 import type { ServiceRules } from '../manager/services/service-rules.js';
 import { autoscalingRules } from './autoscaling/service-writes.js';
+import { downtimeRules } from './downtime/service-writes.js';
 import { httpRules } from './https/service-writes.js';
 import { urlAuthorRules } from './https/upstreams/authors.js';
 import { imageUpdateRules } from './image-updates/service-writes.js';
@@ -17,6 +18,7 @@ import { standbyRules } from './volume-data/standby/service-writes.js';
 export const serviceRules: readonly ServiceRules[] = [
   autoscalingRules, // first: it decides the replicas, which later rules copy into the spec for a rollback
   urlAuthorRules, // before routes are checked: authors decide what URLs mean
+  downtimeRules,
   httpRules,
   imageUpdateRules, // may keep the present image
   leaseRules,

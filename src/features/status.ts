@@ -5,6 +5,7 @@ export { clusterUpgradeStatus } from './cluster-upgrade/status.js';
 export { dataGuardStatus } from './data-guard/status.js';
 export { defaultsStatus } from './defaults/status.js';
 export { diskStatus } from './disk-usage/status.js';
+export { downtimeStatus } from './downtime/status.js';
 export { hostPathsStatus } from './host-paths/status.js';
 export { httpsStatus } from './https/status.js';
 export { imageFallbackStatus } from './image-updates/lookups/status.js';

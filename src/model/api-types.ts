@@ -2,6 +2,7 @@ import type { ApiType } from './encoding/api-type.js';
 import type * as model from './types.js';
 
 export type Service = ApiType<model.Service>;
+export type DowntimeResult = ApiType<model.DowntimeResult>;
 export type ServiceSpec = ApiType<model.ServiceSpec>;
 export type TaskSpec = ApiType<model.TaskSpec>;
 export type ContainerSpec = ApiType<model.ContainerSpec>;

@@ -1,4 +1,5 @@
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
+import { downtimeStateOf } from '../../manager/status/downtime-state.js';
 import { runsOnLiveNode } from '../../manager/status/service-slots.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { stateOrder } from '../../model/task/task-states.js';
@@ -18,7 +19,13 @@ export function countServiceTasks(view: View, service: Service): ServiceStatus {
     if (isDone) completed++;
     else if (stateOrder(task.DesiredState) <= desiredUpTo) desired++;
   }
-  return { RunningTasks: running, DesiredTasks: desiredTasks(service) ?? desired, CompletedTasks: completed };
+  const Downtime = downtimeStateOf(view, service);
+  return {
+    RunningTasks: running,
+    DesiredTasks: desiredTasks(service) ?? desired,
+    CompletedTasks: completed,
+    ...(Downtime && { Downtime }),
+  };
 }
 
 /** Undefined of a global service or job: one a node that it has been given a task on, and that has not completed. */

@@ -142,6 +142,14 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Roll back the last deployment': 'shoal stack rollback shop',
     'Roll back to deployment 3': 'shoal stack rollback --to 3 shop',
   },
+  'shoal stack stop': {
+    'Stop a stack': 'shoal stack stop shop',
+    'Show visitors your own page meanwhile': 'shoal stack stop --page maintenance.html --retry-after 30m shop',
+  },
+  'shoal stack maintenance': {
+    'Keep visitors out while the services run': 'shoal stack maintenance on shop',
+    'Let visitors in again': 'shoal stack maintenance off shop',
+  },
   'shoal status': {
     'Show current problems and how to fix them': 'shoal status',
     'Check what the loss of one node would take down': 'shoal status --single-points-of-failure',

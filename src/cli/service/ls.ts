@@ -15,7 +15,7 @@ export const serviceListing: ListFormat<Service> = {
     { name: 'ID', header: 'ID', value: ({ ID }) => shortID(ID ?? '') },
     { name: 'Name', header: 'NAME', value: ({ Spec }) => Spec?.Name ?? '' },
     { name: 'Mode', header: 'MODE', value: formatMode },
-    { name: 'Replicas', header: 'REPLICAS', value: formatReplicas },
+    { name: 'Replicas', header: 'REPLICAS', value: (service) => formatReplicas(service) + formatDowntime(service) },
     {
       name: 'Image',
       header: 'IMAGE',
@@ -31,6 +31,8 @@ export function formatMode({ Spec }: Service): string {
   if (Spec?.Mode?.GlobalJob) return 'global job';
   return Spec?.Mode?.Replicated ? 'replicated' : '';
 }
+
+const formatDowntime = ({ ServiceStatus }: Service) => (ServiceStatus?.Downtime ? ` (${ServiceStatus.Downtime})` : '');
 
 function formatReplicas(service: Service): string {
   const { RunningTasks = 0, DesiredTasks = 0, CompletedTasks = 0 } = service.ServiceStatus ?? {};

@@ -65,7 +65,7 @@ export class AutoscalingController implements Controller {
     this.#services = new Map();
     for (const service of view.list('Service')) {
       const policy = scalePolicyOf(service.Spec);
-      if (policy === undefined) continue;
+      if (policy === undefined || service.Stop) continue;
       const { history = new ScaleHistory(), dueAt = 0 } = known.get(service.ID) ?? {};
       this.#services.set(service.ID, { service, policy, history, dueAt });
     }

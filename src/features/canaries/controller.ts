@@ -71,7 +71,8 @@ function needsShare(view: View, { Spec }: Service): boolean {
   return isRequired && Spec?.Labels[canaryLabels.minRequests.name] === undefined;
 }
 
-function isObserved({ CanaryStatus: status, SpecVersion }: Service): boolean {
+function isObserved({ CanaryStatus: status, SpecVersion, Stop }: Service): boolean {
+  if (Stop) return false;
   return (status?.State === 'observing' || status?.State === 'passed') && status.SpecVersion === SpecVersion;
 }
 

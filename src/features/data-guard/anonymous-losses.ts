@@ -10,6 +10,7 @@ import { groupBy } from '../../model/collections.js';
 import { adoptCommand } from '../../model/defaults/versions.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
+import { isStopped } from '../../model/service/downtime.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isJob } from '../../model/service/service-mode.js';
@@ -91,7 +92,7 @@ export function anonymousOfUpdate({ before, after }: DataChange, old: Service, n
       return getsIt(old) && !getsIt(next) ? { target, contents: Contents?.Kind } : [];
     });
   const lost = [...tasks.flatMap((task) => lostAnonymousVolumes(after, next, task)), ...ofStopped.filter(mayHaveData)];
-  return lost.length > 0 && replacesTasks(old, next.Spec!) ? describeLost(after, next, lost) : [];
+  return lost.length > 0 && (isStopped(next) || replacesTasks(old, next.Spec!)) ? describeLost(after, next, lost) : [];
 }
 
 /** With older defaults, backups and copies keep a volume whatever it contains. */

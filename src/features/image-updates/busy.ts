@@ -6,6 +6,7 @@ import { isSchedulable } from '../../model/node/availability.js';
 import { isAutoscaled } from '../../model/service/autoscaling.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../model/service/cronjob.js';
+import { isSuspended } from '../../model/service/downtime.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import { isJob } from '../../model/service/service-mode.js';
@@ -18,6 +19,7 @@ export function whyBusy(view: View, service: Service): string | undefined {
   const { UpdateStatus: status } = service;
   const spec = service.Spec!;
   const what = status?.State.startsWith('rollback') ? 'rollback' : 'update';
+  if (isSuspended(service)) return 'its stack is stopped';
   if (isPaused(status)) return `its last ${what} is paused`;
   if (isUpdating(status) || openCanariesOf(service)) return `its last ${what} has not finished`;
   if (takeoverLabel in spec.Labels) return 'its takeover is not confirmed';

@@ -47,7 +47,7 @@ export function planOneOffTask(
   const service = selectService(view, name!);
   const { Name, Labels, Mode, TaskTemplate } = service.Spec!;
   const hasLease = TaskTemplate!.LeaseMilliseconds !== undefined;
-  if (hasLease && Mode?.Replicated?.Replicas !== 0) {
+  if (hasLease && Mode?.Replicated?.Replicas !== 0 && service.Stop?.Phase !== 'stopped') {
     throw new ShoalError(
       'failed-precondition',
       `${Name} has the label ${leaseLabelOf(Labels)}, so a one-off task cannot run alongside its replicas. Use "shoal exec ${Name}", or stop it first: shoal service scale ${Name}=0`,

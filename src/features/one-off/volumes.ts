@@ -64,7 +64,8 @@ export function planDataAccess(
     (mount) => holdsData(mount) && (mount.Source !== '' || anonymous.has(cleanPath(mount.Target))),
   );
   const nodeID = chooseNode(all, service, replica, givenNodeID, data);
-  const isStopped = Mode?.Replicated?.Replicas === 0 && !service.ScaleStatus && !service.ScheduleStatus;
+  const isScaledAway = Mode?.Replicated?.Replicas === 0 && !service.ScaleStatus && !service.ScheduleStatus;
+  const isStopped = isScaledAway || service.Stop?.Phase === 'stopped';
   const isFree = isStopped && !isUsedByOthers(all, Name, writable, nodeID);
   const isWritable = mode === 'share' || (mode === undefined && isFree);
   const paths = data.filter(({ ReadOnly }) => !ReadOnly).map(({ Target }) => Target);

@@ -6,6 +6,7 @@ import { isEnabled } from '../../model/feature-level.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cronjob.js';
+import { isStopped } from '../../model/service/downtime.js';
 import { type ServiceSchedule, scheduleOf } from '../../model/service/schedule.js';
 import type { OperationInit, Reason, ScheduledRunState, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
@@ -93,7 +94,7 @@ function nextOf(
       return { ...service, CronjobTimezone, ScheduleStatus: service.ScheduleStatus && restartedStatus(service, now) };
   }
   const schedule = scheduleOf(service);
-  if (schedule === undefined || schedule.isSuspended) return undefined;
+  if (schedule === undefined || schedule.isSuspended || isStopped(service)) return undefined;
   if (!schedule.isOfTool || running === undefined) return planService(view, service, schedule, now, lookups);
   // The tool does this work itself, and each run would be made twice: now, or once the tool is gone.
   return service.ScheduleStatus === null ? undefined : { ...service, ScheduleStatus: null };

@@ -6,6 +6,7 @@ import {
   type Judgement,
   serviceProblem,
 } from '../../manager/status/judgement.js';
+import { isSuspended } from '../../model/service/downtime.js';
 import { scheduleOf } from '../../model/service/schedule.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem } from '../../model/status/report.js';
@@ -19,7 +20,7 @@ const failures_max = 3;
 export const schedulesStatus: FeatureStatus = {
   judge(given, of) {
     const schedule = scheduleOf(of.service);
-    if (schedule === undefined) return given;
+    if (schedule === undefined || isSuspended(of.service)) return given;
     const runs = runsOf(of);
     const found = schedule.replicas === undefined ? given : withoutPauseByRun(given);
     const failure = runProblem(of, runs);

@@ -1,4 +1,5 @@
 import type { ClusterEvent } from '../../model/events/cluster-event.js';
+import { isStopped } from '../../model/service/downtime.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { Activity, Actor, Service } from '../../model/types.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
@@ -138,6 +139,8 @@ function attributesOf(change: Change): Record<string, string> {
   if (is(change, 'Service')) {
     note('image', imageOf(change.before), imageOf(change.after));
     note('replicas', change.before?.Spec?.Mode?.Replicated?.Replicas, change.after?.Spec?.Mode?.Replicated?.Replicas);
+    note('stopped', isStopped(change.before!), isStopped(change.after!));
+    note('maintenance', Boolean(change.before?.Maintenance?.IsOn), Boolean(change.after?.Maintenance?.IsOn));
     note('updatestate', change.before?.UpdateStatus?.State ?? '', change.after?.UpdateStatus?.State ?? '');
   } else if (is(change, 'Node')) {
     note('state', change.before?.Status?.State, change.after?.Status?.State);

@@ -21,6 +21,7 @@ import { fillEligibleNodes } from './slots/global.js';
 import { endSkippedJob, startJobTasks, stopRedundantSuccessors } from './slots/job.js';
 import { scaleDown, scaleUp } from './slots/replicated.js';
 import { awaitsFirstRun, runOf, withoutKeptRuns } from './slots/scheduled-runs.js';
+import { followStackStop } from './slots/suspension.js';
 import { prepareCanaries, recordCanaries } from './updates/canaries.js';
 import { restartAfterUpdates } from './updates/restart-after-updates.js';
 import { advanceUpdate, checkFailureRatio, isUpdateTask, startTrial } from './updates/rolling-update.js';
@@ -37,6 +38,10 @@ export function reconcileService(context: ReconcileContext, service: Service): S
   recordStart(reconciler);
   finishRemoval(context, reconciler.beingRemoved);
   removeTasks(context, withoutKeptRuns(reconciler));
+  if (followStackStop(reconciler)) {
+    planProbes(reconciler);
+    return reconciler;
+  }
   if (awaitsFirstRun(reconciler.service)) return reconciler;
   if (isSkippedJob(service)) return endSkippedJob(reconciler);
   const planned = reconcileTasks(reconciler);
@@ -47,7 +52,8 @@ export function reconcileService(context: ReconcileContext, service: Service): S
 /** Plans the tasks of one run of a job that goes on beside the latest one. */
 export function reconcileEarlierRun(context: ReconcileContext, service: Service, iteration: number): ServiceReconciler {
   const reconciler = new ServiceReconciler(context, service, iteration);
-  reconcileTasks(reconciler);
+  if (service.Stop?.Phase === 'stopped') followStackStop(reconciler);
+  else reconcileTasks(reconciler);
   return reconciler;
 }
 

@@ -20,6 +20,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * |---|---|
  * | how many tasks a service has, and which stop when it is scaled down | slots/ |
  * | which tasks of a scheduled service's earlier runs stay | slots/scheduled-runs.ts |
+ * | which tasks stop and start with their stack | slots/suspension.ts |
  * | what becomes of the tasks of `shoal run`, and who waits for them | slots/one-off.ts |
  * | whether a task is restarted, and after what delay | restarts/restart-attempts.ts, restarts/restart-delay.ts |
  * | why a task with a node does not start yet (desired state `ready`) | restarts/release-tasks.ts |

@@ -26,6 +26,7 @@ export const releaseOfNewService = ({ view, deploymentID }: ServiceWrite): Relea
 export function skipsLastRelease({ before }: ServiceUpdate, next: ServiceSpec): boolean {
   if (before.Release?.State === 'failed') return before.UpdateStatus?.State === 'paused';
   if (!isReleaseUndecided(before)) return false;
+  if (before.Stop && before.UpdateStatus === null) return true; // it has never run
   return before.UpdateStatus?.State === 'updating' || onlyScalesOrRestarts(before, next);
 }
 
@@ -68,7 +69,11 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
 /** A first version that never worked is nothing to return to: its fix may only need another attempt. */
 function hasWorked(view: View, service: Service, now_ms: number): boolean {
   const tasks = [...view.tasksOfService(service.ID)];
-  if (tasks.length > 0 && !tasks.some(({ Status }) => Status?.State === 'running')) return false;
+  if (
+    tasks.length > 0 &&
+    !tasks.some(({ Status, IsSuspended }) => Status?.State === 'running' || (IsSuspended && Status?.RunningAt))
+  )
+    return false;
   return judgeSpec({ view, service, now_ms }).state !== 'failed';
 }
 

@@ -150,7 +150,7 @@ export class ServiceSlots implements JudgedService {
   isAbandoned([task]: SlotHistory): boolean {
     const { Mode, TaskTemplate } = this.service.Spec ?? {};
     const { State = '', Err } = task.Status ?? {};
-    if (task.DesiredState !== 'shutdown') return false;
+    if (task.DesiredState !== 'shutdown' || task.IsSuspended) return false;
     if (isSpared(task) && this.isWithin(task.UpdatedAt, nodeReturn_ms)) return false;
     if (State === 'complete') return !mayComplete(this.service);
     const isLost = !isNodeUp(this.view, task.NodeID);

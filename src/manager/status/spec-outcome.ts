@@ -1,4 +1,5 @@
 import { hasReason } from '../../model/reasons/reasons.js';
+import { isSuspended } from '../../model/service/downtime.js';
 import { repointedHttpPorts } from '../../model/service/http-backends.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { monitorPeriod_ms } from '../../model/status/rollout.js';
@@ -39,6 +40,7 @@ export interface SpecOutcome {
 /** Whether the service's present spec works, by what its tasks have done so far. Not for services with a schedule. */
 export function judgeSpec(of: JudgedService): SpecOutcome {
   const { service, now_ms } = of;
+  if (isSuspended(service)) return { state: 'pending' };
   const slots = new ServiceSlots(of);
   const { FinalFailure, IsReached, Waiting } = judgeProgress(slots);
   if (FinalFailure) return { state: 'failed', message: `${service.Spec?.Name}: ${FinalFailure.Message}` };

@@ -255,7 +255,9 @@ export class Exchange implements CallListener, ReplySource {
   }
 
   private giveUp(status: number): void {
+    const maintenance = this.reply.state.routes.get(this.reply.entry?.route.ID ?? '')?.Maintenance;
     if (this.sink.fail) this.sink.fail(status);
+    else if (maintenance) this.reply.showMaintenance(maintenance);
     else this.reply.say(status, undefined, withChanges([], this.answerChanges ?? {}), this.sink);
   }
 

@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http';
-import type { HttpRoute } from '../../../model/types.js';
+import type { HttpRoute, MaintenanceResponse } from '../../../model/types.js';
 import { accessLine } from './access-line.js';
 import type { ClientRequest } from './clients/client-request.js';
 import type { ClientConnection, OpenRequest } from './clients/connection.js';
@@ -55,6 +55,7 @@ export class Reply implements OpenRequest, ResponseSink {
   /** What waited of the request's body at the last check. */
   private upload_bytes = 0;
   private isEnded = false;
+  #isPlannedDowntime = false;
   private isPaused = false;
   private stalledSince_ms: number | undefined;
 
@@ -86,6 +87,17 @@ export class Reply implements OpenRequest, ResponseSink {
     if (!isEnd) sink.body(body, true);
   }
 
+  /** It is logged, but counts as no failed request. */
+  showMaintenance({ Page, RetryAfterSeconds }: MaintenanceResponse): void {
+    this.#isPlannedDowntime = true;
+    const headers = {
+      'content-type': 'text/html; charset=utf-8',
+      'cache-control': 'no-store',
+      'retry-after': `${RetryAfterSeconds}`,
+    };
+    this.say(503, Page, Object.entries(headers).flat());
+  }
+
   head(status: number, headers: HeaderList, isEnd: boolean, mayHaveTrailers: boolean): void {
     const { state, connection, entry } = this;
     if (this.isOver) return;
@@ -103,7 +115,7 @@ export class Reply implements OpenRequest, ResponseSink {
     }
     this.status = status;
     const now_ms = state.options.clock.monotonic();
-    if (this.isRecorded)
+    if (this.isRecorded && !this.#isPlannedDowntime)
       state.countAnswer(entry?.route.ServiceID ?? '', entry?.host ?? '', status, now_ms - this.began_ms);
     if (isEnd) this.finish();
   }

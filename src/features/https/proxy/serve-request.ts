@@ -33,6 +33,11 @@ export function serveRequest(reply: Reply, router: HostRouter): void {
   if (isOverLimit(reply)) return;
   const entry = router.find(routed, request.target);
   reply.entry = entry;
+  // Before the middlewares, whose servers may be stopped too.
+  if (entry?.route.Maintenance) {
+    reply.showMaintenance(entry.route.Maintenance);
+    return;
+  }
   const context = { reply, headers };
   const outcome = entry?.steps.run(routed, context);
   if (!outcome) reply.say(404, '404 page not found\n');

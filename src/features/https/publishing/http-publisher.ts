@@ -12,6 +12,7 @@ import { affectsHttpRoutes, httpRoutesOf } from '../routes/http-routes.js';
 import { httpRoleOf } from '../routes/node-roles.js';
 import type { TraefikMemory } from '../traefik/translate.js';
 import { internalHostsOf } from './internal-hosts.js';
+import { withMaintenance } from './maintenance.js';
 import { affectsHttpSettings, settingsByRole } from './settings.js';
 
 /** What a node was sent last; undefined: it has no entrance. */
@@ -72,7 +73,10 @@ export class HttpPublisher implements DispatcherFeature {
     const routes =
       before && !stale.routes
         ? before.proxy.routes
-        : byID(httpRoutesOf(view, this.#traefikMemory), before?.proxy.routes);
+        : byID(
+            httpRoutesOf(view, this.#traefikMemory).map((route) => withMaintenance(view, route)),
+            before?.proxy.routes,
+          );
     if (routes.size === 0) this.#desired = undefined;
     else {
       const known = before?.proxy.certificates;

@@ -3,6 +3,7 @@ import { groupBy } from '../../../model/collections.js';
 import { isEnabled, levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { trafficOptions } from '../../../model/labels/label-table.js';
 import { abbreviatedList, nodeDisplayName } from '../../../model/node/node-names.js';
+import { showsMaintenancePage } from '../../../model/service/downtime.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { HttpRoute, Node } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
@@ -38,6 +39,7 @@ export class BackendFailures {
 
   /** '' if nothing is known against them. */
   describe(route: HttpRoute): string {
+    if (showsMaintenancePage(this.view.get('Service', route.ServiceID))) return '';
     const targets = targetsOf(this.view, route, route.Backend);
     const failuresOf = (role: string, some: readonly BackendTarget[]) =>
       some.flatMap((target) => {

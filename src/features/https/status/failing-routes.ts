@@ -3,6 +3,7 @@ import { newProblem } from '../../../manager/status/judgement.js';
 import { isTaskWanted } from '../../../manager/status/service-slots.js';
 import { groupBy } from '../../../model/collections.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
+import { showsMaintenancePage } from '../../../model/service/downtime.js';
 import { parseBackendID } from '../../../model/service/http-backends.js';
 import type { Problem } from '../../../model/status/report.js';
 import { explainNotListening } from '../../../model/task/readiness.js';
@@ -23,6 +24,7 @@ export class RouteFailures {
 
   /** '' if nothing is known against the route. */
   describe(route: HttpRoute): string {
+    if (showsMaintenancePage(this.view.get('Service', route.ServiceID))) return 'visitors get the maintenance page';
     const why = this.#backends.describe(route) || this.#describeTasks(route);
     if (why) return why;
     return this.#failingHosts(route).length > 0 ? 'most requests get a 5xx response' : '';

@@ -3,11 +3,13 @@ import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/output/list-format.js';
 import { compareNames } from '../../../cli/base/output/name-order.js';
 import type { Service } from '../../../model/api-types.js';
+import { groupBy } from '../../../model/collections.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
 
 interface Stack {
   name: string;
   services: number;
+  downtime: string | undefined;
 }
 
 const listing: ListFormat<Stack> = {
@@ -19,18 +21,29 @@ const listing: ListFormat<Stack> = {
   ],
 };
 
+/** Without planned downtime, the list is Docker's. */
+const listingWithDowntime: ListFormat<Stack> = {
+  ...listing,
+  table: [...listing.table, 'Downtime'],
+  columns: [...listing.columns, { name: 'Downtime', header: 'DOWNTIME', value: ({ downtime = '' }) => downtime }],
+};
+
+/** The first that any service has is that of its stack. */
+const downtimeStates = ['stopping', 'stopped', 'starting', 'maintenance'];
+
 export const stackLs: CommandSpec = {
   usage: '[OPTIONS]',
   flags: [listFormatFlag],
   async run(context, values) {
-    const query = { filters: encodeFilters([['label', stackLabel]]) };
-    const counts = new Map<string, number>();
-    for (const { Spec } of await context.client.get<Service[]>('/services', { query })) {
-      const name = Spec?.Labels?.[stackLabel] ?? '';
-      counts.set(name, (counts.get(name) ?? 0) + 1);
-    }
-    const stacks = [...counts].map(([name, services]) => ({ name, services }));
+    const query = { status: true, filters: encodeFilters([['label', stackLabel]]) };
+    const services = await context.client.get<Service[]>('/services', { query });
+    const stacks = [...groupBy(services, ({ Spec }) => Spec?.Labels?.[stackLabel] ?? '')].map(([name, own]) => ({
+      name,
+      services: own.length,
+      downtime: downtimeStates.find((state) => own.some(({ ServiceStatus }) => ServiceStatus?.Downtime === state)),
+    }));
     stacks.sort((a, b) => compareNames(a.name, b.name));
-    context.out.write(await formatList(listing, stacks, values));
+    const showsDowntime = stacks.some(({ downtime }) => downtime) || values.get(listFormatFlag)?.includes('.Downtime');
+    context.out.write(await formatList(showsDowntime ? listingWithDowntime : listing, stacks, values));
   },
 };

@@ -6,6 +6,7 @@ import { judgeRollout } from '../../../manager/status/judge-service.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { culpritOf, judgeSpec, probation_ms, type SpecOutcome } from '../../../manager/status/spec-outcome.js';
 import { isOneOf } from '../../../model/collections.js';
+import { isSuspended } from '../../../model/service/downtime.js';
 import { isOwnImageUpdate } from '../../../model/service/image-following.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -41,6 +42,8 @@ export function judgeDeployment(
   entry: Deployment,
   now_ms: number,
 ): { outcome: DeploymentOutcome; changesAt_ms: number | undefined } {
+  if (judgedSpecsOf(entry).some(({ Name }) => isSuspended(view.byName('Service', Name) ?? {})))
+    return { outcome: entry.Outcome!, changesAt_ms: undefined };
   const judged = judgedSpecsOf(entry).map((spec) => [spec.Name, judgeRecordedSpec(view, entry, spec, now_ms)] as const);
   const anyWorks = judged.some(([, { state }]) => state === 'succeeded');
   const findings = judged.map(([name, finding]): Finding => {
@@ -83,6 +86,7 @@ export function findAlreadyBroken(
   return last
     .Content!.Services.map(({ Spec }) => Spec!)
     .filter(({ Name }) => unchanged.has(Name) && (mayHaveWorked(last) || last.AlreadyBroken.includes(Name)))
+    .filter(({ Name }) => !view.byName('Service', Name)?.Stop)
     .filter((spec) => isNotWorking(judgeRecordedSpec(view, last, spec, now_ms)))
     .map(({ Name }) => Name);
 }

@@ -17,7 +17,8 @@ import { removeWork } from '../changes/progress.js';
 import { hasWorkEnded } from '../work/states.js';
 import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
-import { nextAfter, retryTime, withLabels } from './planned-runs.js';
+import { backupLabels } from './labels.js';
+import { nextAfter, overdueAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, timeLimit_ms, watchRun } from './runs.js';
 import { backupLabelsOf, isCoveredImplicitly, settingsOf } from './settings.js';
 import { type BackupSubject, Subjects } from './subjects.js';
@@ -137,14 +138,19 @@ export function recordOf(view: View, subject: BackupSubject): VolumeBackup {
 
 function advance({ view, now, random, isDue, works }: Planning, { record, service }: Wanted): RunStep {
   const { Run: run } = record;
+  // A dump needs a running task. While the stack is stopped, its data does not change either.
+  const skipsDumps = service?.Stop && backupLabels.command.read(service.Spec?.Labels);
+  if (skipsDumps && run && (run.WorkID || run.Attempt > 0) && !run.IsCancelled)
+    return { record: { ...record, Run: { ...run, IsCancelled: true } } };
   if (run?.WorkID) return { record: watchRun(view, record, run, now, isDue) };
   if (run) return startRun(view, record, run, { now, isDue, others: works, newID: () => newID(random) });
   if (service === undefined || isRehearsal(view.cluster())) return { record };
   const isPlanned = isDue(Date.parse(record.NextAt)) || isStateBehind(view, record);
+  const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;
+  if (skipsDumps) return { record: isPlanned ? { ...decided, OverdueAt: overdueAfter(record, now) } : record };
   if (!isPlanned && !isDue(Date.parse(retryTime(record)))) return { record };
   const isRetried = settingOf('backup-retries', view.cluster()) === 'always' || timeLimit_ms(view, record) > 0;
   const Attempt = isPlanned ? Number(isRetried) : record.Last!.Attempt + 1;
-  const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;
   return { record: withRun(view, decided, service, { ID: newID(random), Attempt }, now) };
 }
 

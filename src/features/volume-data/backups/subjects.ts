@@ -47,7 +47,8 @@ export class Subjects {
   ofService(service: Service): BackupSubject[] {
     const [ServiceName, Stack] = [service.Spec?.Name ?? '', stackOf(service)];
     const sources = namedMountsOf(service.Spec?.TaskTemplate).map(({ Source }) => Source);
-    const slots = new Set([...this.view.tasksOfService(service.ID)].filter(isDesiredUp).map(({ Slot }) => Slot));
+    const replicas = [...this.view.tasksOfService(service.ID)].filter((task) => isDesiredUp(task) || task.IsSuspended);
+    const slots = new Set(replicas.map(({ Slot }) => Slot));
     const subject = (Slot: number, NodeID: string, Volumes: string[]) => {
       return { ID: replicaName({ ServiceName, Slot }), Stack, ServiceName, Slot, NodeID, Volumes };
     };

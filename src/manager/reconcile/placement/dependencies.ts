@@ -17,7 +17,7 @@ import { completedSlots, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { isUpdating } from '../policy.js';
+import { isPaused, isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { observedRun } from '../slots/observed-run.js';
 import { awaitsFirstRun } from '../slots/scheduled-runs.js';
@@ -50,6 +50,10 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
     if (condition === 'completed' && skipsJobs(service)) return false;
     const dependency = view.byName('Service', name);
     if (dependency === undefined) return !hasRun;
+    // A stack starts in order. The replicas that a paused update has left need none of its jobs.
+    if (service.Stop && dependency.Stop && (condition === 'completed' || !isReady(view, dependency, condition)))
+      return true;
+    if (service.Stop && isPaused(service.UpdateStatus)) return false;
     const isSettled = condition === 'completed' ? hasRunThisVersion : hasRun;
     if (!isSettled && !isReady(view, dependency, condition)) return true;
     if (!hasRun && isTooEarlyForJob(reconciler, dependency, condition)) return true;

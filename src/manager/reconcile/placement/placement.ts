@@ -27,6 +27,7 @@ import { mustRelocate } from '../restarts/replace-tasks.js';
 import { throttleStandIns } from '../restarts/throttle-stand-ins.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { exclusiveRunHold, outdatedNodeExclusion } from '../slots/one-off.js';
+import { nodeBeforeStop } from '../slots/suspension.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
@@ -210,7 +211,7 @@ function groupsOf(
             followed ??
             nodeOfTakeover(reconciler, slot.number) ??
             nodeOfWrittenFile(reconciler, task)),
-        preferredNodeID: newTask?.preferredNodeID,
+        preferredNodeID: newTask?.preferredNodeID ?? nodeBeforeStop(reconciler, slot),
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)
           ? { awaitsDownNodes: awaitsNodeUntil(task) > reconciler.now }

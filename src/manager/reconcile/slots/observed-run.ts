@@ -13,6 +13,9 @@ export function observedRun(service: Service, run: ScheduledRun, tasksOfService:
   const tasks = tasksOfRun(run, tasksOfService);
   if (tasks.length === 0 && service.Spec?.Mode?.Replicated?.Replicas === 0)
     return { ...run, State: 'replaced', EndedAt: service.UpdatedAt, Message: 'the service was scaled to 0' };
+  const suspended = tasks.find(({ IsSuspended }) => IsSuspended);
+  if (suspended && !tasks.some(isInProgress))
+    return { ...run, State: 'replaced', EndedAt: suspended.UpdatedAt, Message: 'its stack was stopped' };
   if (tasks.length === 0 || tasks.some(isInProgress)) return run;
   const global = isGlobal(service.Spec?.Mode);
   const completed = completedSlots(tasks, global);

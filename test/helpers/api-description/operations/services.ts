@@ -23,6 +23,14 @@ const deployment = {
     503: 'The outcome is unknown. Repeat the request with the same `RequestID`',
   },
 };
+const downtime = {
+  path: stack,
+  body: json(input('DowntimeRequest')),
+  responses: ok(
+    output('DowntimeResult'),
+    'The change is stored. `ServiceStatus.Downtime` of each service shows its progress',
+  ),
+};
 const task = 'A service, `SERVICE.SLOT`, `SERVICE.NODE`, or the ID of a task';
 const path = text('Absolute path in the container');
 const tar = { 'application/x-tar': {} };
@@ -135,6 +143,23 @@ export const serviceOperations: OperationGroups = {
       details: 'Send `{}`, or choose the deployment with `{"To": 3}`.',
       body: json(input('RollbackRequest')),
       ...deployment,
+    },
+    'POST /shoal/stacks/{name}/stop': { id: 'stopStack', summary: 'Stop a stack', ...downtime },
+    'POST /shoal/stacks/{name}/start': { id: 'startStack', summary: 'Start a stopped stack', ...downtime },
+    'POST /shoal/stacks/{name}/restart': {
+      id: 'restartStack',
+      summary: 'Stop a stack, and start it again',
+      ...downtime,
+    },
+    'POST /shoal/stacks/{name}/maintenance/on': {
+      id: 'beginMaintenance',
+      summary: 'Turn on maintenance mode for a stack',
+      ...downtime,
+    },
+    'POST /shoal/stacks/{name}/maintenance/off': {
+      id: 'endMaintenance',
+      summary: 'Turn off maintenance mode for a stack',
+      ...downtime,
     },
     'GET /shoal/stacks/{name}/history': {
       id: 'getStackHistory',

@@ -54,6 +54,11 @@ export const serviceScenarios: Scenarios = {
     await call('GET /shoal/stacks/shop/compose');
     await call('GET /shoal/stacks/shop/history');
     await call('GET /shoal/stacks/shop/history/diff?from=1&to=2');
+    await call('POST /shoal/stacks/site/compose', {
+      Compose: 'services: {web: {image: app, deploy: {labels: {shoal.http.host: site.test}}}}',
+    });
+    for (const action of ['stop', 'start', 'restart', 'maintenance/on', 'maintenance/off'])
+      await call(`POST /shoal/stacks/site/${action}`, { Page: '<p>Back soon', RetryAfterSeconds: 600 });
     await call('GET /shoal/stacks/shop/takeover');
     await call('DELETE /shoal/stacks/shop/takeover');
     await call('GET /shoal/import/survey');

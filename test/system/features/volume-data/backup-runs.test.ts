@@ -88,6 +88,14 @@ describe('the leader, with backups of volumes,', () => {
     assert.equal(lastError(), 'no task of shop_db is running, so the backup command cannot run');
   });
 
+  it('cancels and skips the dumps of a stopped stack, without becoming overdue', async () => {
+    await begin({ command: 'pg_dump app' });
+    assert.equal((await api.call('POST', '/shoal/stacks/shop/stop')).status, 200);
+    for (let day = 0; day < 4; day++) api.leadAtNextTime();
+    const { Last, OverdueAt } = api.records[0]!;
+    assert.deepEqual([api.works, Last?.IsCancelled, Date.parse(OverdueAt) > api.now], [[], true, true]);
+  });
+
   it('gives each replica a series, and lets only one of them create the repository', async () => {
     addReplica('node3', 2);
     await begin();

@@ -3,7 +3,7 @@ import type { CommandContext } from '../../../../cli/base/context.js';
 import { parseDuration } from '../../../../cli/base/output/units.js';
 import type { DeployResult, DeployStep } from '../../../../model/api-types.js';
 import { deploymentLabels } from '../../labels.js';
-import { waitForStack } from './wait.js';
+import { type WaitOptions, waitForStack } from './wait.js';
 
 export const noProgressFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
 export const detachFlag = booleanFlag(
@@ -45,13 +45,17 @@ export async function followDeployment(
   );
   const idsOf = (steps: DeployStep[]) => steps.map(({ ID = '' }) => ID);
   await waitForStack(context, stack, idsOf(services), {
-    quiet: values.get(noProgressFlag) ?? false,
-    // With `--detach=false` there is no limit unless one is set.
-    timeout_ms: values.get(timeoutFlag) ?? (values.has(detachFlag) ? undefined : timeout_ms_default),
-    timesOutWithProgress: values.has(timeoutFlag),
+    ...waitOptionsOf(values),
     unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),
   });
 }
+
+export const waitOptionsOf = (values: FlagValues): WaitOptions => ({
+  quiet: values.get(noProgressFlag) ?? false,
+  // With `--detach=false` there is no limit unless one is set.
+  timeout_ms: values.get(timeoutFlag) ?? (values.has(detachFlag) ? undefined : timeout_ms_default),
+  timesOutWithProgress: values.has(timeoutFlag),
+});
 
 export function printSteps(context: CommandContext, { Steps = [], RolledBackTo }: DeployResult): void {
   for (const step of Steps) {

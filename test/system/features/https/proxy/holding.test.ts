@@ -33,6 +33,22 @@ describe('a proxy whose service waits for a successor', () => {
     assert.deepEqual(await statuses(), [503, 503, 503]);
   });
 
+  it('gives held and new requests the maintenance page, counts none as failed, and still proves its hostnames', async () => {
+    const { at, statuses } = await holding();
+    at.proxy.takeTraffic();
+    at.route.Maintenance = { Page: '<p>Bientôt', RetryAfterSeconds: 90 };
+    at.settings.Challenges = [{ Token: 'token', KeyAuthorization: 'proof' }];
+    at.configure([]);
+    assert.deepEqual(await statuses(), [503, 503, 503]);
+    const { status, headers, body } = await at.ask();
+    assert.deepEqual(
+      [status, headers['retry-after'], headers['cache-control'], body],
+      [503, '90', 'no-store', '<p>Bientôt'],
+    );
+    assert.deepEqual(at.proxy.takeTraffic().hosts, []);
+    assert.equal((await at.ask('/.well-known/acme-challenge/token')).body, 'proof');
+  });
+
   it('responds with 504 after two minutes if no daemon ends the hold', async () => {
     const { at, statuses } = await holding();
     await at.pass(120_000);
