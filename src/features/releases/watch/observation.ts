@@ -9,6 +9,7 @@ import type { Explanation } from '../../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../../model/service/background-writes.js';
 import { canaryPolicyOf } from '../../../model/service/canary-policy.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { isSuspended } from '../../../model/service/downtime.js';
 import { hasServedOnData, isReleaseTask, withFailedRelease } from '../../../model/service/release.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { usualStart_ms } from '../../../model/task/readiness.js';
@@ -25,7 +26,7 @@ const tolerance_min = 0.05;
 /** Whether nothing can be learnt about an open release until its update is resumed, or it gets its first task. */
 export function isDormant(view: View, service: Service): boolean {
   const { ID, Release, SpecVersion, UpdateStatus } = service;
-  if (isPaused(UpdateStatus)) return true;
+  if (isPaused(UpdateStatus) || isSuspended(service)) return true;
   if (Release!.Watch || SpecVersion === Release!.FormerSpecVersion || scheduleOf(service)) return false;
   return ![...view.tasksOfService(ID)].some((task) => isTaskWanted(task) || isReleaseTask(service, task));
 }

@@ -18,6 +18,8 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /shoal/readyz, HEAD /shoal/readyz, GET /shoal/status/node`,
   operators: `
     POST /shoal/stacks/{name}/project, POST /shoal/stacks/{name}/files,
+    POST /shoal/stacks/{name}/stop, POST /shoal/stacks/{name}/start, POST /shoal/stacks/{name}/restart,
+    POST /shoal/stacks/{name}/maintenance/on, POST /shoal/stacks/{name}/maintenance/off,
     POST /services/create, POST /services/{id}/update, DELETE /services/{id}, POST /shoal/services/{id}/pause, POST /shoal/services/{id}/resume,
     POST /shoal/services/{id}/promote, GET /shoal/tasks/{id}/shell, GET /shoal/tasks/{id}/exec,
     GET /shoal/tasks/{id}/stat, GET /shoal/tasks/{id}/archive, PUT /shoal/tasks/{id}/archive, GET /shoal/tasks/{id}/port-forward,
