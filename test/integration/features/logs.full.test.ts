@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { eventually } from '../../helpers/eventually.js';
-import { docker, dockerOutput, formCluster, shoalOutput, useTestLab } from '../../helpers/lab.js';
+import { docker, dockerOutput, formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.js';
 
 describe('logs on real engines', function () {
   this.timeout(300_000);
@@ -44,6 +44,25 @@ describe('logs on real engines', function () {
     await shows('service ls --filter name=job', /1\/1 completed/);
     await docker(worker(), 'engine', 'container', 'prune', '-f');
     assert.equal(await must('service logs --raw job'), 'run 1\nrun 2\n');
+  });
+
+  it('outlive a stop of their stack', async () => {
+    await create('--name shop_web --label com.docker.stack.namespace=shop', 'echo paid; exec sleep 9999');
+    await shows('stack logs shop', /paid/);
+    await must('stack stop shop');
+    assert.equal(await must('stack logs --raw shop'), 'paid\n');
+  });
+
+  it('outlive a task that was removed while its node was down', async () => {
+    await create('--name orphan', 'echo alone; exec sleep 9999');
+    await shows('service logs orphan', /alone/);
+    await worker().signalDaemon('SIGKILL');
+    await shows('node ls', /Down/);
+    await must('service scale -d orphan=0');
+    await shows('service ps -q orphan', /^$/);
+    assert.match((await shoal(manager(), 'service', 'logs', 'orphan')).stderr, /may be missing: the node is down/);
+    await worker().startDaemon();
+    await shows('service logs orphan', /alone/);
   });
 
   for (const [name, flags] of [

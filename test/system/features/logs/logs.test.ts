@@ -4,6 +4,8 @@ import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
+import { createLogger } from 'winston';
+import { EntranceLog } from '../../../../src/features/https/entrance/entrance-reports.js';
 import { settingsByRole } from '../../../../src/features/https/publishing/settings.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
 import { stackLabel } from '../../../../src/model/service/stack-label.js';
@@ -245,6 +247,13 @@ describe('logs on nodes', () => {
       assert.equal(JSON.parse(line).node, 'one');
       assert.ok(!line.includes('\x9b'));
       assert.match((await run('route logs none')).err, /service none not found/);
+    });
+
+    it('counts the requests that a busy proxy has left out', async () => {
+      const log = new EntranceLog(createLogger({ silent: true }), one.clock, one.logs.access);
+      log.write({ access: ['not JSON'], messages: [], dropped: 7, isArchiveOnly: true });
+      await one.clock.advance(10_000);
+      assert.equal(JSON.parse(await output('route logs web')).dropped, 7);
     });
 
     it('shows a stack token only the requests to its present services', async () => {
