@@ -1,5 +1,6 @@
 import { judgeService } from '../../../manager/status/judge-service.js';
 import { judgeSpec } from '../../../manager/status/spec-outcome.js';
+import { rollbackShown_ms } from '../../../manager/status/update-report.js';
 import { ShoalError } from '../../../model/errors.js';
 import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
@@ -45,7 +46,7 @@ export function servicesWithFailedImage(view: View, entries: readonly Deployment
     .map(({ Name }) => Name);
 }
 
-/** If the latest deployment worked, and an update since does not: the entry before that update, and the services that it has broken. */
+/** If the latest deployment worked, and an update since does not: the entry before that update, and a warning that names the services. */
 function findLaterFailure(view: View, entries: readonly Deployment[], now_ms: number) {
   const since = entries.slice(entries.findLastIndex((one) => !isImageUpdate(one)));
   if (!mayHaveWorked(since[0]!)) return undefined;
@@ -61,7 +62,23 @@ function findLaterFailure(view: View, entries: readonly Deployment[], now_ms: nu
   if (target === undefined) return undefined; // a stack of Docker's client has only image updates
   const changed = servicesChangedSince(view, target).filter((name) => isBroken(view, name, now_ms));
   const names = [...new Set([...withFailedImage, ...changed])];
-  return names.length > 0 ? { target, names } : undefined;
+  const update = (of: string[]) => `update of ${of.join(', ')} that came after deployment ${target.Number}`;
+  if (names.length > 0) return { target, warning: `Undoing the ${update(names)} and does not work` };
+  const undone = target
+    .Content!.Services.map(({ Spec }) => Spec!.Name)
+    .filter((name) => wasJustUndone(view, name, target, now_ms));
+  if (undone.length === 0) return undefined;
+  return {
+    target,
+    warning: `The ${update(undone)} was already rolled back. To go back further, name a deployment with --to`,
+  };
+}
+
+/** An owner who reacts to a failed `service update` may not know that the leader has undone it. */
+function wasJustUndone(view: View, name: string, last: Deployment, now_ms: number): boolean {
+  const { Release, UpdateStatus } = view.byName('Service', name) ?? {};
+  if (Release?.State !== 'rolled-back' || !Release.RollsBack || Release.DeploymentID !== '') return false;
+  return Date.parse(UpdateStatus?.StartedAt ?? '') > Math.max(Date.parse(last.CreatedAt), now_ms - rollbackShown_ms);
 }
 
 function isBroken(view: View, name: string, now_ms: number): boolean {
@@ -93,8 +110,7 @@ export function chooseRollbackTarget(
     : undefined;
   if (later !== undefined) {
     const { Number: last } = later.target;
-    const warning = `Undoing the update of ${later.names.join(', ')} that came after deployment ${last} and does not work`;
-    return { target: all.find((one) => one.Number === last)!, warnings: [warning] };
+    return { target: all.find((one) => one.Number === last)!, warnings: [later.warning] };
   }
   const candidates =
     number === 0

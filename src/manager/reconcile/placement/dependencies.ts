@@ -47,13 +47,13 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
   const isBack = tasks.some((task) => task.SpecVersion === started && specMatch.hasPresentSpec(task));
   const hasRunThisVersion = started === service.SpecVersion || isBack || Boolean(service.UpdateStatus?.Restart);
   const missing = dependencies.find(({ service: name, condition, restart = false }) => {
-    if (condition === 'completed' && skipsJobs(service)) return false;
+    const isSkipped = condition === 'completed' && skipsJobs(service);
     const dependency = view.byName('Service', name);
-    if (dependency === undefined) return !hasRun;
+    if (dependency === undefined) return !hasRun && !isSkipped;
     // A stack starts in order. The replicas that a paused update has left need none of its jobs.
     if (service.Stop && dependency.Stop && (condition === 'completed' || !isReady(view, dependency, condition)))
       return true;
-    if (service.Stop && isPaused(service.UpdateStatus)) return false;
+    if (isSkipped || (service.Stop && isPaused(service.UpdateStatus))) return false;
     const isSettled = condition === 'completed' ? hasRunThisVersion : hasRun;
     if (!isSettled && !isReady(view, dependency, condition)) return true;
     if (!hasRun && isTooEarlyForJob(reconciler, dependency, condition)) return true;

@@ -1,6 +1,7 @@
 import { isSchedulable } from '../../../model/node/availability.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
+import { isSkippedJob } from '../../../model/service/release-jobs.js';
 import { isScheduledJob } from '../../../model/service/schedule-labels.js';
 import type { Task } from '../../../model/types.js';
 import { markOrphaned } from '../cleanup/orphaned-tasks.js';
@@ -43,7 +44,8 @@ function resumeTasks(reconciler: ServiceReconciler): void {
   const { service, plan } = reconciler;
   if (!plan.mayWriteService()) return;
   const all = [...reconciler.slots.values()].sort((a, b) => a.number - b.number);
-  const waitsForNextRun = isScheduledJob(service.Spec!.Labels) || isEndingCronjob(service.Spec);
+  const waitsForNextRun =
+    isScheduledJob(service.Spec!.Labels) || isEndingCronjob(service.Spec) || isSkippedJob(service);
   const suspended = new Set(
     waitsForNextRun ? [] : all.filter((slot) => slot.live.length === 0 && suspendedTasksOf(slot).length > 0),
   );

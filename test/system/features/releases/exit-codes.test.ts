@@ -29,6 +29,13 @@ describe('a command that waits for a release', () => {
       );
   });
 
+  it('does not roll a stack back further because of a service update that the leader has undone', async () => {
+    for (const tag of ['1', '2']) await deploy(service('web', tag));
+    await cluster.exits(1, `service update --image ${cluster.push('bad')} shop_web`);
+    assert.match(await cluster.exits(0, 'stack rollback shop'), /was already rolled back/);
+    assert.equal(cluster.build, '2');
+  });
+
   it('fails if no node can run it, once the services of its build are back', async () => {
     await deploy(service('web', '1'), service('worker', '1'));
     const text = await cluster.exits(1, file(service('web', '2', huge), service('worker', '2')));

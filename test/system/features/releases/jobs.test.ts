@@ -137,6 +137,14 @@ describe('the migration job of a release', () => {
     assert.equal(cluster.store.byName('Service', 'shop_web')!.UpdateStatus!.State, 'completed');
   });
 
+  it('is not run by the start of a stack that was stopped after a rollback', async () => {
+    await release('1');
+    cluster.keepsRunning = true;
+    await release('2');
+    for (const command of ['rollback', 'stop', 'start']) await cluster.exits(0, `stack ${command} shop`);
+    assert.deepEqual([runsOf('job1'), serving()], [1, '1']);
+  });
+
   it('is retried, and run by a rollback, with the defaults of 0.4', async () => {
     cluster.setCluster(defaultsFields('0.4'));
     await release('1');
