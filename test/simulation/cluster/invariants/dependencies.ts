@@ -3,6 +3,7 @@ import { factsOf } from '../../../../src/model/reasons/reasons.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
+import { hasOneAttempt, isSkippedByRollback } from './release-jobs.js';
 
 // What must hold of `shoal.depends-on`, said anew and simply: nothing of src/manager/reconcile is used, nor what it remembers in a service.
 
@@ -31,13 +32,18 @@ export class FirstStartInvariants {
 
   private mustWait(view: View, index: number, service: Service | undefined): boolean {
     const { name } = dependencyOf(service);
+    if (service?.Release?.SkipsJobs && service.Spec?.Labels['shoal.depends-on']?.includes(':completed')) return false;
     if (service === undefined || name === undefined || this.hasHadFirstStart(view, service)) return false;
     const awaited = view.byName('Service', name);
     // It may have been removed just now.
     const tasks = awaited
       ? [...view.tasksOfService(awaited.ID)]
       : [...view.list('Task')].filter(({ ServiceName }) => ServiceName === name);
-    if (awaited !== undefined && (isSwitchedOff(awaited) || isBetweenRuns(awaited, tasks, index))) return false;
+    if (
+      awaited !== undefined &&
+      (isSwitchedOff(awaited) || isSkippedByRollback(awaited) || isBetweenRuns(awaited, tasks, index))
+    )
+      return false;
     // What ran when the plan was made may have ended since.
     return !tasks.some(hasStarted);
   }
@@ -57,7 +63,9 @@ export function awaitsWithoutReason(view: View, task: Task): string | undefined 
   const says = `${task.Name} ${task.Status?.Err}`;
   if (factsOf(task.Status, 'dependency')?.condition === 'updated') {
     const isUpdating = ['updating', 'rollback_started'].includes(awaited.UpdateStatus?.State ?? '');
-    return restarts && isUpdating ? undefined : `${says}, and has no update to wait for`;
+    return (restarts || hasOneAttempt(view.get('Service', task.ServiceID)!)) && isUpdating
+      ? undefined
+      : `${says}, and has no update to wait for`;
   }
   const isThere = [...view.tasksOfService(awaited.ID)].some(
     ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',

@@ -5,6 +5,7 @@ import type { Node, Service, Task, TaskSpec } from '../../../../src/model/types.
 import type { Commit, View } from '../../../../src/store/view.js';
 import { simulatedInfo } from '../../../helpers/worker/simulated-engine.js';
 import { awaitsWithoutReason } from './dependencies.js';
+import { isSkippedByRollback, spentAttempts } from './release-jobs.js';
 import { nodesWaitedFor } from './volumes.js';
 
 // What must hold of where tasks are and of jobs, said anew and simply: nothing of src/scheduler or src/manager/reconcile is used.
@@ -153,7 +154,7 @@ export function exceededCapacity(view: View, { ID, Spec, Description }: Node): s
 /** A job never runs more at once, and never completes more often, than was asked. */
 function checkJob(view: View, index: number, service: Service): void {
   const job = service.Spec?.Mode?.ReplicatedJob;
-  if (!job) return;
+  if (!job || isSkippedByRollback(service)) return; // its tasks then belong to another spec
   const tasks = runOf(view, service);
   const underWay = tasks.filter(
     ({ DesiredState, Status }) => DesiredState === 'complete' && !isFinal(Status?.State ?? ''),
@@ -192,14 +193,18 @@ export function unfinishedJobWork(view: View, service: Service): string | undefi
     const reason = pendingWithoutReason(view, task);
     if (reason !== undefined) return reason;
   }
+  if (isSkippedByRollback(service)) return waiting.length > 0 ? 'a rollback has left it waiting to run' : undefined;
+  const spent = spentAttempts(service, tasks);
   const job = service.Spec?.Mode?.ReplicatedJob;
   if (job) {
     const asked = job.TotalCompletions ?? 1;
-    return completed.length === asked || waiting.length > 0 ? undefined : `${completed.length} of ${asked} completed`;
+    return completed.length + spent.length === asked || waiting.length > 0
+      ? undefined
+      : `${completed.length} of ${asked} completed`;
   }
   // One that completed though its node was ruled out meanwhile has run there all the same.
   const ended = tasks.filter(({ Status }) => Status?.State === 'complete');
-  const done = new Set([...ended, ...waiting].map((task) => task.NodeID || task.TargetNodeID));
+  const done = new Set([...ended, ...spent, ...waiting].map((task) => task.NodeID || task.TargetNodeID));
   const missing = eligibleNodes(view, service).find(({ ID }) => !done.has(ID));
   return missing && `it did not complete on ${missing.ID}`;
 }

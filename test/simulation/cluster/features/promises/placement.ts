@@ -1,5 +1,6 @@
 import { hasReason } from '../../../../../src/model/reasons/reasons.js';
 import type { Service, Task } from '../../../../../src/model/types.js';
+import { hasOneAttempt } from '../../invariants/release-jobs.js';
 import { dependencyOf, isJob, isPaused, isScheduled, isUpdating, labelOf, replicasOf } from '../versions.js';
 import { type GuidePromise, isServing, isUnplaced, isWanted, type Moment } from './promise.js';
 
@@ -72,7 +73,10 @@ export const placementPromises: readonly GuidePromise[] = [
     onTask({ view, service, past, pastOf }, task, before) {
       const other = view.byName('Service', dependencyOf(service) ?? '');
       if (other === undefined || past.hasStarted || task.NodeID === '' || before?.NodeID) return false;
-      const wasReady = pastOf(other).hasStarted || pastOf(other).wasWithoutTasks;
+      const wasReady =
+        pastOf(other).hasStarted ||
+        pastOf(other).wasWithoutTasks ||
+        (isJob(other) && [service, other].some(({ Release }) => Release?.SkipsJobs));
       return !wasReady && `${task.Name} gets a node before ${other.Spec?.Name} has started`;
     },
   },
@@ -92,7 +96,12 @@ export const placementPromises: readonly GuidePromise[] = [
     says: 'compose: nothing waits for a service that runs, has no replicas, or is between its runs',
     atRest(moment) {
       const { other, condition, restarts } = awaited(moment) ?? {};
-      if (other === undefined || condition === 'completed' || (restarts && isUpdating(other))) return false;
+      if (
+        other === undefined ||
+        condition === 'completed' ||
+        ((restarts || hasOneAttempt(moment.service)) && isUpdating(other))
+      )
+        return false;
       const tasks = [...moment.view.tasksOfService(other.ID)];
       const comesToRest = isScheduled(other) && !tasks.some(isUnplaced); // a run without a node does not end
       const isThere = replicasOf(other) === 0 || comesToRest || tasks.some(isServing);

@@ -1,4 +1,5 @@
 import { judgeService } from '../../../../../src/manager/status/judge-service.js';
+import { spentAttempts } from '../../invariants/release-jobs.js';
 import { isDeaf } from '../listening.js';
 import { cannotRun, isPaused, isScheduled, replicasOf, versionOf } from '../versions.js';
 import { type GuidePromise, isServing, isUnplaced, type Moment } from './promise.js';
@@ -26,7 +27,7 @@ export const statusPromises: readonly GuidePromise[] = [
       const isDrained = (id: string) => view.get('Node', id)?.Spec?.Availability === 'drain';
       if (service.Spec?.Mode?.GlobalJob && tasks.some(({ TargetNodeID }) => isDrained(TargetNodeID))) return false; // it waits for that node
       if (cannotRun(versionOf(service.Spec)) || isPaused(service) || tasks.some(isUnplaced)) return false;
-      if (tasks.filter(isServing).some(isDeaf)) return false;
+      if (tasks.filter(isServing).some(isDeaf) || spentAttempts(service, tasks).length > 0) return false;
       const { health, problems } = judgementOf(moment);
       const error = problems.find(({ Severity }) => Severity === 'error');
       return (!health.IsUp || error !== undefined) && `it is ${health.State}: ${error?.Message}`;
