@@ -47,7 +47,7 @@ import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';
 import { countServiceTasks, placementStatusOf } from './service-status.js';
 import { specForVersion } from './spec-for-version.js';
-import { rejectLocalNetworks, resolveSpecReferences } from './spec-references.js';
+import { rejectLocalNetworks, resolveSpecReferences, withNetworkIDs } from './spec-references.js';
 import { withStackDefaults } from './stack-defaults.js';
 
 /** Attempts when a referenced secret or config is removed concurrently, or a generated name is taken. */
@@ -148,10 +148,11 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       await propose(api, manager, [updateIfUnchanged('Service', { ...current, DataLosses: undefined })]);
       break;
     }
+    const given = current.Release ? withNetworkIDs(view, body) : body; // a name would pass for a new release
     const change = {
       ...serviceWrite(api, view),
       before: current,
-      given: rollback === '' ? body : undefined,
+      given: rollback === '' ? given : undefined,
       isShoalClient: dataLossChoice(context) !== undefined,
       restoresImage: api.stackRollback?.restoredImages.includes(body.Name),
     };

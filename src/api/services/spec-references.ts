@@ -1,4 +1,5 @@
 import { findNetwork } from '../../manager/services/find-network.js';
+import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { engineNetworks } from '../../model/network/engine-networks.js';
 import type { OperationInit, ServiceSpec } from '../../model/types.js';
@@ -30,6 +31,13 @@ export async function rejectLocalNetworks(api: Api, view: View, spec: ServiceSpe
 
 function attachmentsOf(spec: ServiceSpec) {
   return [...(spec.TaskTemplate?.Networks ?? []), ...spec.Networks];
+}
+
+/** A copy that can be compared with a stored spec. Unknown networks keep their names. */
+export function withNetworkIDs(view: View, given: ServiceSpec): ServiceSpec {
+  const spec = complete('ServiceSpec', given);
+  for (const one of attachmentsOf(spec)) one.Target = findNetwork(view, one.Target)?.ID ?? one.Target;
+  return spec;
 }
 
 /**
