@@ -7746,7 +7746,7 @@ components:
           type: number
         Message:
           type: string
-          description: Why it is up without tasks.
+          description: Why it is up without tasks, or not up with all of them.
         NextStart:
           type: string
           description: "RFC 3339: when it next starts tasks by itself."

@@ -81,7 +81,10 @@ const coreMetrics = {
     ['code', 'severity', 'service', 'node'],
     ['service', 'node'],
   ),
-  shoal_service_up: { ...ofService('Whether a service has all its replicas, or needs none now'), combine: 'minimum' },
+  shoal_service_up: {
+    ...ofService('Whether a service has all its replicas and its HTTP routes work, or needs no replicas now'),
+    combine: 'minimum',
+  },
   shoal_service_desired_replicas: ofService('Desired number of tasks of a service'),
   shoal_service_running_replicas: ofService('Running tasks of a service, excluding tasks on nodes that are down'),
   shoal_service_update_state: gauge(

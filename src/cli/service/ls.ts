@@ -1,4 +1,5 @@
 import type { PortConfig, Service } from '../../model/api-types.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
 import { formatHostIPs } from '../../model/service/port-syntax.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -103,5 +104,12 @@ export async function printServices(
   });
   services.sort((a, b) => compareNames(a.Spec?.Name ?? '', b.Spec?.Name ?? ''));
   context.out.write(await formatList(serviceListing, services, values));
+  if (!values.get(quietFlag)) warnOfFailingRequests(context, services);
   return services.length;
+}
+
+/** Beside the list, whose columns scripts read. */
+export function warnOfFailingRequests({ err }: CommandContext, services: readonly Service[]): void {
+  const names = services.filter(({ RequestsFail }) => RequestsFail).map(({ Spec }) => Spec?.Name ?? '');
+  if (names.length > 0) err.write(`Warning: requests to ${abbreviatedList(names)} fail. For details: shoal status\n`);
 }

@@ -85,7 +85,8 @@ export function UpdateStatus({ health: { Update: update } }: Pick<ServiceRow, 'h
 
 /** `2 of 3`, or why a service needs none. */
 export function Replicas({ health: { State, IsUp, Ready, Desired, Message } }: Pick<ServiceRow, 'health'>) {
-  const tone = IsUp ? (Desired === 0 ? 'idle' : Ready < Desired ? 'busy' : 'good') : Ready === 0 ? 'bad' : 'warning';
+  const isDown = Ready === 0 || (State === 'failing' && Ready === Desired);
+  const tone = IsUp ? (Desired === 0 ? 'idle' : Ready < Desired ? 'busy' : 'good') : isDown ? 'bad' : 'warning';
   return (
     <Status tone={tone} title={Message ?? State}>
       {Message === undefined ? `${Ready} of ${Desired}` : State}

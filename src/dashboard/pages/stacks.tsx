@@ -110,7 +110,7 @@ function ServiceTable({ services }: { services: readonly ServiceRow[] }) {
         {
           title: 'Replicas',
           width: 110,
-          sortBy: ({ health }) => (health.IsUp ? 1 : health.Ready / health.Desired),
+          sortBy: ({ health }) => (health.IsUp ? 2 : health.Ready / health.Desired),
           render: (service) => <Replicas health={service.health} />,
         },
         { title: 'Image', isSecondary: true, sortBy: ({ image }) => image, render: ({ image }) => image },

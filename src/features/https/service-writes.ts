@@ -12,6 +12,7 @@ import { missingSecretWarnings, unusableSecretWarnings } from './routes/missing-
 import { requireCurrentProxies } from './routes/outdated-proxies.js';
 import { targetPortOfRoute } from './routes/own-routes.js';
 import { routeLabels } from './routes/route-labels.js';
+import { failsRequests } from './status/failing-routes.js';
 import { isTraefik } from './traefik/record.js';
 
 export const httpRules: ServiceRules = {
@@ -23,6 +24,7 @@ export const httpRules: ServiceRules = {
     ),
   updated: (after, { view, before }) =>
     withEntranceFree(view, before, withAddressesFree(view, before, requireCurrentProxies(view, before, after))),
+  shown: (service, view) => (failsRequests(view, service) ? { ...service, RequestsFail: true } : service),
   specWarnings: (spec, view) => [
     ...passwordWarnings(spec, view),
     ...mixedLabelWarnings(spec, view),

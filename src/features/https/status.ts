@@ -7,7 +7,7 @@ import { certificateMetrics } from './status/certificate-metrics.js';
 import { certificateProblems } from './status/certificate-problems.js';
 import { entranceProblems } from './status/entrance-problems.js';
 import { BackendFailures } from './status/failing-backends.js';
-import { RouteFailures } from './status/failing-routes.js';
+import { failsRequests, RouteFailures } from './status/failing-routes.js';
 import { missingPortProblems } from './status/missing-ports.js';
 import { networkProblems } from './status/network-problems.js';
 import { replayableHeaderProblems } from './status/replayable-headers.js';
@@ -16,6 +16,10 @@ import { bypassProblems, refusedRouteProblems, unreachableTaskProblems } from '.
 import { traefikFileProblems } from './status/traefik-problems.js';
 
 export const httpsStatus: FeatureStatus = {
+  judge(found, { view, service }) {
+    if (found.health.State !== 'running' || !failsRequests(view, service)) return found;
+    return { ...found, health: { ...found.health, State: 'failing', IsUp: false, Message: 'its requests fail' } };
+  },
   problems(view, now_ms) {
     const all = httpRoutesOf(wholeView(view));
     const routes = visibleRoutes(view, all);

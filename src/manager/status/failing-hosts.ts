@@ -1,5 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { FailingHost, Node } from '../../model/types.js';
-import { type View, wholeView } from '../../store/view.js';
+import { type Change, type View, wholeView } from '../../store/view.js';
 
 /** The hosts whose requests mostly get a 5xx response at the node's proxy. */
 export function failingHostsOf(node: Node | undefined): readonly FailingHost[] {
@@ -7,3 +8,20 @@ export function failingHostsOf(node: Node | undefined): readonly FailingHost[] {
 }
 
 export const failingHostsIn = (view: View): FailingHost[] => [...wholeView(view).list('Node')].flatMap(failingHostsOf);
+
+const lastFound = new WeakMap<View, { index: number; serviceIDs: ReadonlySet<string> }>();
+
+/** Asked for each service of a list, so the nodes are read once for each state. */
+export function hasFailingHost(visible: View, serviceID: string): boolean {
+  const view = wholeView(visible);
+  if (lastFound.get(view)?.index !== view.index)
+    lastFound.set(view, { index: view.index, serviceIDs: new Set(failingHostsIn(view).map((one) => one.ServiceID)) });
+  return lastFound.get(view)!.serviceIDs.has(serviceID);
+}
+
+/** The services whose requests have begun or ceased to fail with this change of a node. */
+export function servicesOfChangedHosts({ kind, before, after }: Change): string[] {
+  if (kind !== 'Node') return [];
+  const hosts = [failingHostsOf(before as Node), failingHostsOf(after as Node)];
+  return isDeepStrictEqual(hosts[0], hosts[1]) ? [] : hosts.flat().map(({ ServiceID }) => ServiceID);
+}

@@ -13,7 +13,7 @@ import {
 import { hasExited } from '../../model/task/restart-policy.js';
 import type { Task } from '../../model/types.js';
 import { isPaused, isUpdating } from '../reconcile/policy.js';
-import { failingHostsIn } from './failing-hosts.js';
+import { hasFailingHost } from './failing-hosts.js';
 import { judgeProgress } from './judge-service.js';
 import type { JudgedService } from './judgement.js';
 import { ServiceSlots, type SlotHistory, stateTimeOf } from './service-slots.js';
@@ -83,7 +83,7 @@ export function culpritOf(of: JudgedService): string | undefined {
 /** Whether a proxy reports that the requests to one of its hosts mostly get a 5xx response. */
 function hasFailingRoute({ view, service, tasks }: ServiceSlots): boolean {
   if (!tasks.some(({ Http }) => Http?.Ports.length)) return false;
-  return failingHostsIn(view).some(({ ServiceID }) => ServiceID === service.ID);
+  return hasFailingHost(view, service.ID);
 }
 
 /** Only if no task of the present spec listens where it must: beside one that does, the others may be standbys. */

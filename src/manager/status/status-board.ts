@@ -8,6 +8,7 @@ import type { Cluster, Node, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { withHostPaths } from '../volumes/shown-text.js';
 import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
+import { servicesOfChangedHosts } from './failing-hosts.js';
 import { flappingProblems } from './flapping-nodes.js';
 import { featureStatuses, judgeService } from './judge-service.js';
 import type { Judgement } from './judgement.js';
@@ -25,7 +26,7 @@ export class StatusBoard {
 
   /** Returns the ids of the services that the changes may bear on. */
   forget(changes: readonly Change[]): Set<string> {
-    const ids = new Set<string>();
+    const ids = new Set(changes.flatMap(servicesOfChangedHosts));
     for (const { kind, id, before, after } of changes) {
       if (kind === 'Service') ids.add(id);
       else if (kind === 'Task') ids.add(((after ?? before) as Task).ServiceID);

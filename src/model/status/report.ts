@@ -66,7 +66,7 @@ export interface UpdateReport {
 
 /** The state with its causes. */
 export interface ServiceHealth extends ServiceState {
-  /** Why it is up without tasks. */
+  /** Why it is up without tasks, or not up with all of them. */
   Message?: string | undefined;
   /** RFC 3339: when it next starts tasks by itself. */
   NextStart?: string | undefined;

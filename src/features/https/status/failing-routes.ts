@@ -1,16 +1,26 @@
-import { failingHostsIn } from '../../../manager/status/failing-hosts.js';
+import { failingHostsIn, hasFailingHost } from '../../../manager/status/failing-hosts.js';
 import { newProblem } from '../../../manager/status/judgement.js';
 import { isTaskWanted } from '../../../manager/status/service-slots.js';
 import { groupBy } from '../../../model/collections.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
+import { hasReason } from '../../../model/reasons/reasons.js';
 import { showsMaintenancePage } from '../../../model/service/downtime.js';
 import { parseBackendID } from '../../../model/service/http-backends.js';
 import type { Problem } from '../../../model/status/report.js';
 import { explainNotListening } from '../../../model/task/readiness.js';
-import type { HttpRoute } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
+import type { HttpRoute, Service } from '../../../model/types.js';
+import { type View, wholeView } from '../../../store/view.js';
+import { httpRoutesOf } from '../routes/http-routes.js';
 import { portOnTask, servingTasksOf } from './backend-targets.js';
 import { BackendFailures } from './failing-backends.js';
+
+/** Whether the service's requests were seen to fail, and `shoal status` has a problem that explains it. */
+export function failsRequests(view: View, { ID: serviceID, UpdateStatus }: Service): boolean {
+  if (UpdateStatus?.State === 'paused' && hasReason(UpdateStatus, 'release-requests-failed')) return true;
+  if (!hasFailingHost(view, serviceID)) return false;
+  const routes = httpRoutesOf(wholeView(view)).filter(({ ServiceID }) => ServiceID === serviceID);
+  return [new RouteFailures(view), new BackendFailures(view)].some((one) => one.problems(routes).length > 0);
+}
 
 /** Tells why routes that the proxies serve do not work. */
 export class RouteFailures {

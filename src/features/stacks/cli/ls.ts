@@ -2,6 +2,7 @@ import { encodeFilters } from '../../../cli/base/client/filter.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/output/list-format.js';
 import { compareNames } from '../../../cli/base/output/name-order.js';
+import { warnOfFailingRequests } from '../../../cli/service/ls.js';
 import type { Service } from '../../../model/api-types.js';
 import { groupBy } from '../../../model/collections.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
@@ -45,5 +46,6 @@ export const stackLs: CommandSpec = {
     stacks.sort((a, b) => compareNames(a.name, b.name));
     const showsDowntime = stacks.some(({ downtime }) => downtime) || values.get(listFormatFlag)?.includes('.Downtime');
     context.out.write(await formatList(showsDowntime ? listingWithDowntime : listing, stacks, values));
+    warnOfFailingRequests(context, services);
   },
 };

@@ -1,11 +1,11 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { earliestOf } from '../../../manager/reconcile/plan/plan.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { failingHostsOf } from '../../../manager/status/failing-hosts.js';
+import { servicesOfChangedHosts } from '../../../manager/status/failing-hosts.js';
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { Deployment, Node, Service, Task, TransactionInit } from '../../../model/types.js';
+import type { Deployment, Service, Task, TransactionInit } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
+import { findLateFailures, hasFailedRelease } from './late-failures.js';
 import { isOutcomeOpen, judgeDeployment } from './outcomes.js';
 import { isImageUpdate } from './summary.js';
 
@@ -27,18 +27,23 @@ class OutcomeController implements Controller {
   readonly name = 'deployment outcomes';
   /** The stacks with an open outcome, by name. */
   #watched = new Map<string, WatchedStack>();
+  #mayHaveLateFailures = true;
 
-  concerns({ kind, before, after }: Change, view: View): boolean {
+  concerns(change: Change, view: View): boolean {
+    const { kind, before, after } = change;
     const object = before ?? after;
     if (kind === 'Deployment') {
       this.#watched.delete(stackOf(object as Deployment));
       return true;
     }
     if (kind === 'Node') {
-      const hosts = [failingHostsOf(before as Node), failingHostsOf(after as Node)];
-      if (isDeepStrictEqual(hosts[0], hosts[1])) return false;
-      const services = hosts.flat().flatMap(({ ServiceID }) => view.get('Service', ServiceID) ?? []);
+      const services = servicesOfChangedHosts(change).flatMap((id) => view.get('Service', id) ?? []);
       for (const service of services) this.#watched.delete(stackOf(service));
+      return services.length > 0;
+    }
+    if (kind === 'Service' && hasFailedRelease(after as Service) && !hasFailedRelease(before as Service)) {
+      this.#mayHaveLateFailures = true;
+      this.#watched.delete(stackOf(after as Service));
       return true;
     }
     if (this.#watched.size === 0 || (kind !== 'Task' && kind !== 'Service')) return false;
@@ -57,6 +62,11 @@ class OutcomeController implements Controller {
   plan(view: View, now: number): ControllerPlan {
     const [known, Time] = [this.#watched, new Date(now).toISOString()];
     const transactions: TransactionInit[] = [];
+    const record = (entry: Deployment) =>
+      transactions.push({ Origin: 'stacks', Time, Operations: [updateIfUnchanged('Deployment', entry)] });
+    for (const entry of this.#mayHaveLateFailures ? findLateFailures(view, now) : []) record(entry);
+    if (transactions.length > 0) return { transactions, wakeAt: now };
+    this.#mayHaveLateFailures = false;
     this.#watched = new Map();
     for (const entry of openEntries(view, now)) {
       const stack = stackOf(entry);
@@ -68,12 +78,7 @@ class OutcomeController implements Controller {
       const { outcome: Outcome, changesAt_ms } = judgeDeployment(view, entry, now);
       const dueAt_ms = earliestOf([changesAt_ms ?? [], this.#watched.get(stack)?.dueAt_ms ?? []].flat());
       this.#watched.set(stack, { judgedAt_ms: now, dueAt_ms });
-      if (Outcome !== entry.Outcome)
-        transactions.push({
-          Origin: 'stacks',
-          Time,
-          Operations: [updateIfUnchanged('Deployment', { ...entry, Outcome })],
-        });
+      if (Outcome !== entry.Outcome) record({ ...entry, Outcome });
     }
     return { transactions, wakeAt: earliestOf([...this.#watched.values()].flatMap(({ dueAt_ms }) => dueAt_ms ?? [])) };
   }

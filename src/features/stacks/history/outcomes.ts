@@ -93,7 +93,7 @@ export function findAlreadyBroken(
 
 const isNotWorking = ({ state }: Finding) => state === 'failed' || state === 'pending';
 
-function judgeRecordedSpec(view: View, entry: Deployment, spec: ServiceSpec, now_ms: number): Finding {
+export function judgeRecordedSpec(view: View, entry: Deployment, spec: ServiceSpec, now_ms: number): Finding {
   const service = view.byName('Service', spec.Name);
   if (service === undefined || stackOf(service) !== stackOf(entry))
     return { state: 'superseded', message: `${spec.Name} was removed` };

@@ -35,7 +35,7 @@ describe('the watch of a release', () => {
     assert.doesNotMatch(await inspect(), /watched/);
   });
 
-  it("remembers the old release's error rate through a restart of the only daemon", async () => {
+  itInFull("remembers the old release's error rate through a restart of the only daemon", async () => {
     await release(failsHalf, routed(), failsHalf);
     cluster.visit(8);
     cluster.restartDaemon();
