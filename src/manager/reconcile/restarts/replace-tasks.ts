@@ -10,6 +10,7 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { isBesideCanary } from '../updates/canary-slots.js';
+import { hasListenTimedOut } from '../updates/listen-timeout.js';
 import { shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
 import { spareIfLost } from './spare-tasks.js';
@@ -85,7 +86,7 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
     // It stops at once where constraints forbid it the node, as with Docker, when a successor has failed, and for a task with a higher priority.
     const successor = slot.live.find((other) => other !== task && isKept(reconciler, slot, other));
     if (successor === undefined) reconciler.createTask(slot, { replaces: task });
-    if (successor === undefined || successor.StartAfter === '') return;
+    if (successor === undefined || (successor.StartAfter === '' && !hasListenTimedOut(reconciler, successor))) return;
   }
   if (nodes.condition(task.NodeID) === 'gone') reconciler.plan.orphanTask(task, reconciler.now);
   reconciler.stopTask(slot, spareIfLost(reconciler, slot, task));
