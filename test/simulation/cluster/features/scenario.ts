@@ -20,6 +20,7 @@ import { describeCommit, describeServices } from './report.js';
 import { imageOf, labelOf, qualityOf } from './versions.js';
 
 const services = 5;
+const acceptLoss = '--accept-data-loss';
 const rounds = 3;
 const operationsOfRound = 6;
 /** One seed in so many ends with the upgrade of all nodes. */
@@ -177,7 +178,18 @@ class FeaturesScenario extends ScriptedScenario {
     const { verdicts } = this.promises;
     const result = await new SimulatedCommand(this.world, host, this.stack.text).run(args);
     const isOvertaken = result.output.includes(outOfSequenceText) && this.promises.verdicts > verdicts;
-    return isOvertaken ? this.shoal(args, host) : result;
+    if (isOvertaken) return this.shoal(args, host);
+    const name = result.code !== 0 && /new tasks of (\S+) start without the data/.exec(result.output)?.[1];
+    return name && !args.includes(acceptLoss) ? this.#dropVolume(name, args, host) : result;
+  }
+
+  /** Confirms a refused command, which must then really take the service's volume away. */
+  async #dropVolume(name: string, args: readonly string[], host: Host): Promise<CommandResult> {
+    const hasVolume = () => this.view.byName('Service', name)!.Spec!.TaskTemplate!.ContainerSpec!.Mounts.length > 0;
+    assert.ok(hasVolume(), `${name} has no volume to lose`);
+    const result = await this.shoal(args.toSpliced(2, 0, acceptLoss), host);
+    assert.ok(result.code !== 0 || !hasVolume(), `the command was refused, though ${name} keeps its volume`);
+    return result;
   }
 
   private setLoad(service: Service, requestsPerSecond: number): void {

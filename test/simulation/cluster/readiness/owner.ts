@@ -15,6 +15,9 @@ export class Owner extends ScriptedScenario {
   /** The fewest tasks that were in rotation since the service was created. */
   fewestEndpoints = Number.POSITIVE_INFINITY;
   hasRoutedToClosedPort = false;
+  /** When a task was last in rotation, and the longest time without one. */
+  #servedAt_ms = Number.POSITIVE_INFINITY;
+  gap_s = 0;
 
   protected readonly server: SimulatedServer = (container, age_ms) => {
     const { ADDRESS: address = '0.0.0.0', PORT = '80', START = '0', LOCK, NAT, HIDDEN } = variablesOf(container);
@@ -85,6 +88,8 @@ export class Owner extends ScriptedScenario {
   wait = (time_s: number) => this.pass(time_s * 1000);
 
   protected check(): void {
+    this.gap_s = Math.max(this.gap_s, (this.world.now_ms - this.#servedAt_ms) / 1000);
+    if (this.endpoints.length > 0) this.#servedAt_ms = this.world.now_ms;
     this.fewestEndpoints = Math.min(this.fewestEndpoints, this.endpoints.length);
     for (const { engine } of this.hosts) {
       for (const one of engine

@@ -61,8 +61,10 @@ for (const [next, isLeft] of [
     await owner.create();
     await owner.update('--env-add START=20 --update-monitor 1s');
     const [serving] = owner.endpoints;
+    const { gap_s } = owner; // includes up to 10 s for the old task's requests
+    assert.ok(gap_s >= 20 && gap_s < 33, `the gap lasted ${gap_s} s`);
     await owner.update(`-d ${next}`);
-    await owner.wait(15);
+    await owner.wait(isLeft ? gap_s - 5 : 15);
     assert.equal(owner.endpoints.includes(serving!), isLeft);
     await owner.wait(10);
     assert.equal(owner.endpoints.includes(serving!), false);

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Service, ServiceSpec } from '../../../../../src/model/types.js';
 import { isAutoscaled, isCronjob, isPaused, labelOf, replicasOf, stateOf, versionOf } from '../versions.js';
 import type { GuidePromise } from './promise.js';
+import { isFailing } from './releases.js';
 
 // What a feature does by itself (a run, a wake from zero, a move, a change of the count) is not a user's update.
 
@@ -43,11 +44,11 @@ export const ownWritePromises: readonly GuidePromise[] = [
     },
   },
   {
-    says: 'services: the state of an update stays until a user changes the service',
+    says: 'services: the state of an update stays until a user changes the service, or its release fails',
     onOwnWrite({ service }, before) {
       const [was, is] = [stateOf(before), stateOf(service)];
       const mayRestart = isCronjob(service) || labelOf(service, 'shoal.depends-on')?.endsWith(':restart');
-      const isOver = was.endsWith('completed') && !(mayRestart && isRestarting(service));
+      const isOver = was.endsWith('completed') && !isFailing(before) && !(mayRestart && isRestarting(service));
       const isLost = (is !== was && (isOver || isPaused(before))) || (was !== '' && is === '');
       return isLost && `it was ${was}, and is ${is || 'gone'}`;
     },

@@ -14,6 +14,7 @@ import {
 } from '../versions.js';
 import { isRollbackAfterFailure } from './own-writes.js';
 import { type GuidePromise, hasFailed, isServing, isUnplaced, isWanted, type Moment } from './promise.js';
+import { couldNotStart, mayHaveMigrated, rollsBackByDefault } from './releases.js';
 
 /** The image of the user's latest update, while that is to be tried by canaries first. */
 function imageOnTrial({ service, past: { update } }: Moment): string | undefined {
@@ -26,20 +27,25 @@ function imageOnTrial({ service, past: { update } }: Moment): string | undefined
 
 export const updatePromises: readonly GuidePromise[] = [
   {
-    says: 'services: an update pauses or rolls back only when its tasks fail',
-    onOwnWrite({ service }, before) {
+    says: 'services: an update pauses or rolls back only when its tasks fail, or those of a release cannot start',
+    onOwnWrite(moment, before) {
+      const { service } = moment;
       const hasStopped = isRollbackAfterFailure(service, before) || (isPaused(service) && !isPaused(before));
       return (
         hasStopped &&
+        !couldNotStart(moment, before) &&
         qualityOf(versionOf(before.Spec)) === 'good' &&
         `${versionOf(before.Spec)}: ${service.UpdateStatus?.Message}`
       );
     },
   },
   {
-    says: 'services: a failed update pauses, rolls back or goes on, as its failure action says',
-    onOwnWrite({ service, past }, before) {
-      const action = past.isImageByLeader && failureActionOf(before) === 'pause' ? 'rollback' : failureActionOf(before);
+    says: 'services: a failed update pauses, rolls back or goes on, as its failure action says; a release rolls back by default, unless it has served on data',
+    onOwnWrite(moment, before) {
+      const { service, past } = moment;
+      const byDefault = past.isImageByLeader || rollsBackByDefault(before) ? 'rollback' : 'pause';
+      const wanted = failureActionOf(before) === 'pause' ? byDefault : failureActionOf(before);
+      const action = mayHaveMigrated(moment, before) ? 'pause' : wanted;
       if (isRollbackAfterFailure(service, before)) return action !== 'rollback' && `it is rolled back with ${action}`;
       const haveCanariesFailed = service.CanaryStatus?.State === 'failed';
       const mayPause =

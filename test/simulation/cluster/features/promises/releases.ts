@@ -1,0 +1,33 @@
+import { factsOf, hasReason } from '../../../../../src/model/reasons/reasons.js';
+import type { Service } from '../../../../../src/model/types.js';
+import { cannotRun, dependencyOf, failureActionOf, imageOf, isJob, versionOf } from '../versions.js';
+import { isUnplaced, type Moment } from './promise.js';
+
+// What a release adds to the rules of an update.
+
+/** The leader has judged its release, possibly after the update had completed. */
+export const isFailing = ({ Release }: Service) => Release?.State === 'failing';
+
+export const rollsBackByDefault = (service: Service) =>
+  service.Release?.RollsBack === true && (service.Release.State === 'open' || isFailing(service));
+
+/** The failed release has run on a volume, and its spec does not ask for this rollback. */
+export function mayHaveMigrated({ service, tasks }: Moment, before: Service): boolean {
+  const isUnasked = isFailing(before) || (rollsBackByDefault(before) && failureActionOf(before) !== 'rollback');
+  if (!isUnasked || !before.Spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return false;
+  const { HasServed, FormerSpecVersion } = before.Release!;
+  const hasRun = tasks.some(({ SpecVersion, Status }) => SpecVersion > FormerSpecVersion && Status?.RunningAt);
+  return service.Release?.HasServed === true && (HasServed || hasRun);
+}
+
+/** The release has failed for want of a node or of a job, and that is true. */
+export function couldNotStart({ view, tasks }: Moment, before: Service): boolean {
+  if (!isFailing(before) || !tasks.some(isUnplaced)) return false;
+  if (hasReason(before.Release, 'release-unplaced'))
+    return tasks.every(({ SpecVersion, NodeID }) => SpecVersion <= before.Release!.FormerSpecVersion || NodeID === '');
+  const job = view.byName('Service', factsOf(before.Release, 'release-job-failed')?.service ?? '');
+  if (job === undefined || !isJob(job) || dependencyOf(before) === undefined) return false;
+  return (
+    cannotRun(versionOf(job.Spec)) || [...view.tasksOfService(job.ID)].some(({ Spec }) => cannotRun(imageOf(Spec)))
+  );
+}
