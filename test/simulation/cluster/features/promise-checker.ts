@@ -88,8 +88,11 @@ export class PromiseChecker {
     if (before === undefined) return undefined;
     if (!isByUser && isVerdict(service, before)) this.verdicts++;
     // The leader's update to a newer image is an ordinary one.
-    if (!isByUser && !isImageUpdate(service, before))
-      return firstBreach(service, ({ onOwnWrite }) => onOwnWrite?.(moment, before));
+    if (!isByUser && !isImageUpdate(service, before)) {
+      const breach = firstBreach(service, ({ onOwnWrite }) => onOwnWrite?.(moment, before));
+      past.isImageByLeader &&= versionOf(service.Spec) === versionOf(before.Spec); // until it is rolled back
+      return breach;
+    }
     const image = versionOf(service.Spec);
     // As in Docker, tasks that a user scales up from none are no update.
     const isOff = replicasOf(before) === 0 && !(isAutoscaled(before) && isAutoscaled(service));
