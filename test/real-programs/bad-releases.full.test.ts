@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { eventually } from '../helpers/eventually.js';
+import { type ReleasedSite, useReleasedSites } from '../helpers/real-programs/released-sites.js';
+
+describe('a bad release of Django, Express and nginx with default settings', function () {
+  this.timeout(600_000);
+  const { django, forEachSite } = useReleasedSites();
+  const good = '1-good';
+
+  async function isBack(site: ReleasedSite): Promise<void> {
+    await site.serves(good);
+    if (site === django)
+      await eventually(async () => assert.equal((await site.shoal('exec django_worker printenv RELEASE')).trim(), good));
+  }
+
+  async function isRefused(site: ReleasedSite, behaviour: string, cause: RegExp): Promise<void> {
+    const { code, output } = await site.deploy(behaviour);
+    if (process.env.SHOW && site === django) console.log(output.replace(/^(Step| --->|Remov|Succ|#).*\n/gm, '')); // SHOW
+    assert.equal(code, 1, output);
+    assert.match(output, cause);
+    await isBack(site);
+    assert.deepEqual(site.failures, [], site.name);
+  }
+
+  const early: [string, string, RegExp][] = [
+    ['exits at once', 'exits', /no module named stripe/],
+    ['crashes during a slow start', 'slow-crash', /no module named stripe/],
+    ['never listens', 'deaf', /listens on no TCP port/],
+    ['responds only with 500', 'only-500', /[^-]500\b/],
+    ['fits no node', 'huge', /insufficient resources/],
+  ];
+  for (const [what, behaviour, cause] of early)
+    it(`that ${what} fails the command and no request`, () => forEachSite((site) => isRefused(site, behaviour, cause)));
+
+  it('whose migration fails, fails the command and no request', () =>
+    isRefused(django, 'migration', /relation "invoices" does not exist/));
+
+  const late = { 'crashes after 40 s': 'late-crash', 'fails half of the real requests': 'half' };
+  for (const [what, behaviour] of Object.entries(late)) {
+    it(`that ${what} is rolled back after the command has ended`, () =>
+      forEachSite(async (site) => {
+        await site.succeed(behaviour);
+        await isBack(site);
+        const first = site.failures[0] ?? site.visits.findLast(({ body }) => body === site.release)!;
+        const back = site.visits.find(({ body }, at) => body === good && at > site.visits.indexOf(first) + 1)!;
+        const time_s = (back.sentAt_ms + back.took_ms - first.sentAt_ms) / 1000;
+        console.log(`      ${site.name}: back after ${time_s.toFixed(1)} s, ${site.failures.length} requests failed`);
+        assert.match(await site.shoal(`stack history --format {{.State}} ${site.name}`), /failed\n$/);
+      }));
+  }
+});
