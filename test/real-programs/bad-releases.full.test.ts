@@ -10,7 +10,10 @@ describe('a bad release of Django, Express and nginx with default settings', fun
   async function isBack(site: ReleasedSite): Promise<void> {
     await site.serves(good);
     if (site === django)
-      await eventually(async () => assert.equal((await site.shoal('exec django_worker printenv RELEASE')).trim(), good));
+      await eventually(
+        async () => (await site.shoal('exec django_worker printenv RELEASE')).trim() === good,
+        'the worker is rolled back',
+      );
   }
 
   async function isRefused(site: ReleasedSite, behaviour: string, cause: RegExp): Promise<void> {

@@ -3,8 +3,9 @@ import { settingOf } from '../../model/defaults/settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { normaliseServiceSpec } from '../../model/service/comparable-spec.js';
-import { hasServedOnData, isReleaseUndecided } from '../../model/service/release.js';
+import { hasServedOnData, isReleaseTask, isReleaseUndecided } from '../../model/service/release.js';
 import { isJob } from '../../model/service/service-mode.js';
+import { isTaskReady } from '../../model/task/readiness.js';
 import type { Release, Service, ServiceSpec } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
@@ -23,11 +24,12 @@ export const releaseOfNewService = ({ view, deploymentID }: ServiceWrite): Relea
   deploymentID && guardsReleases(wholeView(view)) ? settled() : undefined;
 
 /** Whether a rollback is to lead to the spec before the service's last release, which has not proved itself. */
-export function skipsLastRelease({ before }: ServiceUpdate, next: ServiceSpec): boolean {
+export function skipsLastRelease({ before, view }: ServiceUpdate, next: ServiceSpec): boolean {
   if (before.Release?.State === 'failed') return before.UpdateStatus?.State === 'paused';
   if (!isReleaseUndecided(before)) return false;
   if (before.Stop && before.UpdateStatus === null) return true; // it has never run
-  return before.UpdateStatus?.State === 'updating' || onlyScalesOrRestarts(before, next);
+  const serves = [...view.tasksOfService(before.ID)].some((task) => isReleaseTask(before, task) && isTaskReady(task));
+  return (before.UpdateStatus?.State === 'updating' && !serves) || onlyScalesOrRestarts(before, next);
 }
 
 function onlyScalesOrRestarts(before: Service, next: ServiceSpec): boolean {

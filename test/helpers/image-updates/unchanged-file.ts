@@ -51,7 +51,9 @@ export function testDeploymentsOfFollowers(client: Client): () => FollowingClust
     cluster.release('1.0.0', 'bad');
     const again = async () => assert.match(await deploy('1.0.0', 'digest'), /keeps its image: .* rolled back/);
     assert.deepEqual(await startedBy(again), []);
-    await run(`service update -d --restart-condition none --with-registry-auth --image ${app}:1.0.0 shop_web`);
+    await run(
+      `service update -d --restart-condition none --update-failure-action pause --with-registry-auth --image ${app}:1.0.0 shop_web`,
+    );
     assert.equal(cluster.build, 'bad');
   });
 

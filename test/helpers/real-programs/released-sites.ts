@@ -114,7 +114,8 @@ export function useReleasedSites() {
   });
   /** Waits for all, so that a failure leaves nothing running into the next test. */
   async function forEachSite(work: (site: ReleasedSite) => Promise<void>): Promise<void> {
-    for (const outcome of await Promise.allSettled(sites.map(work))) if (outcome.status === 'rejected') throw outcome.reason;
+    for (const outcome of await Promise.allSettled(sites.map(work)))
+      if (outcome.status === 'rejected') throw outcome.reason;
   }
   return { django: sites[0]!, forEachSite };
 }

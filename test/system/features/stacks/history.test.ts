@@ -223,7 +223,8 @@ describe('the history of a stack', () => {
   });
 
   it('goes back beyond a deployment that only tried a failed one again', async () => {
-    const web = (image: string) => `web: {image: "${image}", restart: "no"}`;
+    const web = (image: string) =>
+      `web: {image: "${image}", restart: "no", deploy: {update_config: {failure_action: pause}}}`;
     for (const image of ['web:1', brokenImage, brokenImage]) await deploy(web(image));
     assert.equal((await lines()).length, 3);
     const onSleep = () => cluster.settle();

@@ -81,7 +81,7 @@ describe('the outcome of a deployment', () => {
     ],
   ] as const) {
     it(`${state ? 'pauses' : 'does not pause'} when the route is corrected for ${what}`, async () => {
-      const settings = `ports: ${ports}, deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}`;
+      const settings = `ports: ${ports}, deploy: {update_config: {failure_action: pause}, labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}`;
       await cluster.deploy('1', settings);
       cluster.report({ State: 'running', Listening: { Ports: [80] } });
       await cluster.deploy('2', settings);

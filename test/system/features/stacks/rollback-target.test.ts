@@ -5,6 +5,8 @@ import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster
 import { app } from '../../../helpers/image-updates/following-cluster.js';
 import { tokenClient } from '../../../helpers/token-client.js';
 
+const pausing = 'deploy: {update_config: {failure_action: pause}}';
+
 describe('a rollback', () => {
   let cluster: ReleasingCluster;
   beforeEach(async () => {
@@ -19,7 +21,7 @@ describe('a rollback', () => {
 
   describe('of a stack', () => {
     it('skips failed deployments, and names the images before it changes them', async () => {
-      await deployAll('good', 'bad1', 'bad2');
+      for (const tag of ['good', 'bad1', 'bad2']) await cluster.deploy(tag, pausing);
       const announced: string[] = [];
       const onOutput = (text: string) => text.startsWith('Image') && announced.push(text, cluster.build);
       const { code, err } = await cli(cluster, ['stack', 'rollback', 'shop'], {
@@ -75,7 +77,7 @@ describe('a rollback', () => {
       const worker = 'worker: {image: worker, deploy: {placement: {constraints: [node.labels.gpu==yes]}}}';
       for (const tag of ['2', '3', 'bad'])
         await cluster.change(
-          `${cluster.deployment(`services: {web: {image: "${cluster.push(tag)}"}, ${worker}}`)} -d`,
+          `${cluster.deployment(`services: {web: {image: "${cluster.push(tag)}", ${pausing}}, ${worker}}`)} -d`,
           60,
         );
       assert.match(await rollBack(), /Deployment 3 is not known to have worked.*shop_worker waits for a node/);
@@ -277,14 +279,17 @@ describe('a rollback', () => {
 
     for (const moment of ['failed', 'ready'])
       it(`skips a failed update when it is automatic, and the crashing task was ${moment}`, async () => {
-        await update('bad1');
-        while ([...cluster.store.list('Task')].at(-1)?.Status?.State !== moment) cluster.pass(0.1);
+        await update('bad1', '--update-failure-action pause');
+        for (let step = 0; [...cluster.store.list('Task')].at(-1)?.Status?.State !== moment; step++) {
+          assert.ok(step < 1_000, `no task becomes ${moment}`);
+          cluster.pass(0.1);
+        }
         await update('bad2', '--update-failure-action rollback');
         assert.deepEqual([cluster.build, cluster.service.UpdateStatus?.State], ['good', 'rollback_completed']);
       });
 
     it('skips an update whose tasks never started', async () => {
-      await update('stuck', '--constraint-add node.labels.zone==none');
+      await update('stuck', '--constraint-add node.labels.zone==none --update-failure-action pause');
       await update('bad', '--constraint-rm node.labels.zone==none');
       assert.equal(await afterRollback(), 'good');
     });
@@ -294,13 +299,13 @@ describe('a rollback', () => {
       cluster.report({ State: 'running', Listening: { Awaited: [80], Closed: [80] } });
       cluster.pass(10);
       await update('bad');
-      assert.equal(await afterRollback(), 'good');
+      assert.equal(cluster.build, 'good');
     });
 
     it('skips no update that was only followed quickly by another', async () => {
       await update('quick', '', 2);
       await update('bad');
-      assert.equal(await afterRollback(), 'quick');
+      assert.equal(cluster.build, 'quick');
     });
 
     it('skips a version that began to crash soon after its update, however late the next one comes', async () => {
