@@ -41,7 +41,7 @@ groups:
         expr: max by (service) (shoal_service_up) == 0  # covers the problem replicas-missing
         for: 10m
         labels: {severity: warning}
-        annotations: {summary: "Service {{ $labels.service }} has fewer running tasks than desired"}
+        annotations: {summary: "Service {{ $labels.service }} has fewer running tasks than desired, or its requests fail"}
       - alert: ShoalTasksWaiting
         expr: max by (reason) (shoal_tasks_waiting) > 0 and on () shoal_problems{code="tasks-waiting"}
         for: 10m

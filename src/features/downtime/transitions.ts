@@ -6,7 +6,9 @@ import type { Service } from '../../model/types.js';
 
 /** The watch of a release that is rolled out ends: it would blame the release for the errors of a stack that is half stopped. */
 export function stoppedService(service: Service, Restarts: boolean): Service {
-  const release = service.UpdateStatus?.State === 'completed' && openReleaseOf(service);
+  const { UpdateStatus: update, Release } = service;
+  const isRolledOut = update ? update.State === 'completed' : Boolean(Release?.Watch); // scaling clears the status
+  const release = isRolledOut && openReleaseOf(service);
   const canaries = isUpdating(service.UpdateStatus) && openCanariesOf(service);
   return {
     ...service,

@@ -1,4 +1,5 @@
 import type { FeatureStatus } from '../../manager/status/judgement.js';
+import { settingOf } from '../../model/defaults/settings.js';
 import { wholeView } from '../../store/view.js';
 import { visibleRoutes } from './api/route-rows.js';
 import type {} from './problem-codes.js';
@@ -18,7 +19,9 @@ import { traefikFileProblems } from './status/traefik-problems.js';
 export const httpsStatus: FeatureStatus = {
   judge(found, { view, service }) {
     if (found.health.State !== 'running' || !failsRequests(view, service)) return found;
-    return { ...found, health: { ...found.health, State: 'failing', IsUp: false, Message: 'its requests fail' } };
+    // Alerts of older clusters read `IsUp` as a count of tasks.
+    const IsUp = found.health.IsUp && settingOf('releases', wholeView(view).cluster()) !== 'verified';
+    return { ...found, health: { ...found.health, State: 'failing', IsUp, Message: 'its requests fail' } };
   },
   problems(view, now_ms) {
     const all = httpRoutesOf(wholeView(view));

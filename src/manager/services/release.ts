@@ -47,6 +47,9 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
   if (!(deploymentID || last) || !guardsReleases(view)) return undefined;
   const [isSame, isRollback] = [onlyScalesOrRestarts(before, spec), given === undefined || isRestored];
   if (isSame && !isRollback && isReleaseUndecided(before)) return last;
+  // Scaling resumes a paused update, whichever client asks for it.
+  if (isSame && skipsLast && !isRollback && last?.State === 'failed' && !(deploymentID || update.isShoalClient))
+    return { ...last, State: 'open', Watch: undefined };
   if (!(deploymentID || isAutomatic || update.isShoalClient)) return isSame || isRollback ? settled() : undefined;
   const DeploymentID = (!isRollback && replacesTasks(before, spec) && deploymentID) || '';
   if (isJob(spec.Mode)) return { ...settled(), DeploymentID, Build: buildOf(spec) };

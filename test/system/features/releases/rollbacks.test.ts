@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { toJSON } from '../../../../src/model/encoding/message-json.js';
+import { explained, reason } from '../../../../src/model/reasons/reasons.js';
+import { withFailedRelease } from '../../../../src/model/service/release.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { app } from '../../../helpers/image-updates/following-cluster.js';
 
@@ -101,6 +103,29 @@ describe('a release of a stack', () => {
     assert.deepEqual(builds, ['1', '1', '1', 'cache2']);
     assert.equal([...cluster.store.tasksOfService(stored('nightly').ID)].length, 0);
     assert.match(await status(), /due to the rollback of shop_web, which runs the same build/);
+  });
+
+  it('that has worked for hours stays when a worker of its build fails at its first start', async () => {
+    for (const tag of ['1', '2']) {
+      const image = `image: "${cluster.push(tag)}"`;
+      const services = `web: {${image}}, worker: {${image}, deploy: {replicas: 0}}`;
+      await cluster.change(`${cluster.deployment(`services: {${services}}`)} -d`, 330);
+    }
+    cluster.clock.skip(7_200_000);
+    await cluster.change('service scale -d shop_worker=1', 5);
+    const Service = withFailedRelease(stored('worker'), explained('a crash', reason('task-failed', { task: '' })));
+    cluster.api.backend.commit({ Operations: [{ Action: 'update', Service }] });
+    cluster.pass(30);
+    assert.deepEqual([state(), cluster.buildOf(stored('worker').Spec)], ['2 completed', '1']);
+  });
+
+  it('that was paused still has to prove itself when scaling resumes it', async () => {
+    for (const tag of ['1', 'bad']) await cluster.deploy(tag, routed('update_config: {failure_action: pause}'));
+    await cluster.change('service scale -d shop_web=2', 60);
+    assert.deepEqual(
+      [stored().Release?.State, cluster.buildOf(stored().PreviousSpec), running().length],
+      ['open', '1', 1],
+    );
   });
 
   it('with data is rolled back if it never served', async () => {
