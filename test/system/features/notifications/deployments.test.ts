@@ -63,7 +63,7 @@ describe('notifications of deployments', () => {
     changeLeader();
     await pass();
     status = 500;
-    await cluster.deploy('bad', '', 0);
+    await cluster.deploy('bad', 'deploy: {update_config: {failure_action: pause}}', 0);
     await pass();
     await cluster.change('stack rollback -d -m undo shop', 0);
     await pass();
