@@ -18,7 +18,6 @@ describe('a bad release of Django, Express and nginx with default settings', fun
 
   async function isRefused(site: ReleasedSite, behaviour: string, cause: RegExp): Promise<void> {
     const { code, output } = await site.deploy(behaviour);
-    if (process.env.SHOW && site === django) console.log(output.replace(/^(Step| --->|Remov|Succ|#).*\n/gm, '')); // SHOW
     assert.equal(code, 1, output);
     assert.match(output, cause);
     await isBack(site);
