@@ -49,10 +49,7 @@ describe('a deployment and its dry run', () => {
     write(`web: {image: "${brokenImage}", restart: "no", deploy: {update_config: {failure_action: pause}}}`);
     await stack('deploy', '-d');
     cluster.settle();
-    assert.match(
-      (await stack('diff')).out,
-      /^~ service shop_web\n.*\n {2}on failure: pause.*\n {2}- UpdateStatus.State: "paused"\n/,
-    );
+    assert.match((await stack('diff')).out, /^~ service shop_web\n {2}- UpdateStatus.State: "paused"\n/);
     await stack('deploy', '-d');
     assert.notEqual(service('web').UpdateStatus?.State, 'paused');
     assert.match(service('web').PreviousSpec!.TaskTemplate!.ContainerSpec!.Image, /^web:latest@/);

@@ -107,20 +107,17 @@ function printObject(context: CommandContext, object: ObjectPreview, withTasks: 
   context.out.write(`${signs[action]} ${kind} ${name}\n`);
   const { service, node, data = [] } = object.successor ?? {};
   printLines(data.map((one) => oneLine(`${service} gets ${one} on ${node}`)));
-  const isJobRun = action === 'update' && preview?.Changes?.length === 0 && !object.strategy?.length;
+  const isJobRun = action === 'update' && preview?.Changes?.length === 0 && strategy.length === 0;
   const explanation = isJobRun ? 'is a job, and runs again' : explanations[action];
-  printLines([
-    ...(explanation === undefined ? [] : [explanation]),
-    ...added.map((one) => `+ ${one}`),
-    ...waitsFor,
-    ...strategy,
-  ]);
+  printLines([...(explanation === undefined ? [] : [explanation]), ...added.map((one) => `+ ${one}`), ...waitsFor]);
   if (preview !== undefined && withTasks) {
+    printLines(strategy);
     printPreview(context, preview, 'text');
     return;
   }
   // That the content of a secret or config is new goes without saying.
   context.out.write(formatChanges(preview?.Changes ?? changes.filter(({ Field }) => Field !== 'Data')));
-  if (preview !== undefined && (action === 'update' || action === 'affect')) printLines([formatSummary(preview)]);
+  if (preview !== undefined && (action === 'update' || action === 'affect'))
+    printLines([formatSummary(preview), ...strategy]);
   printLines((preview?.Warnings ?? object.warnings ?? []).map((warning) => `Warning: ${oneLine(warning)}`));
 }
