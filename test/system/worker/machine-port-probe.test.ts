@@ -90,7 +90,7 @@ describe("the probe of a machine's ports", () => {
         for (const other of ['http', 'https', 'h2c'])
           if (other !== Protocol) await assert.rejects(send({ Protocol: other }, 200));
       } finally {
-        await once(server.close(), 'close');
+        await new Promise((resolve) => server.close(resolve));
       }
       await assert.rejects(send(), { code: 'ECONNREFUSED' });
     });
