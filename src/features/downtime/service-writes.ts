@@ -1,6 +1,6 @@
 import type { ServiceRules, ServiceWrite } from '../../manager/services/service-rules.js';
 import { ShoalError } from '../../model/errors.js';
-import { isStopped } from '../../model/service/downtime.js';
+import { isStopped, staysStopped } from '../../model/service/downtime.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { Service } from '../../model/types.js';
 import { objectsOfStack } from '../stacks/stack-objects.js';
@@ -30,7 +30,7 @@ function withDowntimeOfStack(service: Service, { view }: ServiceWrite): Service 
 
 function downtimeWarnings(service: Service): string[] {
   const stack = stackOf(service);
-  if (isStopped(service) && !service.Stop!.Restarts)
+  if (staysStopped(service))
     return [
       `service ${service.Spec!.Name} stays stopped with its stack, and changes apply when that starts: ${startCommand(stack)}`,
     ];

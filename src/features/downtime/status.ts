@@ -1,12 +1,10 @@
 import { downtimeStateOf } from '../../manager/status/downtime-state.js';
 import { atRest, type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
-import { isStopped, isSuspended } from '../../model/service/downtime.js';
+import { isSuspended, staysStopped } from '../../model/service/downtime.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { Service } from '../../model/types.js';
 import { endMaintenanceCommand, startCommand } from './advice.js';
 import type {} from './problem-codes.js';
-
-const staysStopped = (service: Service) => isStopped(service) && !service.Stop!.Restarts;
 
 export const downtimeStatus: FeatureStatus = {
   judge(found, { service }) {

@@ -32,14 +32,13 @@ class ReleaseController implements Controller {
 
   plan(view: View, now: number): ControllerPlan {
     const services = [...view.list('Service')].filter(({ Release }) => Release);
-    const rolling = services.filter((one) => openReleaseOf(one) && one.UpdateStatus?.State === 'updating');
     const known = this.#unplacedSince;
     this.#unplacedSince = new Map();
     const deployments = groupBy(services, ({ Release }) => Release!.DeploymentID);
     const changed = services.flatMap((service) => {
       const cause =
         verdictByOthers({ view, service, now_ms: now }, deployments.get(service.Release!.DeploymentID)!) ??
-        (rolling.includes(service) ? this.#lackOfNode(view, service, known.get(service.ID), now) : undefined);
+        this.#lackOfNode(view, service, known.get(service.ID), now);
       if (cause === undefined) return [];
       return isScheduledJob(service.Spec!.Labels)
         ? updatedService({ view, now, before: service, given: undefined })
@@ -54,8 +53,9 @@ class ReleaseController implements Controller {
 
   /** Once one task of the release has a node, the cluster is short of room, and the release is not at fault. */
   #lackOfNode(view: View, service: Service, since: number | undefined, now_ms: number): Explanation | undefined {
-    const tasks = [...view.tasksOfService(service.ID)];
+    if (!openReleaseOf(service) || service.UpdateStatus?.State !== 'updating') return undefined;
     if (!service.Release!.RollsBack && service.Spec!.UpdateConfig?.FailureAction !== 'rollback') return undefined;
+    const tasks = [...view.tasksOfService(service.ID)];
     if (tasks.some((task) => isReleaseTask(service, task) && task.NodeID !== '')) return undefined;
     const Waiting = [service, ...awaitedJobsOf({ view, service, now_ms })]
       .map((one) => judgeProgress(new ServiceSlots({ view, service: one, now_ms })).Waiting)

@@ -1,11 +1,10 @@
-import * as features from '../../features/planning.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
-import type { FeaturePlanning } from '../reconcile/feature-planning.js';
 import { updatePolicyOf } from '../reconcile/policy.js';
+import { routedPortsOf } from '../reconcile/routed-ports.js';
 import { kindsOf } from '../volumes/host-directories.js';
 import { implicitMounts } from '../volumes/implicit-mounts.js';
 import { namedMountsOf } from '../volumes/task-volumes.js';
@@ -35,9 +34,8 @@ const exclusiveOption = /^shoal\.(devices|gpus|network-mode|mac-address|networks
 /** Why the old task has to stop before the new one starts; '' if it need not. `data`: by `writableDataOf`. */
 export function stopFirstCause(view: View, service: Service, data: string): string {
   const spec = service.Spec!;
-  const planning = Object.values<FeaturePlanning>(features);
   if (data !== '') return `it writes data to ${data}`;
-  if (!planning.some((one) => one.routedPorts?.(service, view.cluster()).size)) return 'it has no HTTP route';
+  if (routedPortsOf(service, view.cluster()).size === 0) return 'it has no HTTP route';
   if (spec.TaskTemplate?.LeaseMilliseconds !== undefined) return 'at most one of its tasks may run';
   if (networkAttachmentsOf(spec).some(({ Target }) => Target === 'host')) return 'it uses the host network';
   if (spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return 'it has a port in host mode';

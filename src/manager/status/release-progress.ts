@@ -1,5 +1,6 @@
 import { groupBy } from '../../model/collections.js';
 import { factsOf, hasReason } from '../../model/reasons/reasons.js';
+import { hasFailedRelease } from '../../model/service/release.js';
 import { scheduleOf } from '../../model/service/schedule.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { ReleaseProgress } from '../../model/status/rollout.js';
@@ -19,7 +20,7 @@ export function judgeRelease(of: JudgedService, stack: readonly Service[] | unde
   const { Release, Spec } = service;
   if (!(Release || stack) || !guardsReleases(wholeView(view))) return undefined;
   const runsToEnd = isJob(Spec!.Mode) || scheduleOf(service) !== undefined;
-  const hasFailed = Release?.State === 'rolled-back' || Release?.State === 'failed';
+  const hasFailed = Release && hasFailedRelease(service);
   return {
     IsStable: runsToEnd || judgeSpec(of).state === 'succeeded',
     IsWatched: Release?.State === 'open',

@@ -1,3 +1,4 @@
+import { isOneOf } from '../collections.js';
 import type { Explanation } from '../reasons/reasons.js';
 import { awaitsPorts } from '../task/readiness.js';
 import { isFinal } from '../task/task-states.js';
@@ -16,6 +17,9 @@ export const openReleaseOf = ({ Release }: Pick<Service, 'Release'>): Release | 
 /** Whether the release has not passed yet, and nothing was done about a failure. */
 export const isReleaseUndecided = ({ Release }: Pick<Service, 'Release'>): boolean =>
   Release?.State === 'open' || Release?.State === 'failing';
+
+export const hasFailedRelease = (service: Service | undefined): boolean =>
+  isOneOf(service?.Release?.State, ['rolled-back', 'failed']);
 
 export const isReleaseTask = ({ Release }: Service, task: Task): boolean =>
   task.SpecVersion > (Release?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);

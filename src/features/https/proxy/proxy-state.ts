@@ -8,8 +8,7 @@ import { TokenBuckets } from './middlewares/token-buckets.js';
 
 export interface ProxyOptions {
   clock: Clock;
-  /** A JSON object, without a line break. */
-  /** `line` is called at once, or not at all if there are too many. */
+  /** `line` returns a JSON object without a line break. It is called at once, or not at all if there are too many. */
   logAccess(line: () => string): void;
   log(message: string): void;
   /** Whether the process could not bind one of the node's HTTP ports. */

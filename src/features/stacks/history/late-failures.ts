@@ -1,15 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { culpritOf } from '../../../manager/status/spec-outcome.js';
 import { isOneOf } from '../../../model/collections.js';
+import { hasFailedRelease } from '../../../model/service/release.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Deployment, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { deploymentsOf } from './entries.js';
 import { judgeRecordedSpec } from './outcomes.js';
 import { isImageUpdate, mayHaveWorked } from './summary.js';
-
-export const hasFailedRelease = (service: Service | undefined): boolean =>
-  isOneOf(service?.Release?.State, ['rolled-back', 'failed']);
 
 /** The entries that seemed to work until one of their releases failed, with their new outcomes. No rollback must lead to them. */
 export function findLateFailures(view: View, now_ms: number): Deployment[] {

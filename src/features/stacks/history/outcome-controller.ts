@@ -2,10 +2,11 @@ import type { Controller, ControllerPlan, FeatureController } from '../../../man
 import { earliestOf } from '../../../manager/reconcile/plan/plan.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { servicesOfChangedHosts } from '../../../manager/status/failing-hosts.js';
+import { hasFailedRelease } from '../../../model/service/release.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Deployment, Service, Task, TransactionInit } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
-import { findLateFailures, hasFailedRelease } from './late-failures.js';
+import { findLateFailures } from './late-failures.js';
 import { isOutcomeOpen, judgeDeployment } from './outcomes.js';
 import { isImageUpdate } from './summary.js';
 

@@ -42,9 +42,10 @@ export function judgeDeployment(
   entry: Deployment,
   now_ms: number,
 ): { outcome: DeploymentOutcome; changesAt_ms: number | undefined } {
-  if (judgedSpecsOf(entry).some(({ Name }) => isSuspended(view.byName('Service', Name) ?? {})))
+  const specs = judgedSpecsOf(entry);
+  if (specs.some(({ Name }) => isSuspended(view.byName('Service', Name) ?? {})))
     return { outcome: entry.Outcome!, changesAt_ms: undefined };
-  const judged = judgedSpecsOf(entry).map((spec) => [spec.Name, judgeRecordedSpec(view, entry, spec, now_ms)] as const);
+  const judged = specs.map((spec) => [spec.Name, judgeRecordedSpec(view, entry, spec, now_ms)] as const);
   const anyWorks = judged.some(([, { state }]) => state === 'succeeded');
   const findings = judged.map(([name, finding]): Finding => {
     // It may wait for months, while the releases of the other services work.
