@@ -5,6 +5,7 @@ import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { diskTroubleOf } from '../../model/node/disks.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
+import { releaseDefaultsOf } from '../../model/service/release.js';
 import { serviceMode } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { ServiceHealth } from '../../model/status/report.js';
@@ -98,8 +99,8 @@ function serviceRow(service: Service, health: ServiceHealth): ServiceRow {
         addresses: optionalList(port.HostIPs),
       })),
     ),
-    startsFirst: service.Release?.StartsFirst || undefined,
-    rollsBack: service.Release?.RollsBack || undefined,
+    startsFirst: releaseDefaultsOf(service)?.Order === 'start-first' || undefined,
+    rollsBack: releaseDefaultsOf(service)?.FailureAction === 'rollback' || undefined,
     networks: optionalList([...new Set(networks)]),
     secrets: optionalList((container?.Secrets ?? []).map(({ SecretID }) => SecretID)),
     configs: optionalList((container?.Configs ?? []).map(({ ConfigID }) => ConfigID)),

@@ -1,6 +1,7 @@
 import { serviceRules } from '../../features/service-writes.js';
 import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { isOutOfSequence, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
+import { withUnsetUpdateKeys } from '../../manager/services/release.js';
 import type { ServiceWrite } from '../../manager/services/service-rules.js';
 import {
   createdService,
@@ -111,7 +112,10 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     const fields = { Spec: spec, RegistryAuth: receivedRegistryAuth(context) };
     if (booleanParameter(context, 'pinImage', true))
       warnings.push(...(await pinServiceImage(api, context, view, fields)));
-    const service = createdService({ ID: id, Endpoint: {}, ...fields }, serviceWrite(api, view));
+    const service = withUnsetUpdateKeys(
+      createdService({ ID: id, Endpoint: {}, ...fields }, serviceWrite(api, view)),
+      given,
+    );
     warnings.push(...serviceRules.flatMap((one) => one.creationWarnings?.(service, spec) ?? []));
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));

@@ -88,7 +88,7 @@ export async function buildUpdate(
     }
     return { spec, query: { rollback: 'previous', registryAuthFrom: 'spec' } };
   }
-  await applyFlags(context, spec, values);
+  await applyFlags(context, spec, values, Boolean(service.ReleaseDefaults));
   const container = spec.TaskTemplate!.ContainerSpec!;
   const line = values.get(argsFlag);
   if (line !== undefined) setList(container, 'Args', splitCommandFlag('args', line));

@@ -14,14 +14,26 @@ export class RequestTally {
 
   /** The first call only sets the starting point. */
   add(tasks: ReadonlyMap<string, RequestCounts>, canaryIDs: readonly string[]): void {
-    const seen = this.#seen ?? tasks;
-    for (const [id, { requests, failed }] of tasks) {
-      const [all, bad] = canaryIDs.includes(id)
-        ? (['Requests', 'FailedRequests'] as const)
-        : (['OtherRequests', 'OtherFailedRequests'] as const);
-      this.counts[all] += Math.max(0, requests - (seen.get(id)?.requests ?? 0));
-      this.counts[bad] += Math.max(0, failed - (seen.get(id)?.failed ?? 0));
-    }
+    const others = [...tasks.keys()].filter((id) => !canaryIDs.includes(id));
+    const added = countIncreases(this.#seen ?? tasks, tasks, canaryIDs, others);
+    for (const field of Object.keys(none) as (keyof CanaryCounts)[]) this.counts[field] += added[field];
     this.#seen = structuredClone(tasks);
   }
+}
+
+/** The requests between two readings of the tasks' counters. */
+export function countIncreases(
+  before: ReadonlyMap<string, RequestCounts>,
+  after: ReadonlyMap<string, RequestCounts>,
+  taskIDs: Iterable<string>,
+  otherTaskIDs: Iterable<string>,
+): CanaryCounts {
+  const increase = (ids: Iterable<string>, of: keyof RequestCounts) =>
+    [...ids].reduce((sum, id) => sum + Math.max(0, (after.get(id)?.[of] ?? 0) - (before.get(id)?.[of] ?? 0)), 0);
+  return {
+    Requests: increase(taskIDs, 'requests'),
+    FailedRequests: increase(taskIDs, 'failed'),
+    OtherRequests: increase(otherTaskIDs, 'requests'),
+    OtherFailedRequests: increase(otherTaskIDs, 'failed'),
+  };
 }

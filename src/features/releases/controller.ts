@@ -10,6 +10,7 @@ import { isReleaseTask, openReleaseOf, withFailedRelease } from '../../model/ser
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import type { Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { isDormant } from './watch/observation.js';
 
 const interval_ms = 1_000;
 /** Time for other tasks to free their resources, and for a restarted node to return. */
@@ -47,7 +48,7 @@ class ReleaseController implements Controller {
     const Operations = changed.map((service) => updateIfUnchanged('Service', service));
     return {
       transactions: changed.length > 0 ? [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }] : [],
-      wakeAt: services.some(openReleaseOf) ? now + interval_ms : undefined,
+      wakeAt: services.some((one) => openReleaseOf(one) && !isDormant(view, one)) ? now + interval_ms : undefined,
     };
   }
 

@@ -38,7 +38,7 @@ export function updatePolicyOf(service: Service): UpdatePolicy {
   const config = (rollingBack ? service.Spec?.RollbackConfig : service.Spec?.UpdateConfig) ?? null;
   const rollsBack = isOwnImageUpdate(service) || (service.Release?.RollsBack && isReleaseUndecided(service));
   const startsFirst =
-    config?.Order === 'start-first' || (service.Release?.StartsFirst === true && !(rollingBack && config));
+    config?.Order === 'start-first' || (service.Release?.StartsFirst === true && !(rollingBack && config?.Order));
   const otherwise = rollsBack ? 'rollback' : 'pause'; // nobody is there to end a pause
   return {
     parallelism: parallelismOf(config),

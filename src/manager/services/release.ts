@@ -10,6 +10,7 @@ import type { Release, Service, ServiceSpec } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
 import { judgeSpec } from '../status/spec-outcome.js';
+import { leavesWatchRunning, withoutRelease } from './change-during-watch.js';
 import { stopFirstCause, writableDataOf } from './release-strategy.js';
 import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
@@ -18,10 +19,25 @@ import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 export const guardsReleases = (view: View): boolean =>
   isEnabled('releases', view.cluster()) && settingOf('releases', view.cluster()) === 'verified';
 
-const settled = (): Release => complete('Release', { State: 'settled' });
+/** `before`: the spec that it replaces, whose tasks may write data too. */
+function settledRelease(view: View, service: Service, before = service.Spec!): Release {
+  const data = writableDataOf(view, service.Spec!) || writableDataOf(view, before);
+  return complete('Release', { State: 'settled', StopFirstCause: stopFirstCause(view, service, data) });
+}
 
-export const releaseOfNewService = ({ view, deploymentID }: ServiceWrite): Release | undefined =>
-  deploymentID && guardsReleases(wholeView(view)) ? settled() : undefined;
+export const releaseOfNewService = (service: Service, { view, deploymentID }: ServiceWrite): Release | undefined =>
+  deploymentID && guardsReleases(wholeView(view)) ? settledRelease(wholeView(view), service) : undefined;
+
+/** Docker stores its defaults for these keys. The next command would send them back, as if the owner had chosen them. */
+export function withUnsetUpdateKeys(service: Service, given: ServiceSpec): Service {
+  if (!service.Release) return service;
+  const Spec = { ...service.Spec! };
+  for (const key of ['UpdateConfig', 'RollbackConfig'] as const) {
+    const [stored, sent] = [Spec[key], given[key]];
+    if (stored && sent) Spec[key] = { ...stored, Order: sent.Order, FailureAction: sent.FailureAction };
+  }
+  return { ...service, Spec };
+}
 
 /** Whether a rollback is to lead to the spec before the service's last release, which has not proved itself. */
 export function skipsLastRelease({ before, view }: ServiceUpdate, next: ServiceSpec): boolean {
@@ -42,21 +58,21 @@ function onlyScalesOrRestarts(before: Service, next: ServiceSpec): boolean {
 
 /** `skipsLast`: a rollback leads to a spec from before the last update. */
 export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: boolean): Release | undefined {
-  const { before, given, deploymentID, isRestored, isAutomatic, now } = update;
+  const { before, given, deploymentID, isRestored, isAutomatic, isShoalClient, now } = update;
   const [view, spec, last] = [wholeView(update.view), after.Spec!, before.Release ?? undefined];
   if (!(deploymentID || last) || !guardsReleases(view)) return undefined;
   const [isSame, isRollback] = [onlyScalesOrRestarts(before, spec), given === undefined || isRestored];
-  if (isSame && !isRollback && isReleaseUndecided(before)) return last;
-  // Scaling resumes a paused update, whichever client asks for it.
-  if (isSame && skipsLast && !isRollback && last?.State === 'failed' && !(deploymentID || update.isShoalClient))
-    return { ...last, State: 'open', Watch: undefined };
-  if (!(deploymentID || isAutomatic || update.isShoalClient)) return isSame || isRollback ? settled() : undefined;
+  const isOwn = Boolean(deploymentID || isAutomatic || isShoalClient);
+  if (!(isOwn || isSame || isRollback)) return undefined;
+  const continued = isRollback ? undefined : continuedRelease(after, update, isSame, skipsLast);
+  if (continued) return continued;
+
+  const settled = settledRelease(view, after, before.Spec!);
+  if (!isOwn) return settled;
   const DeploymentID = (!isRollback && replacesTasks(before, spec) && deploymentID) || '';
-  if (isJob(spec.Mode)) return { ...settled(), DeploymentID, Build: buildOf(spec) };
+  if (isJob(spec.Mode)) return { ...settled, DeploymentID, Build: buildOf(spec) };
   const { Order, FailureAction } = (given ?? spec).UpdateConfig ?? {};
-  const Data = writableDataOf(view, spec);
-  const StopFirstCause = stopFirstCause(view, after, Data || writableDataOf(view, before.Spec!));
-  const order = { ...settled(), StartsFirst: StopFirstCause === '' && Order !== 'stop-first', StopFirstCause };
+  const order = { ...settled, StartsFirst: settled.StopFirstCause === '' && Order !== 'stop-first' };
   if (isRollback || (isSame && !skipsLast) || FailureAction === 'continue') return order;
   const earlier = skipsLast ? last : undefined;
   return {
@@ -66,9 +82,28 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
     Build: buildOf(spec),
     FormerSpecVersion: before.SpecVersion - Number(skipsLast && !replacesTasks(before, spec)),
     RollsBack: !FailureAction && !isAutomatic && (earlier?.RollsBack || hasWorked(view, before, now)),
-    Data,
+    Data: writableDataOf(view, spec),
     HasServed: skipsLast && hasServedOnData(before, view.tasksOfService(before.ID), now),
   };
+}
+
+/** The service's last release, if the update is no new one. */
+function continuedRelease(
+  after: Service,
+  update: ServiceUpdate,
+  isSame: boolean,
+  skipsLast: boolean,
+): Release | undefined {
+  const { before, deploymentID, isShoalClient } = update;
+  const last = before.Release;
+  // Scaling resumes a paused update, whichever client asks for it.
+  if (last?.State === 'failed' && isSame && skipsLast && !(deploymentID || isShoalClient))
+    return { ...last, State: 'open', Watch: undefined };
+  if (!last || !isReleaseUndecided(before)) return undefined;
+  if (isSame && !last.FormerSpec) return last;
+  return isSame || (!skipsLast && leavesWatchRunning(after, update))
+    ? { ...last, FormerSpec: withoutRelease(before, after.Spec!) }
+    : undefined;
 }
 
 /** A first version that never worked is nothing to return to: its fix may only need another attempt. */

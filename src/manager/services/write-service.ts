@@ -12,13 +12,15 @@ import { validateServiceSpec } from '../../model/validate/service.js';
 import { validateTemplates } from '../../template/index.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
 import { replacesFailedSpec } from './failed-update.js';
-import { releaseAfter, releaseOfNewService, skipsLastRelease } from './release.js';
+import { releaseAfter, releaseOfNewService, skipsLastRelease, withUnsetUpdateKeys } from './release.js';
 import { withJobDecision } from './release-jobs.js';
 import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
 /** A new service as it is to be stored. */
 export function createdService(given: ServiceInit, write: ServiceWrite): Service {
-  const created = complete('Service', { ...given, Release: releaseOfNewService(write) });
+  const created = complete('Service', { ...given, Release: undefined });
+  const Release = releaseOfNewService(created, write);
+  if (Release) created.Release = Release;
   created.JobStatus = nextJobStatus(created.Spec, write.now);
   return serviceRules.reduce(
     (service, one) => one.created?.(service, write) ?? service,
@@ -45,7 +47,7 @@ export function updatedService(update: ServiceUpdate): Service {
     JobStatus: nextJobStatus(spec, now, before),
     BackgroundWrites: null, // a client that has missed this update would undo it
   });
-  const service = withRollback(updated, update);
+  const service = withUnsetUpdateKeys(withRollback(updated, update), given);
   // No update would begin again for the tasks that are already starting, and nothing would judge them.
   const goesOn = openReleaseOf(service) && before.UpdateStatus?.State === 'updating' && !replacesTasks(before, spec);
   return goesOn ? { ...service, UpdateStatus: before.UpdateStatus } : service;

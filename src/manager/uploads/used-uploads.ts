@@ -18,7 +18,7 @@ export function usedUploads(view: View, which: 'current' | 'all'): Map<string, S
   for (const { ServiceLabels, Spec, Status } of view.list('Task'))
     if (!isFinal(Status?.State ?? '')) add({ Labels: ServiceLabels, TaskTemplate: Spec });
   if (which === 'current') return used;
-  for (const { PreviousSpec } of view.list('Service')) add(PreviousSpec);
+  for (const { PreviousSpec, Release } of view.list('Service')) [PreviousSpec, Release?.FormerSpec].forEach(add);
   for (const { Content } of [...view.list('Deployment')].reverse())
     for (const { Spec } of Content?.Services ?? []) add(Spec);
   return used;

@@ -76,7 +76,12 @@ export function concealTask(task: Task): Task {
 }
 
 export function concealService(service: Service): Service {
-  return { ...service, Spec: concealServiceSpec(service.Spec), PreviousSpec: concealServiceSpec(service.PreviousSpec) };
+  return {
+    ...service,
+    Spec: concealServiceSpec(service.Spec),
+    PreviousSpec: concealServiceSpec(service.PreviousSpec),
+    ...(service.Release && { Release: { ...service.Release, FormerSpec: undefined } }),
+  };
 }
 
 export function concealLabels<T extends Secret | Config | Network>(object: T): T {

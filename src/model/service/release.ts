@@ -2,8 +2,9 @@ import { isOneOf } from '../collections.js';
 import type { Explanation } from '../reasons/reasons.js';
 import { awaitsPorts } from '../task/readiness.js';
 import { isFinal } from '../task/task-states.js';
-import type { Release, Service, Task } from '../types.js';
+import type { Release, ReleaseDefaults, Service, Task } from '../types.js';
 import { monitor_ms_default } from './policy-defaults.js';
+import { isJob } from './service-mode.js';
 
 // What follows from Service.Release. A service without it is updated as in Docker Swarm.
 
@@ -26,8 +27,19 @@ export const isReleaseTask = ({ Release }: Service, task: Task): boolean =>
 
 /** The service with a verdict against its release. The next plan rolls it back, or pauses its update. */
 export function withFailedRelease(service: Service, { text, reasons }: Explanation): Service {
-  const Release = { ...service.Release!, State: 'failing' as const, Message: text, Reasons: [...reasons] };
-  return { ...service, Release, BackgroundWrites: null };
+  const { FormerSpec, ...last } = service.Release!;
+  const Release = { ...last, State: 'failing' as const, Message: text, Reasons: [...reasons] };
+  return { ...service, PreviousSpec: FormerSpec ?? service.PreviousSpec, Release, BackgroundWrites: null };
+}
+
+/** For display. The plan of a deployment also knows the data and the history of the service. */
+export function releaseDefaultsOf({ Release, Spec }: Service): ReleaseDefaults | undefined {
+  if (!Release || isJob(Spec!.Mode)) return undefined;
+  const { Order, FailureAction } = Spec!.UpdateConfig ?? {};
+  return {
+    Order: Order ? '' : Release.StopFirstCause ? 'stop-first' : 'start-first',
+    FailureAction: FailureAction ? '' : 'rollback',
+  };
 }
 
 /** How long an update watches a new task, unless the service says so. */

@@ -101,7 +101,12 @@ export function withEffectiveDefaults(stored: ServiceSpec): ServiceSpec {
   template.Placement ??= defaults.Placement;
   spec.UpdateConfig ??= defaultUpdate();
   spec.RollbackConfig ??= defaultUpdate();
-  for (const config of [spec.UpdateConfig, spec.RollbackConfig]) config.Monitor ||= defaultUpdate().Monitor;
+  for (const config of [spec.UpdateConfig, spec.RollbackConfig]) {
+    const { Monitor, FailureAction, Order } = defaultUpdate();
+    config.Monitor ||= Monitor;
+    config.FailureAction ||= FailureAction;
+    config.Order ||= Order;
+  }
   return spec;
 }
 

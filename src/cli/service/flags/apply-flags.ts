@@ -34,16 +34,21 @@ const defaultRestart = { Condition: 'any', Delay: restartDelay_ms_default * 1e6,
 
 /**
  * Applies the flags to `spec`; fields without flags stay. Used by `service create`
- * (with a new spec) and `service update`. Looks up networks, secrets and configs by name.
+ * (with a new spec) and `service update`. Looks up networks, secrets and configs by name. With `hasReleases`, update settings without a flag stay unset.
  */
-export async function applyFlags(context: CommandContext, spec: ServiceSpec, values: FlagValues): Promise<void> {
+export async function applyFlags(
+  context: CommandContext,
+  spec: ServiceSpec,
+  values: FlagValues,
+  hasReleases = false,
+): Promise<void> {
   spec.TaskTemplate ??= {};
   spec.TaskTemplate.ContainerSpec ??= {};
   spec.Labels = mergeMap(spec.Labels, removedItems(values, lists.label), addedItems(values, lists.label));
   await applyServiceLabelFlags(context, spec, values);
   await applyContainerFlags(context, spec.TaskTemplate.ContainerSpec, values);
   applyResources(spec.TaskTemplate, values);
-  applyPolicies(spec, values);
+  applyPolicies(spec, values, hasReleases ? { Parallelism: 1 } : defaultUpdate);
   applyPlacement(spec, values);
   applyMode(spec, values);
   applyLogDriver(spec.TaskTemplate, values);
@@ -81,7 +86,7 @@ function applyResources(task: TaskSpec, values: FlagValues): void {
   task.Resources = { ...task.Resources, Reservations: kept };
 }
 
-function applyPolicies(spec: ServiceSpec, values: FlagValues): void {
+function applyPolicies(spec: ServiceSpec, values: FlagValues, firstConfig: UpdateConfig): void {
   const task = spec.TaskTemplate!;
   const restart = fieldsFromFlags(values, scalars.restart);
   const update = fieldsFromFlags(values, scalars.update);
@@ -90,8 +95,8 @@ function applyPolicies(spec: ServiceSpec, values: FlagValues): void {
     throw new CliError('update and rollback configuration is not supported for jobs');
   }
   if (hasFields(restart)) task.RestartPolicy = { ...(task.RestartPolicy ?? defaultRestart), ...restart };
-  if (hasFields(update)) spec.UpdateConfig = { ...(spec.UpdateConfig ?? defaultUpdate), ...update };
-  if (hasFields(rollback)) spec.RollbackConfig = { ...(spec.RollbackConfig ?? defaultUpdate), ...rollback };
+  if (hasFields(update)) spec.UpdateConfig = { ...(spec.UpdateConfig ?? firstConfig), ...update };
+  if (hasFields(rollback)) spec.RollbackConfig = { ...(spec.RollbackConfig ?? firstConfig), ...rollback };
 }
 
 function applyMode(spec: ServiceSpec, values: FlagValues): void {

@@ -32,7 +32,11 @@ export function describeService(
     ...describeStatus(service, now_ms),
     ...Object.values(features).flatMap((describe) => describe(service, now_ms)),
     ...describePlacement(service),
-    ...describeUpdate('UpdateConfig:', 'Update order:     ', spec.UpdateConfig),
+    ...describeUpdate(
+      'UpdateConfig:',
+      'Update order:     ',
+      spec.UpdateConfig && { ...spec.UpdateConfig, ...service.ReleaseDefaults },
+    ),
     ...describeUpdate('RollbackConfig:', 'Rollback order:   ', spec.RollbackConfig),
     ...describeContainer(task.ContainerSpec ?? {}),
     ...section('Container options:', describeOptions(spec)),

@@ -12,16 +12,19 @@ import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isSuspended } from '../../../model/service/downtime.js';
 import { hasServedOnData, isReleaseTask, withFailedRelease } from '../../../model/service/release.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
-import { usualStart_ms } from '../../../model/task/readiness.js';
-import type { Release, ReleaseBaseline, Service, Task } from '../../../model/types.js';
+import { isTaskReady, usualStart_ms } from '../../../model/task/readiness.js';
+import type { Release, ReleaseBaseline, Service, Task, TaskTraffic } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { CrashRecord, usualCrashes } from './crashes.js';
+import { frontendsOf, mayBeAtFault } from './frontends.js';
 import { Outages } from './outages.js';
 import { RequestSamples } from './request-samples.js';
 
 const watch_ms = 5 * 60_000;
 /** Unlike canaries, the two releases are measured at different times, with different visitors. */
 const tolerance_min = 0.05;
+/** Nodes have been polled within this time. */
+const firstFigures_ms = 7_000;
 
 /** Whether nothing can be learnt about an open release until its update is resumed, or it gets its first task. */
 export function isDormant(view: View, service: Service): boolean {
@@ -39,6 +42,7 @@ export class ReleaseObservation {
   readonly #load: LoadSource;
   readonly #since_ms: number;
   readonly #formerTaskIDs: ReadonlySet<string>;
+  readonly #frontendIDs: readonly string[];
   readonly #requests = new RequestSamples();
   readonly #crashes: CrashRecord;
   readonly #outages: Outages;
@@ -52,6 +56,7 @@ export class ReleaseObservation {
     this.#load = load;
     this.#since_ms = now_ms;
     this.#formerTaskIDs = new Set(former.map(({ ID }) => ID));
+    this.#frontendIDs = frontendsOf(of).map(({ ID }) => ID);
     this.#outages = new Outages(parseTime(service.UpdateStatus?.StartedAt) ?? now_ms);
     this.#crashes = new CrashRecord(now_ms, this.#outages, this.#requests);
     this.#baseline = service.Release!.Watch?.Baseline ?? {
@@ -86,7 +91,9 @@ export class ReleaseObservation {
     const { view, service } = of;
     const { Monitor, MaxFailureRatio = 0 } = service.Spec!.UpdateConfig ?? {};
     if (openCanariesOf(service)) return undefined; // they have their own verdict
-    if (routedPortsOf(service, view.cluster()).size > 0 || this.#crashes.isUndecided)
+    const frontends = this.#frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
+    if (frontends.length > 0) this.#countAtFrontends(of, tasks, frontends);
+    else if (routedPortsOf(service, view.cluster()).size > 0 || this.#crashes.isUndecided)
       this.#count(of, tasks, this.#load.of(service.ID, ['traffic']));
     // The update itself counts the crashes within a stated monitoring period.
     const crashed = Monitor ? undefined : this.#crashes.judge(of, tasks, this.#baseline);
@@ -101,9 +108,29 @@ export class ReleaseObservation {
     this.#outages.noteSilence(load.silentNodes, now_ms);
     const reachable = tasks.filter(({ NodeID }) => !this.#outages.isLost(view, NodeID, now_ms)).map(({ ID }) => ID);
     this.#requests.add(load.tasks, new Set(reachable), this.#formerTaskIDs, now_ms);
-    const former = load.latest.filter(({ TaskID }) => this.#formerTaskIDs.has(TaskID));
-    const Requests = former.reduce((sum, one) => sum + one.Requests, 0);
-    const FailedRequests = former.reduce((sum, one) => sum + one.Failed, 0);
+    this.#noteBaseline(load.latest.filter(({ TaskID }) => this.#formerTaskIDs.has(TaskID)));
+  }
+
+  /** The same tasks serve both releases, so only their first figures describe the old one. */
+  #countAtFrontends(of: JudgedService, tasks: readonly Task[], frontends: readonly Service[]): void {
+    const loads = frontends.map(({ ID }) => this.#load.of(ID, ['traffic']));
+    this.#outages.noteSilence(
+      loads.flatMap(({ silentNodes }) => silentNodes),
+      of.now_ms,
+    );
+    const totals = new Map(loads.flatMap((load) => [...load.tasks]));
+    const serves = tasks.some(
+      (task) => isTaskWanted(task) && isTaskReady(task) && !this.#outages.isLost(of.view, task.NodeID, of.now_ms),
+    );
+    const isCounted = serves && !frontends.some(mayBeAtFault);
+    this.#requests.add(totals, new Set(isCounted ? totals.keys() : []), new Set(), of.now_ms);
+    if (this.#baseline.Requests === 0 && of.now_ms - this.#since_ms < firstFigures_ms)
+      this.#noteBaseline(loads.flatMap(({ latest }) => latest));
+  }
+
+  #noteBaseline(traffic: readonly TaskTraffic[]): void {
+    const Requests = traffic.reduce((sum, one) => sum + one.Requests, 0);
+    const FailedRequests = traffic.reduce((sum, one) => sum + one.Failed, 0);
     // With fewer, a node has forgotten its part.
     if (Requests >= this.#baseline.Requests) this.#baseline = { ...this.#baseline, Requests, FailedRequests };
   }

@@ -2,6 +2,7 @@ import type { RequestCounts } from '../../../manager/usage/service-load.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import type { ReleaseBaseline } from '../../../model/types.js';
 import { type CanaryCounts, failMoreOften } from '../../canaries/failure-rates.js';
+import { countIncreases } from '../../canaries/request-tally.js';
 
 /** As often as nodes are polled. */
 export const sample_ms = 2_000;
@@ -39,17 +40,10 @@ export class RequestSamples {
     formerTaskIDs: ReadonlySet<string>,
     at_ms: number,
   ): void {
-    const seen = this.#seen ?? totals;
-    const increase = (ids: ReadonlySet<string>, of: keyof RequestCounts) =>
-      [...ids].reduce((sum, id) => sum + Math.max(0, (totals.get(id)?.[of] ?? 0) - (seen.get(id)?.[of] ?? 0)), 0);
+    const counts = countIncreases(this.#seen ?? totals, totals, taskIDs, formerTaskIDs);
     this.#seen = totals;
-    const [Requests, FailedRequests] = [increase(taskIDs, 'requests'), increase(taskIDs, 'failed')];
-    if (Requests + FailedRequests === 0) return;
-    const others = {
-      OtherRequests: increase(formerTaskIDs, 'requests'),
-      OtherFailedRequests: increase(formerTaskIDs, 'failed'),
-    };
-    this.#samples = [{ at_ms, Requests, FailedRequests, ...others }, ...this.#samples.slice(0, samples_max - 1)];
+    if (counts.Requests + counts.FailedRequests > 0)
+      this.#samples = [{ at_ms, ...counts }, ...this.#samples.slice(0, samples_max - 1)];
   }
 
   forgetUntil(time_ms: number): void {

@@ -1,9 +1,13 @@
 import type { ServiceRules } from '../../../manager/services/service-rules.js';
-import { openReleaseOf } from '../../../model/service/release.js';
+import { openReleaseOf, releaseDefaultsOf } from '../../../model/service/release.js';
 
 export const releaseWatchRules: ServiceRules = {
   shown(service) {
-    const WatchedUntil = openReleaseOf(service)?.Watch?.Until;
-    return WatchedUntil ? { ...service, WatchedUntil } : service;
+    if (!service.Release) return service;
+    return {
+      ...service,
+      WatchedUntil: openReleaseOf(service)?.Watch?.Until,
+      ReleaseDefaults: releaseDefaultsOf(service),
+    };
   },
 };

@@ -73,6 +73,23 @@ describe('a release of a stack', () => {
     assert.deepEqual([state(), running()], ['bad paused', []]);
   });
 
+  for (const [config, flags, expected] of [
+    ['update_config: {delay: 1s}', '--update-parallelism 2', ['rollback', 'start-first', '1 rollback_completed']],
+    ['', '--update-delay 1s', ['rollback', 'start-first', '1 rollback_completed']],
+    ['update_config: {delay: 1s}', '--update-failure-action pause', ['pause', 'start-first', 'bad paused']],
+  ] as const) {
+    it(`keeps and shows the defaults of the update settings that nobody has set: ${config} ${flags}`, async () => {
+      await cluster.deploy('1', routed(config));
+      const old = running();
+      await cluster.change(`service update -d ${flags} shop_web`, 0);
+      const shown = /On failure:\s*(\S+).*?Update order:\s*(\S+)/s.exec(
+        await cluster.change('service inspect --pretty shop_web', 0),
+      )!;
+      await cluster.change(`service update -d --image ${cluster.push('bad')} shop_web`, 10);
+      assert.deepEqual([...shown.slice(1), state(), running()], [...expected, old]);
+    });
+  }
+
   it('is not rolled back to a first version that never worked', async () => {
     await cluster.deploy('bad1');
     await cluster.deploy('bad2');

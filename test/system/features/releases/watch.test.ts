@@ -94,6 +94,36 @@ describe('the watch of a release', () => {
     assert.equal(outcome(), '1 settled');
   });
 
+  it('continues after changes of labels and replicas, which its rollback keeps', async () => {
+    await release(crashes);
+    for (const flags of ['--label-add a=1', '--replicas 2', '--label-add b=2']) {
+      cluster.visit(8);
+      await cluster.change(`service update -d ${flags} shop_web`, 0);
+    }
+    assert.equal(cluster.buildOf(cluster.stored().PreviousSpec), '2');
+    assert.equal(outcome(), '1 rolled-back');
+    const { Labels, Mode } = cluster.stored().Spec!;
+    assert.deepEqual([Labels.a, Labels.b, Mode!.Replicated!.Replicas], ['1', '2', 2]);
+  });
+
+  for (const [title, before, web, expected] of [
+    ['rolls back a server behind the routed service when requests begin to fail', 0, '1', ['1', 'app1']],
+    ['keeps a server behind a routed service that failed as often before', 0.5, '1', ['1', 'app2']],
+    ['keeps a server behind a routed service whose own release fails', 0, '2', ['1', 'app2']],
+  ] as const)
+    itInFull(title, async () => {
+      const backend = (build: string) => `app: {image: "${cluster.push(build)}"}`;
+      await cluster.ship('1', { errors: () => before }, routed(), backend('app1'));
+      cluster.visit(30);
+      cluster.report({ State: 'running', Listening: { Ports: [8000] } }, 'shop_app');
+      await cluster.ship(web, failsHalf, routed(), backend('app2'));
+      cluster.visit(70);
+      assert.deepEqual(
+        ['web', 'app'].map((name) => cluster.buildOf(cluster.stored(name).Spec)),
+        expected,
+      );
+    });
+
   itInFull('notices a crash without a task history', async () => {
     await cluster.change('swarm update --task-history-limit 0', 0);
     await release(crashes);
