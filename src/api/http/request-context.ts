@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { ShoalError } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
+import type { View } from '../../store/view.js';
 import type { AccessControl } from '../access/access-control.js';
 import type { Caller } from '../access/caller.js';
 import type { Backend, ManagerBackend } from '../backend.js';
@@ -33,6 +34,8 @@ export interface Api extends Runtime {
   silentNodes?: Map<string, readonly string[]>;
   /** Its requests are the steps of this deployment, which is reviewed as a whole. */
   deploymentID?: string;
+  /** The whole cluster before the deployment's first step. */
+  beforeDeployment?: View;
   /** The deployment's client has said which bind mounts are relative to its project. */
   hasProjectPlan?: boolean;
   /** Its updates are those of a stack's rollback. `restoredImages`: the services that also lose automatic image updates, by name. */

@@ -196,11 +196,15 @@ async function update(api: Api, context: RequestContext): Promise<void> {
   sendJSON(context, 200, { Warnings });
 }
 
-function serviceWrite({ clock, deploymentID, hasProjectPlan, stackRollback }: Api, view: View): ServiceWrite {
+function serviceWrite(
+  { clock, deploymentID, beforeDeployment, hasProjectPlan, stackRollback }: Api,
+  view: View,
+): ServiceWrite {
   return {
     view,
     now: clock.now(),
     deploymentID,
+    beforeDeployment,
     hasProjectPlan,
     isRestored: stackRollback !== undefined,
     runsJobs: stackRollback?.runsJobs,

@@ -21,8 +21,9 @@ export const downtimeRules: ServiceRules = {
   warnings: downtimeWarnings,
 };
 
-function withDowntimeOfStack(service: Service, { view }: ServiceWrite): Service {
-  const others = stackOf(service) === '' ? [] : objectsOfStack(view, 'Service', stackOf(service));
+/** A deployment may have removed all other services by now. */
+function withDowntimeOfStack(service: Service, { view, beforeDeployment }: ServiceWrite): Service {
+  const others = stackOf(service) === '' ? [] : objectsOfStack(beforeDeployment ?? view, 'Service', stackOf(service));
   const { Stop } = others.find(isStopped) ?? {};
   const { Maintenance } = others.find((one) => one.Maintenance?.Page) ?? others[0] ?? {};
   return { ...service, ...(Stop && { Stop: { ...Stop, Phase: 'stopped' } }), ...(Maintenance && { Maintenance }) };

@@ -8,6 +8,8 @@ export interface ServiceWrite {
   now: number;
   /** It is a step of a stack's deployment or rollback. */
   deploymentID?: string | undefined;
+  /** The whole cluster before the deployment's first step. */
+  beforeDeployment?: View | undefined;
   /** The client has said which bind mounts are relative to its project. */
   hasProjectPlan?: boolean | undefined;
   /** The spec is one that its stack had before. */

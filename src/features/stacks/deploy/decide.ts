@@ -86,11 +86,13 @@ async function rehearseAll(rehearsal: Rehearsal, stack: string, wanted: WantedSt
     const what = `${existing ? 'update' : 'create'} ${file.kind.toLowerCase()} ${file.spec.Name}`;
     await take(what, [file, existing], () => fileSteps(rehearsal, file, existing));
   }
+  // New services take it over, so a concurrent stop or start outdates their steps.
+  const downtime = Array.from(deployed.values(), ({ Stop, Maintenance }) => [Stop, Maintenance]);
   for (const { given, released } of inOrderOfHandovers(wanted.services, deployed)) {
     const existing = deployed.get(given.Spec!.Name);
     const service = withFileIDs(view, given);
     const what = `${existing ? 'update' : 'create'} service ${given.Spec!.Name}`;
-    await take(what, [service, existing, released], async () => {
+    await take(what, [service, existing, released, downtime], async () => {
       const step = await serviceStep(
         rehearsal,
         service,

@@ -90,6 +90,7 @@ export class Rehearsal {
     });
     this.api = {
       ...this.#real,
+      beforeDeployment: this.before,
       stackRollback: restored && { restoredImages, runsJobs },
       // Only the whole deployment is checked: what one step breaks, a later one may fix.
       backend: restrictBackend(backend, this.context.caller, silentLog, () => {}),

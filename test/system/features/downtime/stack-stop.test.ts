@@ -115,6 +115,45 @@ describe('planned downtime of a stack', () => {
     assert.match(events.join(), /db running.*migrate running.*web assigned/);
   });
 
+  it('outlasts a deployment that replaces all services, and its rollback', async () => {
+    await cluster.deploy('1', routed());
+    await run('stack maintenance on --retry-after 1h shop');
+    await run('stack stop shop');
+    for (const line of [`${deployment('2', { front: routed() })} --prune`, 'stack rollback shop']) {
+      assert.match(await cluster.change(`${line} -d`), /stays stopped/);
+      assert.deepEqual(builds(), []);
+    }
+    await run('stack start shop');
+    assert.deepEqual([builds(), page()?.RetryAfterSeconds], [['1'], 3600]);
+  });
+
+  it('includes a service that a concurrent deployment adds', async () => {
+    await cluster.deploy('1');
+    const manager = cluster.api.backend.manager()!;
+    const { propose } = manager;
+    manager.propose = async (transaction) => {
+      manager.propose = propose;
+      await run('stack stop -d shop');
+      return manager.propose(transaction);
+    };
+    await cluster.change(`${deployment('2', { web: '', added: '' })} -d`);
+    assert.deepEqual(builds(), []);
+  });
+
+  it('ends the watch of a release that was scaled meanwhile', async () => {
+    await cluster.deploy('1', routed());
+    await cluster.deploy('2', routed());
+    await cluster.change('service scale -d shop_web=2', 5);
+    assert.equal(cluster.store.byName('Service', 'shop_web')!.Release!.State, 'open');
+    await run('stack stop shop');
+    assert.equal(cluster.store.byName('Service', 'shop_web')!.Release!.State, 'settled');
+    await run('stack start shop');
+    cluster.report({ State: 'failed' });
+    cluster.pass(30);
+    assert.deepEqual(builds(), ['2', '2']);
+    assert.deepEqual(await cluster.history(), ['succeeded', 'succeeded']);
+  });
+
   it('ends with the last working release if those that were deployed meanwhile fail', async () => {
     await cluster.deploy('1', routed());
     await run('stack stop shop');
