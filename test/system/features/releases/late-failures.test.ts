@@ -89,7 +89,7 @@ describe('a release that fails after its deployment has succeeded', () => {
       assert.deepEqual([cluster.state, await cluster.history()], ['1 settled', ['succeeded', 'failed', 'succeeded']]);
     });
 
-  it('is green in no view while a proxy reports that its requests fail', async () => {
+  it('is green in no view while a proxy reports that its requests fail, but counts as up with older defaults', async () => {
     await release({});
     const board = new StatusBoard(cluster.store); // as the dashboard keeps one
     cluster.store.watch(({ changes }) => board.forget(changes));
@@ -108,5 +108,8 @@ describe('a release that fails after its deployment has succeeded', () => {
       assert.match((await cluster.shoal(commandIn(err).replace('shoal ', ''))).out, /not up: shop_web \(failing\)/);
     }
     assert.deepEqual([stateWith([]), (await cluster.shoal('service ls')).err], ['running', '']);
+    cluster.api.backend.useDefaults('0.4');
+    assert.equal(stateWith([{ ServiceID: cluster.stored().ID, Host: 'shop.test' }]), 'failing');
+    assert.match((await cluster.api.call('GET', '/shoal/metrics')).text, /^shoal_service_up.service="shop_web". 1$/m);
   });
 });
