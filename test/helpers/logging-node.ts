@@ -65,7 +65,8 @@ export class LoggingNode {
 
   run(ID: string, lines: readonly Line[], TTY = false): void {
     const { backend } = this.api;
-    const service = { ServiceID: backend.view.byName('Service', 'web')!.ID, ServiceName: 'web', Slot: 1 };
+    const { ID: ServiceID, Spec } = backend.view.byName('Service', 'web')!;
+    const service = { ServiceID, ServiceName: 'web', ServiceLabels: Spec!.Labels, Slot: 1 };
     const Status = { State: 'running' as const, ContainerStatus: { ContainerID: ID } };
     backend.addTask({ ID, ...service, NodeID: this.id, Spec: { ContainerSpec: { TTY } }, Status });
     const task = backend.view.get('Task', ID)!;

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
+import { pause } from '../../model/async/pause.js';
 import { encodeLogFrame, errorStream, logSearchHeader, noticeStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { codeOf, messageOf } from '../../model/errors.js';
@@ -18,9 +19,16 @@ const mergeTimeouts_ms = { follow: 100, read: 5_000, search: 30_000 };
  */
 const concurrentLogs_max = 500;
 /** Delay before a followed log is requested again after its connection broke. */
-export const logRetry_ms = 1_000;
+const logRetry_ms = 1_000;
 
 type FormatMessage = (message: LogMessage) => Buffer;
+
+interface ResumableLog {
+  read(selection: LogSelection): LogBatches;
+  onFailure(reason: string): void;
+  /** Whether more lines may come after a followed log has ended or broken off. */
+  mayContinue(): boolean | Promise<boolean>;
+}
 
 /** Several logs as one response in Docker's format. `isRaw`: without frames. */
 export class LogResponse {
@@ -35,8 +43,8 @@ export class LogResponse {
 
   constructor(
     private readonly context: RequestContext,
-    clock: Clock,
-    selection: LogSelection,
+    private readonly clock: Clock,
+    private readonly selection: LogSelection,
     private readonly isRaw: boolean,
   ) {
     const kind = selection.Follow ? 'follow' : needsSearch(selection) ? 'search' : 'read';
@@ -57,6 +65,27 @@ export class LogResponse {
     const read = this.#limiter.run(() => this.#merge.add(format, batches));
     this.#reading.add(read);
     return read.then(() => void this.#reading.delete(read));
+  }
+
+  /** When following, reads the log again after a lost connection, from the line after its last. Never throws. */
+  async *readResuming(log: ResumableLog): LogBatches {
+    let lastTimestamp = '';
+    while (!this.signal.aborted) {
+      const after = lastTimestamp;
+      const resumed = after !== '' && { Tail: 'all', Since: String(Math.floor(Date.parse(after) / 1000)) };
+      try {
+        for await (const batch of log.read({ ...this.selection, ...resumed })) {
+          const unseen = resumed ? batch.filter((one) => one.stream === errorStream || one.timestamp > after) : batch;
+          lastTimestamp = unseen.findLast((one) => one.stream !== errorStream)?.timestamp || lastTimestamp;
+          yield unseen;
+        }
+      } catch (thrown) {
+        const reason = this.explain(thrown);
+        if (reason !== undefined) log.onFailure(reason);
+      }
+      if (!this.selection.Follow || !(await log.mayContinue())) return;
+      await pause(this.clock, logRetry_ms, this.signal);
+    }
   }
 
   /** The response ends with the logs that were added so far. */

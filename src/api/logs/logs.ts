@@ -4,6 +4,7 @@ import { nodeDisplayName } from '../../model/node/node-names.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { LogRequestInit, Node, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { stackKeyOf } from '../../worker/logs/stack-key.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
 import type { Route } from '../http/router.js';
@@ -20,7 +21,7 @@ export const logRoutes: readonly Route[] = [
 /** The tasks whose log was requested, and when that log ends. */
 interface LogScope {
   /** Set if the log also has the service's tasks that have left the task history. */
-  serviceID?: string;
+  archived?: { ServiceID: string; StackKey: string };
   includes(task: Task): boolean;
   tasks(view: View): Iterable<Task>;
   /** Whether none of its tasks can write any more. */
@@ -35,7 +36,7 @@ async function serviceLogs(api: Api, context: RequestContext): Promise<void> {
   const { ID, Spec } = resolveReference(view, 'Service', context.params.id!);
   const hasTerminal = Spec?.TaskTemplate?.ContainerSpec?.TTY === true;
   await streamLogs(api, context, manager, hasTerminal, {
-    serviceID: ID,
+    archived: { ServiceID: ID, StackKey: stackKeyOf(Spec!.Name, Spec!.Labels) },
     includes: (task) => task.ServiceID === ID,
     tasks: (current) => current.tasksOfService(ID),
     hasEnded: (current) => current.get('Service', ID) === undefined,
@@ -73,13 +74,13 @@ async function streamLogs(
   const output = new LogResponse(context, api.clock, Selection, hasTerminal && !readsArchive);
   const tasks = [...scope.tasks(view)].filter(hasContainer);
 
-  const ServiceID = scope.serviceID ?? '';
+  const { ServiceID = '', StackKey = '' } = scope.archived ?? {};
   const nodes = readsArchive && ServiceID && Selection.Tail !== '0' ? [...view.list('Node')] : [];
   const archives = nodes
     .filter((node) => !node.SuccessorID && archivesTaskLogs(node, view.cluster()))
     .map((node) => {
       const SkippedTaskIDs = tasks.filter(({ NodeID }) => NodeID === node.ID).map(({ ID }) => ID);
-      const log = readArchive(manager, node, { Selection, Tasks: { ServiceID, SkippedTaskIDs } }, output);
+      const log = readArchive(manager, node, { Selection, Tasks: { ServiceID, StackKey, SkippedTaskIDs } }, output);
       return output.add(log, (one) => formatMessage({ ID: one.taskID ?? '', NodeID: node.ID, ServiceID }, one, style));
     });
   // A followed log hardly waits for older lines, so the archives go first.

@@ -1,7 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { archivesTaskLogs, readNodeLog, searchesLogs } from '../../manager/logs/node-log-client.js';
 import { type Clock, timestamp } from '../../model/async/clock.js';
-import { pause } from '../../model/async/pause.js';
 import { errorStream, stderrStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { codeOf, ShoalError } from '../../model/errors.js';
@@ -12,16 +11,15 @@ import { LogSearch } from '../../worker/logs/log-search.js';
 import type { ManagerBackend } from '../backend.js';
 import { openRequest, waitForResponse } from '../engine/engine-request.js';
 import { EngineWatch } from '../engine/engine-watch.js';
-import { type LogResponse, logRetry_ms } from './log-response.js';
+import type { LogResponse } from './log-response.js';
 import { createRepeatFilter } from './repeated-lines.js';
 
 /** The log of one task: from its container, or from its node's archive once that is gone. */
 export class TaskLog {
-  #lastTimestamp = '';
   #lastError = '';
 
   constructor(
-    private readonly task: Task,
+    private task: Task,
     private readonly manager: ManagerBackend,
     private readonly clock: Clock,
     private readonly selection: LogSelection,
@@ -30,43 +28,32 @@ export class TaskLog {
 
   /** When following, it reconnects after a broken connection until the task can write no more. Never throws. */
   async *batches(): LogBatches {
-    const { output, selection } = this;
-    let task: Task | undefined = this.task;
-    while (!output.signal.aborted) {
-      try {
-        yield* this.#readNewMessages(task);
-      } catch (thrown) {
-        const reason = output.explain(thrown);
-        if (reason !== undefined && !selection.Follow) output.recordFailure(task.NodeID, reason);
-      }
-      task = selection.Follow ? await this.#currentTask() : undefined;
-      if (task === undefined || isFinal(task.Status?.State ?? '')) return;
-      await pause(this.clock, logRetry_ms, output.signal);
-    }
+    const log = this.output.readResuming({
+      read: (selection) => this.#readWithoutRepeats(this.task, selection),
+      onFailure: (reason) => {
+        if (!this.selection.Follow) this.output.recordFailure(this.task.NodeID, reason);
+      },
+      mayContinue: () => this.#refreshTask(),
+    });
+    for await (const batch of log)
+      yield batch.flatMap((one) => (one.stream === errorStream ? this.#reportEngineError(one.line) : one));
   }
 
-  async #currentTask(): Promise<Task | undefined> {
-    try {
-      return (await this.manager.read()).get('Task', this.task.ID);
-    } catch {
-      return undefined; // without a leader the task's state is unknown
-    }
+  /** Resolves with whether the task may still write. */
+  async #refreshTask(): Promise<boolean> {
+    const view = await this.manager.read().catch(() => undefined); // without a leader the task's state is unknown
+    const task = view?.get('Task', this.task.ID);
+    this.task = task ?? this.task;
+    return task !== undefined && !isFinal(task.Status?.State ?? '');
   }
 
-  async *#readNewMessages(task: Task): LogBatches {
+  async *#readWithoutRepeats(task: Task, selection: LogSelection): LogBatches {
     const node = (await this.manager.read()).get('Node', task.NodeID);
     if (node === undefined) throw new ShoalError('not-found', `node ${task.NodeID} is not available`);
     const version = node.Description?.Engine?.EngineVersion;
     const isNew = this.selection.Follow && version?.startsWith('20.') ? createRepeatFilter() : () => true;
-    const resumeAfter = this.#lastTimestamp;
-    const resumed = resumeAfter !== '' && { Tail: 'all', Since: String(Math.floor(Date.parse(resumeAfter) / 1000)) };
-    for await (const messages of this.#read(task, node, { ...this.selection, ...resumed })) {
-      const logged = messages.filter((one) => one.stream !== errorStream && isNew(one));
-      const unseen = resumeAfter === '' ? logged : logged.filter((one) => one.timestamp > resumeAfter);
-      this.#lastTimestamp = unseen.at(-1)?.timestamp || this.#lastTimestamp;
-      const errors = messages.filter((one) => one.stream === errorStream);
-      yield [...unseen, ...errors.flatMap(({ line }) => this.#reportEngineError(line))];
-    }
+    for await (const batch of this.#read(task, node, selection))
+      yield batch.filter((one) => one.stream === errorStream || isNew(one));
   }
 
   async *#read({ ID, ServiceID, Spec, Status }: Task, node: Node, Selection: LogSelection): LogBatches {

@@ -115,7 +115,7 @@ export const httpClusterLabels = {
   accessLog: labelRow('shoal.http.access-log', oneOf('on', 'off'), {
     ...onCluster,
     flag: 'http-access-log',
-    help: 'Also write the HTTP access log to the log of each daemon ("on"), or keep no access log at all ("off")',
+    help: 'Write each HTTP request to the log of the daemon ("on"), or not even to the log archive ("off")',
   }),
 };
 

@@ -9,7 +9,7 @@ import { localEngineGet, searchContainerLog } from '../../worker/logs/container-
 import { LogSearch, wholeLog } from '../../worker/logs/log-search.js';
 import { searchArchive } from '../../worker/logs/search-archive.js';
 import type { StoredLogs } from '../../worker/logs/stored-logs.js';
-import type { TaskArchiver } from './task-archiver.js';
+import type { TaskArchiver, TaskFilter } from './task-archiver.js';
 
 interface LogSources extends StoredLogs {
   archiver: TaskArchiver;
@@ -53,12 +53,11 @@ async function* readLog(sources: LogSources, request: LogRequest, signal: AbortS
   if (Access) return yield* access.read(Access, search);
   if (!Tasks) throw new ShoalError('not-supported', 'the request names no log that this node knows');
   const skipped = new Set(Tasks.SkippedTaskIDs);
-  const includes = (serviceID: string, taskID: string) =>
-    serviceID === Tasks.ServiceID && (Tasks.TaskID ? taskID === Tasks.TaskID : !skipped.has(taskID));
+  const includes: TaskFilter = ({ serviceID, stackKey, taskID }) =>
+    (serviceID === Tasks.ServiceID || (Tasks.StackKey !== '' && stackKey === Tasks.StackKey)) &&
+    (Tasks.TaskID ? taskID === Tasks.TaskID : !skipped.has(taskID));
   await archiver.whenCopied(includes);
-  const segments = await archive.list(
-    ({ pool, serviceID, taskID }) => pool !== 'access' && includes(serviceID, taskID),
-  );
+  const segments = await archive.list((one) => one.pool !== 'access' && includes(one));
   yield* searchArchive(archive, segments, search);
 }
 

@@ -14,6 +14,7 @@ import { joinLongLines, localEngineGet, readContainerLog } from '../../worker/lo
 import { archivedSizeOf, type LogArchive, logSegment_bytes } from '../../worker/logs/log-archive.js';
 import { wholeLog } from '../../worker/logs/log-search.js';
 import type { LogOrigin } from '../../worker/logs/retention.js';
+import { stackKeyOf } from '../../worker/logs/stack-key.js';
 
 /** More than a rotated log has. One without rotation may have gigabytes. */
 const lines_max = 500_000;
@@ -22,6 +23,8 @@ const copyTimeout_ms = 120_000;
 const concurrentCopies_max = 4;
 /** A task that has run for this long was no part of a crash loop, however it ended. */
 const stableAfter_ms = 3_600_000;
+
+export type TaskFilter = (task: Pick<LogOrigin, 'serviceID' | 'stackKey' | 'taskID'>) => boolean;
 
 /** Copies the logs of tasks into the archive. That happens as soon as they end, because `docker system prune` may remove their containers at any time. */
 export class TaskArchiver {
@@ -69,10 +72,9 @@ export class TaskArchiver {
     this.#copies.delete(taskID);
   }
 
-  async whenCopied(includes: (serviceID: string, taskID: string) => boolean): Promise<void> {
-    await Promise.all(
-      [...this.#copies].map(([taskID, { serviceID, done }]) => includes(serviceID, taskID) && done.catch(() => {})),
-    );
+  async whenCopied(includes: TaskFilter): Promise<void> {
+    for (const [taskID, { serviceID, done }] of [...this.#copies])
+      if (includes({ serviceID, stackKey: this.#stackKeyOf(taskID), taskID })) await done.catch(() => {});
   }
 
   stop(): void {
@@ -120,10 +122,16 @@ export class TaskArchiver {
     return {
       pool: hasCrashed && ended_ms - Date.parse(Created) < stableAfter_ms ? 'crashes' : 'tasks',
       serviceID: Labels[labelNames.serviceID] ?? '',
+      stackKey: this.#stackKeyOf(taskID),
       taskID,
       slot: Labels[labelNames.taskName]?.split('.').at(-2) ?? '',
       keptSince_ms: ended_ms,
     };
+  }
+
+  #stackKeyOf(taskID: string): string | undefined {
+    const task = this.#tasks.get(taskID);
+    return task && stackKeyOf(task.ServiceName, task.ServiceLabels);
   }
 
   /** Continues after the last line of an earlier copy. */

@@ -87,12 +87,16 @@ export class AccessLog {
 
   /** The proxy faces the public, so its lines are checked. Clients choose much of their text, which must not control a terminal. */
   #parse(line: string): AccessMessage | undefined {
-    const { time, service_id: id, dropped } = (tryParseJSON(line) ?? {}) as Record<string, unknown>;
+    const fields = (tryParseJSON(line) ?? {}) as Record<string, unknown>;
+    const { time, service_id: id, dropped } = fields;
     const time_ms = typeof time === 'string' && /^2\d{3}-/.test(time) ? Date.parse(time) : Number.NaN;
     if (Number.isNaN(time_ms)) return undefined;
     // Unique timestamps let a reader resume after a lost connection.
     this.#last = { time_ms, count: time_ms === this.#last.time_ms ? (this.#last.count + 1) % 1e6 : 0 };
-    const text = line.replace(/\p{Cc}/gu, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
+    const text = JSON.stringify(withoutCredentials(fields)).replace(
+      /\p{Cc}/gu,
+      (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    );
     const serviceID = typeof id === 'string' && /^\w{1,64}$/.test(id) ? id : '';
     return {
       serviceID: dropped ? everyService : serviceID,
@@ -102,4 +106,11 @@ export class AccessLog {
       line: Buffer.from(`${text}\n`),
     };
   }
+}
+
+/** The proxy has left out the query. A URL can also have secrets in `user:password@`, in parameters such as `;jsessionid=`, and in a fragment. */
+function withoutCredentials(fields: Record<string, unknown>): Record<string, unknown> {
+  const { host, path } = fields;
+  if (typeof host !== 'string' || typeof path !== 'string') return fields;
+  return { ...fields, host: host.replace(/^.*@/, ''), path: path.replace(/^[^/].*@|;[^/#]*|#.*/g, '') };
 }

@@ -17,8 +17,8 @@ export const archivedSizeOf = ({ timestamp, details, line }: LogMessage) =>
   timestamp.length + details.length + line.length;
 
 const expiryInterval_ms = 600_000;
-/** POOL.SERVICE.TASK.SLOT.KEPT_SINCE.FIRST.NUMBER.gz. The modification time is that of the last line. */
-const fileName = /^(tasks|crashes|access)\.(\w*)\.(\w*)\.(\w*)\.(\d+)\.(\d+)\.(\d+)\.gz$/;
+/** POOL.SERVICE.STACK_KEY.TASK.SLOT.KEPT_SINCE.FIRST.NUMBER.gz. The modification time is that of the last line. */
+const fileName = /^(tasks|crashes|access)\.(\w*)\.(\w*)\.(\w*)\.(\w*)\.(\d+)\.(\d+)\.(\d+)\.gz$/;
 
 export type LogArchiveOptions = Pick<Runtime, 'clock' | 'limitations'> &
   Pick<NodeDisks, 'stateDirectory' | 'reserve' | 'statfs'>;
@@ -112,10 +112,9 @@ export class LogArchive {
   }
 
   #newSegment(origin: LogOrigin, first_ms: number): LogSegment {
-    const { pool, serviceID, taskID, slot, keptSince_ms } = origin;
-    const name = [pool, serviceID, taskID, slot, Math.floor(keptSince_ms), first_ms, ++this.#lastNumber, 'gz'].join(
-      '.',
-    );
+    const { pool, serviceID, stackKey, taskID, slot, keptSince_ms } = origin;
+    const numbers = [Math.floor(keptSince_ms), first_ms, ++this.#lastNumber];
+    const name = [pool, serviceID, stackKey, taskID, slot, ...numbers, 'gz'].join('.');
     if (!fileName.test(name)) throw new Error(`${JSON.stringify(name)} is not a valid name of a log file`);
     return { ...origin, name, first_ms, last_ms: first_ms, bytes: 0 };
   }
@@ -126,11 +125,13 @@ export class LogArchive {
       return [];
     });
     for (const name of names) {
-      const [, pool, serviceID = '', taskID = '', slot = '', keptSince, first, number] = fileName.exec(name) ?? [];
+      const [, pool, serviceID = '', stackKey, taskID = '', slot = '', keptSince, first, number] =
+        fileName.exec(name) ?? [];
       if (pool === undefined) continue;
       const { size, mtimeMs } = await stat(join(this.#directory, name));
       const times = { keptSince_ms: Number(keptSince), first_ms: Number(first), last_ms: Math.round(mtimeMs) };
-      this.#segments.set(name, { name, pool: pool as LogPool, serviceID, taskID, slot, bytes: size, ...times });
+      const origin = { pool: pool as LogPool, serviceID, stackKey, taskID, slot };
+      this.#segments.set(name, { name, bytes: size, ...origin, ...times });
       this.#lastNumber = Math.max(this.#lastNumber, Number(number));
     }
   }

@@ -14,6 +14,8 @@ const block_bytes = 4096;
 export interface LogOrigin {
   pool: LogPool;
   serviceID: string;
+  /** See `stackKeyOf`. Only for tasks that the node still knew. */
+  stackKey?: string | undefined;
   taskID: string;
   slot: string;
   /** Its age counts from here. */

@@ -53,6 +53,15 @@ describe('logs on real engines', function () {
     assert.equal(await must('stack logs --raw shop'), 'paid\n');
   });
 
+  it('outlive the removal of their stack', async () => {
+    const flags = '--name blog_web --label com.docker.stack.namespace=blog';
+    await create(flags, 'echo first; exec sleep 9999');
+    await shows('stack logs blog', /first/);
+    await must('stack rm blog');
+    await create(flags, 'echo second; exec sleep 9999');
+    await shows('stack logs --raw blog', /^first\nsecond\n$/);
+  });
+
   it('outlive a task that was removed while its node was down', async () => {
     await create('--name orphan', 'echo alone; exec sleep 9999');
     await shows('service logs orphan', /alone/);

@@ -47,7 +47,12 @@ const isReport = shape({
     }),
   ),
   log: optional(
-    shape({ access: listOf(text), messages: listOf(text), dropped: amount, isArchiveOnly: optional(flag) }),
+    shape({
+      access: listOf(text),
+      messages: listOf(text),
+      dropped: amount,
+      destinations: optional(shape({ daemonLog: flag, archive: flag })),
+    }),
   ),
 });
 

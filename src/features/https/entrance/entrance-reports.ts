@@ -15,15 +15,16 @@ export class EntranceLog {
     private readonly accessLog: HostEntranceOptions['accessLog'],
   ) {}
 
-  write({ access, messages, dropped, isArchiveOnly }: LogLines): void {
+  write({ access, messages, dropped, destinations }: LogLines): void {
     const { log, clock } = this;
-    this.accessLog?.add(access);
-    if (!isArchiveOnly) for (const request of access) log.info('HTTP request', { request });
+    const { daemonLog = true, archive = false } = destinations ?? {};
+    if (archive) this.accessLog?.add(access);
+    if (daemonLog) for (const request of access) log.info('HTTP request', { request });
     for (const reason of messages) log.warn('the process of HTTP routes reports a problem', { reason });
     if (dropped > 0 && this.#dropped === 0) {
       clock.after(droppedInterval_ms, () => {
-        this.accessLog?.add([JSON.stringify({ time: timestamp(clock), dropped: this.#dropped })]);
-        if (!isArchiveOnly)
+        if (archive) this.accessLog?.add([JSON.stringify({ time: timestamp(clock), dropped: this.#dropped })]);
+        if (daemonLog || !archive)
           log.warn('too many lines about HTTP requests; some were left out', { count: this.#dropped });
         this.#dropped = 0;
       });

@@ -55,8 +55,8 @@ export interface ControlReport {
 }
 
 export interface LogLines {
-  /** `access` is not for the daemon's log. A daemon that has just started does not know the settings yet. */
-  isArchiveOnly?: boolean;
+  /** Where `access` goes, since a daemon that has just started does not know the settings yet. A process of 0.4.0 names none, and means the daemon's log. */
+  destinations?: { daemonLog: boolean; archive: boolean } | undefined;
   access: string[];
   messages: string[];
   /** Lines that were left out. */

@@ -92,7 +92,8 @@ export class EntranceService {
     const configuration = changedConfiguration(before, change);
     this.#configuration = configuration;
     if (configuration.settings !== before?.settings) this.#reception.configure(configuration.settings);
-    this.options.lines.isArchiveOnly = !configuration.settings.LogsAccess && !!configuration.settings.ArchivesAccess;
+    const { LogsAccess, ArchivesAccess } = configuration.settings;
+    this.options.lines.destinations = { daemonLog: LogsAccess, archive: ArchivesAccess === true };
     this.#server!.configure(configuration);
   }
 

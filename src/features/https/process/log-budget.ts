@@ -8,8 +8,7 @@ const budgets = { access: { perSecond: 200, burst: 1000 }, messages: { perSecond
 /** Collects lines for the daemon's log. Clients decide how many there are, so their rate, length and number are limited. */
 export class LogBudget {
   #lines: LogLines = { access: [], messages: [], dropped: 0 };
-  /** See LogLines. */
-  isArchiveOnly = false;
+  destinations: LogLines['destinations'];
   /** When each budget is full again. */
   readonly #fullAt_ms = { access: Number.NEGATIVE_INFINITY, messages: Number.NEGATIVE_INFINITY };
 
@@ -32,6 +31,6 @@ export class LogBudget {
     const lines = this.#lines;
     if (lines.access.length + lines.messages.length + lines.dropped === 0) return undefined;
     this.#lines = { access: [], messages: [], dropped: 0 };
-    return this.isArchiveOnly ? { ...lines, isArchiveOnly: true } : lines;
+    return { ...lines, destinations: this.destinations };
   }
 }

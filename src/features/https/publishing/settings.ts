@@ -42,7 +42,7 @@ export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSett
 }
 
 export const archivesAccessLog = (cluster: Cluster | undefined): boolean =>
-  (httpClusterLabels.accessLog.read(cluster?.Spec?.Labels) ?? settingOf('log-archive', cluster)) === 'on';
+  settingOf('log-archive', cluster) === 'on' && httpClusterLabels.accessLog.read(cluster?.Spec?.Labels) !== 'off';
 
 /** Whether `settingsByRole`, or the role of a node, may be another. */
 export function affectsHttpSettings({ changes }: Commit): boolean {

@@ -197,13 +197,28 @@ describe('logs on nodes', () => {
       assert.deepEqual(await run('service logs --raw web'), { code: 0, out: 'a1\n', err });
     });
 
-    it('are hidden from other stacks, and from the next service of that name', async () => {
+    it('are hidden from other stacks, and pass only to the next service of that name in their stack', async () => {
       await one.archive('a', lines('a1'));
       assert.equal((await runAs('shop', 'service logs --raw web')).out, 'a1\n');
       assert.match((await runAs('blog', 'service logs web')).err, /no such task or service/);
       await api.call('DELETE', '/services/web');
       await create('web', 'blog');
       assert.deepEqual(await runAs('blog', 'service logs web'), { code: 0, out: '', err: '' });
+      await one.archive('b', lines('b2'));
+      await api.call('DELETE', '/services/web');
+      await one.stop();
+      await one.start();
+      for (const name of ['web', 'db']) await create(name, 'shop');
+      assert.equal((await runAs('shop', 'stack logs shop')).out, 'web.1.a@one    | a1\n');
+    });
+
+    it('end with a service that has no stack', async () => {
+      for (const task of ['a', 'b']) {
+        await api.call('DELETE', '/services/web');
+        await api.call('POST', '/services/create', smallSpec('web'));
+        await one.archive(task, lines(`${task}1`));
+      }
+      assert.equal(await words(), 'b1');
     });
 
     it('refuse filters that cannot work, and a daemon that would ignore them', async () => {
@@ -251,9 +266,23 @@ describe('logs on nodes', () => {
 
     it('counts the requests that a busy proxy has left out', async () => {
       const log = new EntranceLog(createLogger({ silent: true }), one.clock, one.logs.access);
-      log.write({ access: ['not JSON'], messages: [], dropped: 7, isArchiveOnly: true });
+      log.write({ access: ['not JSON'], messages: [], dropped: 7, destinations: { daemonLog: false, archive: true } });
       await one.clock.advance(10_000);
-      assert.equal(JSON.parse(await output('route logs web')).dropped, 7);
+      for (const name of ['web', 'shop.test']) assert.equal(JSON.parse(await output(`route logs ${name}`)).dropped, 7);
+    });
+
+    it('has no credentials from URLs', async () => {
+      const kept = {
+        '/cart;jsessionid=secret/1': '/cart/1',
+        '/in;a#token=se/cret': '/in',
+        'ftp://ann:secret@shop.test/': 'shop.test/',
+        '/users/@ann': '/users/@ann',
+      };
+      for (const [given, expected] of Object.entries(kept)) {
+        one.logs.access.add([JSON.stringify({ time: loggedAt(1), host: 'ann:secret@shop.test', path: given })]);
+        const { host, path } = JSON.parse(await output('route logs -n 1'));
+        assert.deepEqual([host, path], ['shop.test', expected]);
+      }
     });
 
     it('shows a stack token only the requests to its present services', async () => {
@@ -291,16 +320,14 @@ describe('logs on nodes', () => {
     it('is off with older defaults or on request, and says how to turn it on', async () => {
       const isOn = () => settingsByRole(api.backend.view).proxy.ArchivesAccess === true;
       assert.ok(isOn());
-      for (const turnOff of [
-        () => api.backend.useDefaults('0.4'),
-        () => output('swarm update --http-access-log off'),
-      ]) {
-        await turnOff();
-        assert.ok(!isOn());
-        await output(argumentsIn((await run('route logs')).err).join(' '));
-        assert.ok(isOn());
-        api.backend.useDefaults('0.5');
-      }
+      await output('swarm update --http-access-log off');
+      assert.ok(!isOn());
+      await output(argumentsIn((await run('route logs')).err).join(' '));
+      assert.ok(isOn());
+      api.backend.useDefaults('0.4');
+      assert.deepEqual([isOn(), settingsByRole(api.backend.view).proxy.LogsAccess], [false, true]);
+      await output(`${argumentsIn((await run('route logs')).err).join(' ')} --yes`);
+      assert.ok(isOn());
     });
   });
 });

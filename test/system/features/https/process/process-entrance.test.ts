@@ -53,7 +53,9 @@ describe('the process of HTTP routes', () => {
 
   it('names a task that left until its request is answered, counts requests, and logs them', async () => {
     const metrics = new MetricsRegistry();
-    const [entrance, one, two] = [daemon('a', { metrics }), await task('one'), await task('two')];
+    const archived: string[] = [];
+    const accessLog = { add: (lines: readonly string[]) => archived.push(...lines) };
+    const [entrance, one, two] = [daemon('a', { metrics, accessLog }), await task('one'), await task('two')];
     const http = desired({ LogsAccess: true });
     await entrance.apply(http, backendsOf(one));
     const held = ask({ path: '/held' });
@@ -75,6 +77,11 @@ describe('the process of HTTP routes', () => {
     assert.equal(tasks.find(({ TaskID }) => TaskID === 'two')?.Requests, 2);
     assert.equal(await answered(), '3');
     await eventually(() => fixture.lines.some(({ request }) => String(request).includes('/held')));
+    assert.equal(archived.length, 0);
+    await entrance.apply(desired({ ArchivesAccess: true }), backendsOf(two));
+    await ask({ path: '/archived?secret' });
+    await eventually(() => archived.some((line) => line.includes('"/archived"')));
+    assert.ok(!fixture.lines.some(({ request }) => String(request).includes('/archived')));
 
     const [pid] = pids() as [number];
     await entrance.close();
