@@ -7,9 +7,15 @@ import { authURL, type Site, userHeader } from './site.js';
 
 /**
  * Each writes its configuration and returns its command. All have one thread for requests, tell the server the client's address, keep no access
- * log and contact nobody else; the rest is their default.
+ * log unless their name says so, and contact nobody else; the rest is their default.
  */
-export const proxies = { Shoal: shoal, Traefik: traefik, Caddy: caddy, HAProxy: haproxy };
+export const proxies = {
+  Shoal: shoal,
+  'Shoal+log': (site: Site) => shoal({ ...site, archivesAccess: true }),
+  Traefik: traefik,
+  Caddy: caddy,
+  HAProxy: haproxy,
+};
 export type ProxyName = keyof typeof proxies;
 
 export const environmentOf = ({ folder }: Site) => ({

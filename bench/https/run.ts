@@ -112,12 +112,12 @@ function report(contestants: readonly Contestant[], measured: readonly LoadName[
     console.log();
   };
   table('µs for a request', shown, ({ times_us }, load) => median(times_us.get(load) ?? []).toFixed(0));
-  const traefik = contestants.find(({ name }) => name === 'Traefik');
-  if (traefik)
+  const base = contestants.find(({ name }) => name === 'Traefik') ?? contestants[0]!;
+  if (contestants.length > 1)
     table(
-      '÷ Traefik',
-      shown.filter((load) => traefik.times_us.has(load)),
-      ({ times_us }, load) => ratio(times_us.get(load), traefik.times_us.get(load)),
+      `÷ ${base.name}`,
+      shown.filter((load) => base.times_us.has(load)),
+      ({ times_us }, load) => ratio(times_us.get(load), base.times_us.get(load)),
     );
   const withMany = shown.filter((load) => loads[load].target === 'many');
   if (withMany.length > 0 && shown.includes('plain')) {

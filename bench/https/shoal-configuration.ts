@@ -50,6 +50,7 @@ export function startRequestFor(site: Site, role: HttpRole): ControlRequest {
     Role: role,
     PlainPort: plainPort,
     SecurePort: securePort,
+    ArchivesAccess: site.archivesAccess ?? false,
     TicketKey: Buffer.alloc(48, 1),
     ForwardingKey: Buffer.alloc(32, 2),
     Proxies: [{ NodeID: 'proxy', Address: proxyAddress }],

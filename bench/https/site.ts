@@ -12,6 +12,7 @@ export interface Site {
   /** For `*.bench.test`, ECDSA P-256. */
   certificateFile: string;
   keyFile: string;
+  archivesAccess?: boolean;
 }
 
 export type Middleware = 'compress' | 'auth';
