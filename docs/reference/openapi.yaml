@@ -5068,6 +5068,9 @@ components:
           description: warnings about the whole deployment, such as deployments that a rollback skips
           items:
             type: string
+        IsStopped:
+          type: boolean
+          description: the stack is stopped, so nothing runs until it is started
       required:
         - Steps
     DeployStep:
@@ -5099,6 +5102,9 @@ components:
         IsSkippedJob:
           type: boolean
           description: the service is a job that RunJobs would have run
+        IsOutdatedJob:
+          type: boolean
+          description: the job is skipped because it has run before, and a newer version has run since
         IsAlreadyBroken:
           type: boolean
           description: the service is unchanged and did not work before, so commands do not wait for it

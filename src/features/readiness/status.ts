@@ -18,12 +18,14 @@ import {
   usualStart_ms,
 } from '../../model/task/readiness.js';
 import type { Task } from '../../model/types.js';
+import { awaitRoutedPorts } from './closed-routes.js';
 import type {} from './problem-codes.js';
 
 /** A start may take this much longer than the slowest one before it. */
 const startTolerance = 1.25;
 
 export const readinessStatus: FeatureStatus = {
+  rollout: awaitRoutedPorts,
   judge(found, of) {
     const { view, service, now_ms } = of;
     const tasks = [...view.tasksOfService(service.ID)];

@@ -162,13 +162,16 @@ export class ServiceReconciler {
    *  - while another task runs and the order is stop-first: then its node only prepares image and container, and releaseReadyTasks
    *    stops the other one once that is done.
    */
-  createTask(slot: Slot, options: { replaces?: Task; startAfter?: number; isCounted?: boolean } = {}): Task {
+  createTask(
+    slot: Slot,
+    options: { replaces?: Task; startAfter?: number; isCounted?: boolean; specVersion?: number } = {},
+  ): Task {
     const { now, service } = this;
     const isPreparedFirst = slot.runningTask !== undefined && !this.startsFirst(slot.runningTask);
     const waits = options.startAfter !== undefined || slot.stopping.length > 0 || isPreparedFirst;
     const createdAt = new Date(now).toISOString();
     const canaries = canariesAwaitedBy(service, slot.number);
-    const SpecVersion = canaries?.StableSpecVersion ?? service.SpecVersion;
+    const SpecVersion = options.specVersion ?? canaries?.StableSpecVersion ?? service.SpecVersion;
     const task: Task = {
       ID: newID(this.context.random),
       Version: null,

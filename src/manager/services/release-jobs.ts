@@ -19,9 +19,15 @@ export function withJobDecision(after: Service, write: Write): Service {
     return { ...after, Release: { ...Release, SkipsJobs } };
   }
   // Also a job that is new, or only runs again, takes its build back if it fails.
-  const ofRun = { DeploymentID: isRestored ? '' : deploymentID, Build: buildOf(Spec!), SkipsJobs: isSkipped };
-  const JobStatus = (isSkipped && before?.JobStatus) || after.JobStatus;
-  return { ...after, Release: { ...Release, ...ofRun }, JobStatus };
+  const ofRun = { DeploymentID: isRestored ? '' : deploymentID, Build: buildOf(Spec!), SkipsJobs: false };
+  const job = { ...after, Release: { ...Release, ...ofRun } };
+  return isSkipped ? asSkippedJob(job, before) : job;
+}
+
+/** The job with its new spec, but without the run that an update begins. */
+export function asSkippedJob(job: Service, before: Service | undefined): Service {
+  const Release = { ...job.Release!, DeploymentID: '', SkipsJobs: true };
+  return { ...job, Release, JobStatus: before?.JobStatus ?? job.JobStatus };
 }
 
 /** The job of a rejected release stays failed, which must not block a restart or a new setting of the release that serves. */

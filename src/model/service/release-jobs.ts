@@ -22,5 +22,5 @@ export function isNeverRestarted(service: Released): boolean {
 export const skipsJobs = ({ Release }: Released): boolean =>
   Release?.SkipsJobs === true || Release?.State === 'rolled-back';
 
-/** Whether a rollback has restored the job without running it. Its tasks are those of the release that was undone. */
+/** Whether a rollback, or the deployment of an earlier file, has restored the job without running it. Its tasks are those of the release that was undone. */
 export const isSkippedJob = (service: Released): boolean => skipsJobs(service) && isReleaseJob(service);

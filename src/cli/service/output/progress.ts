@@ -79,7 +79,7 @@ class ConvergenceWatcher {
       const isUpdated = this.isUpdateFinished(rollout);
       if (FinalFailure && !Release?.IsFailing)
         throw new CliError(`${isJob ? 'job' : 'service'} failed: ${FinalFailure.Message}`);
-      if (isUpdated && !Release?.IsFailing) return;
+      if (isUpdated && !Release?.IsFailing && !(Release && Waiting?.For === 'other')) return;
       const now_ms = this.context.clock.monotonic();
       // Of a global service only the tasks that are updated already are counted. A release may fail until its update has completed.
       const isHalfway = ((Mode === 'global' || Release) && rollout.Update?.State === 'updating') || Release?.IsFailing;
@@ -142,7 +142,7 @@ class ConvergenceWatcher {
   }
 
   /** Whether the current update is finished. */
-  private isUpdateFinished({ Update: status }: Rollout): boolean {
+  private isUpdateFinished({ Update: status, Release }: Rollout): boolean {
     switch (status?.State) {
       case 'updating':
         this.#rollback = false;
@@ -154,7 +154,8 @@ class ConvergenceWatcher {
       case 'paused':
         throw new CliError(`service update paused: ${status.Message ?? ''}`);
       case 'rollback_started':
-        if (!this.#rollback && status.Message) this.lines.show({ id: 'rollback', text: status.Message });
+        if (!this.#rollback && status.Message && !Release?.Cause)
+          this.lines.show({ id: 'rollback', text: status.Message });
         this.#rollback = true;
         this.#rollbackCause = status.Message ?? '';
         return false;

@@ -10,7 +10,7 @@ import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import { printFileConflicts } from '../../project-files/cli/print-conflicts.js';
 import { sendProject } from '../../project-files/cli/send-project.js';
 import { checkCluster } from './apply/check-cluster.js';
-import { detachFlag, followDeployment, noProgressFlag, timeoutFlag } from './apply/follow.js';
+import { detachFlag, followDeployment, noProgressFlag, printIfStopped, timeoutFlag } from './apply/follow.js';
 import { previewStack } from './apply/preview.js';
 import { completeRequest } from './apply/request.js';
 import { sendDeployment } from './apply/send.js';
@@ -106,6 +106,7 @@ export const stackDeploy: CommandSpec = {
     if (result === undefined) return;
     await followDeployment(context, stack, result, values).catch(suggest);
     await printFileConflicts(context, paths, result);
+    printIfStopped(context, stack, result);
   },
 };
 

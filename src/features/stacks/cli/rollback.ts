@@ -5,7 +5,7 @@ import { oneLine } from '../../../cli/base/output/table.js';
 import { checkStackName } from '../../../compose/names.js';
 import type { DeployResult } from '../../../model/api-types.js';
 import { shortImage } from '../../../model/wording.js';
-import { detachFlag, followDeployment, noProgressFlag, timeoutFlag } from './apply/follow.js';
+import { detachFlag, followDeployment, noProgressFlag, printIfStopped, timeoutFlag } from './apply/follow.js';
 import { previewsOf } from './apply/preview.js';
 import { getHistory, sendDeployment, tryDeployment } from './apply/send.js';
 import { printObjects } from './diff.js';
@@ -41,6 +41,7 @@ export const stackRollback: CommandSpec = {
     // Another writer may have come in between.
     for (const line of imageLines(result)) if (!announced.includes(line)) context.out.write(line);
     await followDeployment(context, stack, result, values);
+    printIfStopped(context, stack, result);
   },
 };
 

@@ -8,7 +8,7 @@ import { objectsOfStack } from '../stack-objects.js';
 import { markAlreadyBroken } from './already-broken.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
 import { inOrderOfHandovers, releasePorts } from './handovers.js';
-import { withJobRun } from './jobs.js';
+import { withJobRun, withoutOutdatedRun } from './jobs.js';
 import { warnOfManualChanges } from './manual-changes.js';
 import { networkStep } from './network-step.js';
 import type { Rehearsal, Rehearsed } from './rehearsal.js';
@@ -49,7 +49,9 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
   for (const { steps, operations } of all) {
     const step = withJobRun(rehearsal, steps[0]!, { changesAnything, runsJobs: wanted.runsJobs });
     decided.steps.push(warnOfManualChanges(rehearsal, stack, step), ...steps.slice(1));
-    decided.operations.push(...(step.Action !== 'none' ? operations : checksOf(rehearsal, step)));
+    decided.operations.push(
+      ...(step.Action !== 'none' ? withoutOutdatedRun(rehearsal, step, operations) : checksOf(rehearsal, step)),
+    );
   }
   decided.steps = markAlreadyBroken(rehearsal, decided.steps);
   addStackWarnings(decided, silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!));

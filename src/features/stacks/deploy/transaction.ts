@@ -8,6 +8,7 @@ import { propose } from '../../../api/objects/propose.js';
 import { reviewChange } from '../../../api/objects/review-change.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import { staysStopped } from '../../../model/service/downtime.js';
 import type { DeployRequest, DeployResult, DeployStep, OperationInit } from '../../../model/types.js';
 import { fail } from '../../../model/validate/check.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
@@ -18,6 +19,7 @@ import { secureUploads, withChangedFiles } from '../../project-files/deploy/depl
 import { recordAsFound, recordDeployment } from '../history/deployments.js';
 import { deploymentsOf } from '../history/entries.js';
 import { sizeRefusal } from '../limits.js';
+import { objectsOfStack } from '../stack-objects.js';
 import { addStackWarnings, decideSteps, type WantedStack } from './decide.js';
 import { previewSteps } from './preview.js';
 import { asOneTransaction, Rehearsal, type Rehearsed } from './rehearsal.js';
@@ -51,8 +53,9 @@ export async function transact(
   const rehearsal = new Rehearsal(api, context);
   for (let attempt = 1; ; attempt++) {
     const view = await manager.read();
+    const IsStopped = objectsOfStack(view, 'Service', stack).some(staysStopped);
     const applied = deploymentsOf(view, stack).find((one) => RequestID !== '' && one.RequestID === RequestID);
-    if (applied !== undefined && !isDryRun(context)) return complete('DeployResult', applied);
+    if (applied !== undefined && !isDryRun(context)) return complete('DeployResult', { ...applied, IsStopped });
     refuseDuringTakeover(view, stack);
     const wanted = wantedIn(view);
     rehearsal.begin(view, wanted.rollsBackTo === 0 ? undefined : wanted.services, wanted);
@@ -68,6 +71,7 @@ export async function transact(
       Number: 0,
       RolledBackTo: wanted.rollsBackTo,
       Steps: decided.steps,
+      IsStopped,
       Warnings: wanted.warnings ?? [],
       ...(begun && { Takeover: begun.Takeover }),
     };

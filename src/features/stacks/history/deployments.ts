@@ -48,7 +48,7 @@ export function recordDeployment(
   }
   const steps = Steps.map((step) => ({ ...step, Changes: [] }));
   const previous = userDeploymentsOf(store, stack).at(-1); // with the outcome just written
-  const AlreadyBroken = previous?.Author ? findAlreadyBroken(before, previous, Steps, api.clock.now()) : [];
+  const AlreadyBroken = findAlreadyBroken(before, previous, Steps, api.clock.now());
   const entry = newEntry(store, stack, api.random, {
     ...fields,
     AlreadyBroken,

@@ -21,6 +21,9 @@ export function deploymentsOf(view: View, stack: string): Deployment[] {
   return objectsOfStack(view, 'Deployment', stack).sort((a, b) => a.Number - b.Number);
 }
 
+export const specIn = (entry: Deployment | undefined, name: string) =>
+  entry?.Content?.Services.find(({ Spec }) => Spec!.Name === name)?.Spec;
+
 /** The next entry of the stack's history. */
 export function newEntry(view: View, stack: string, random: Random, fields: Partial<Deployment>): Deployment {
   const number = (deploymentsOf(view, stack).at(-1)?.Number ?? 0) + 1;

@@ -5,7 +5,7 @@ import { hasFailedRelease } from '../../../model/service/release.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Deployment, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { deploymentsOf } from './entries.js';
+import { deploymentsOf, specIn } from './entries.js';
 import { judgeRecordedSpec } from './outcomes.js';
 import { isImageUpdate, mayHaveWorked } from './summary.js';
 
@@ -24,9 +24,6 @@ export function findLateFailures(view: View, now_ms: number): Deployment[] {
   }
   return [...failed.values()];
 }
-
-const specIn = (entry: Deployment | undefined, name: string) =>
-  entry?.Content?.Services.find(({ Spec }) => Spec!.Name === name)?.Spec;
 
 /** The entry that began the service's release, and later deployments that kept it. None for that of a `service update`. */
 function entriesWithRelease(view: View, service: Service): Deployment[] {

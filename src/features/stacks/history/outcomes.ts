@@ -12,7 +12,7 @@ import { scheduleOf } from '../../../model/service/schedule.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Deployment, DeploymentOutcome, DeployStep, Service, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { withNetworkNames } from './entries.js';
+import { specIn, withNetworkNames } from './entries.js';
 import { isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';
 
 // An outcome follows from the stored one and from the services and tasks of now, so a new leader continues where the last one stopped.
@@ -72,24 +72,23 @@ export function finalOutcome(view: View, entry: Deployment, now_ms: number): Dep
 }
 
 /**
- * The names of the services that `steps` leave unchanged, and that stopped working after a deployment that worked. A rollback would not fix them, so they
- * must not make it skip every release since. `last`: the deployment before, with its final outcome.
+ * The names of the services that do not count against a deployment: those that its command does not wait for, and with any defaults the unchanged ones
+ * that stopped working after a deployment that worked. They must not make a rollback skip every release since. `last`: the deployment before, with its
+ * final outcome.
  */
 export function findAlreadyBroken(
   view: View,
-  last: Deployment,
+  last: Deployment | undefined,
   steps: readonly DeployStep[],
   now_ms: number,
 ): string[] {
-  const unchanged = new Set(
-    steps.filter(({ Kind, Action }) => Kind === 'service' && Action === 'none').map(({ Name }) => Name),
-  );
-  return last
-    .Content!.Services.map(({ Spec }) => Spec!)
-    .filter(({ Name }) => unchanged.has(Name) && (mayHaveWorked(last) || last.AlreadyBroken.includes(Name)))
-    .filter(({ Name }) => !view.byName('Service', Name)?.Stop)
-    .filter((spec) => isNotWorking(judgeRecordedSpec(view, last, spec, now_ms)))
-    .map(({ Name }) => Name);
+  const hasStoppedWorking = ({ Kind, Name, Action }: DeployStep) => {
+    if (Kind !== 'service' || Action !== 'none' || !last?.Author || view.byName('Service', Name)?.Stop) return false;
+    if (!mayHaveWorked(last) && !last.AlreadyBroken.includes(Name)) return false;
+    const spec = specIn(last, Name);
+    return spec && isNotWorking(judgeRecordedSpec(view, last, spec, now_ms));
+  };
+  return steps.filter((step) => step.IsAlreadyBroken || hasStoppedWorking(step)).map(({ Name }) => Name);
 }
 
 const isNotWorking = ({ state }: Finding) => state === 'failed' || state === 'pending';

@@ -41,7 +41,7 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
   const dependencies = dependenciesOf(service.Spec?.Labels ?? {});
   if (dependencies.length === 0) return undefined;
   const tasks = [...slots.values()].flatMap((slot) => [...slot.tasks()]);
-  const started = Math.max(rememberedStart(service), latestStart(tasks));
+  const started = lastStartedVersion(reconciler);
   const hasRun = started > 0;
   // A rollback gives what runs another SpecVersion, and is no new version if the update has started nothing.
   const isBack = tasks.some((task) => task.SpecVersion === started && specMatch.hasPresentSpec(task));
@@ -87,6 +87,10 @@ function isTooEarlyForJob(job: ServiceReconciler, dependency: Service, condition
 
 const mayEnd = ({ Spec }: Service) => isJob(Spec?.Mode) || isEndingCronjob(Spec);
 const mayListen = (task: Task) => isTaskReady(task) && task.Status!.Listening?.Ports.length !== 0;
+
+/** The latest SpecVersion that the service has run with; 0 if it has not run. */
+export const lastStartedVersion = ({ service, slots }: ServiceReconciler): number =>
+  Math.max(rememberedStart(service), latestStart([...slots.values()].flatMap((slot) => [...slot.tasks()])));
 
 /** The latest SpecVersion that one of the tasks has run with; 0 if none has. */
 function latestStart(tasks: Iterable<Task>): number {

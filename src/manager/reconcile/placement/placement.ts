@@ -23,6 +23,7 @@ import { exclusivePathsOf, overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
 import type { NewTask } from '../plan/plan-builder.js';
+import { servesUntilRelease } from '../restarts/previous-release.js';
 import { mustRelocate } from '../restarts/replace-tasks.js';
 import { throttleStandIns } from '../restarts/throttle-stand-ins.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -165,7 +166,10 @@ function groupsOf(
       waitsFor ??=
         recoveryHold(reconciler) ?? (takeoverOf(reconciler) ? false : awaitedDependency(reconciler)) ?? false;
       // What the new version waits for does not hold up tasks of the stable one.
-      const isHeld = waitsFor && !canariesAwaitedBy(reconciler.service, slot.number);
+      const isHeld =
+        waitsFor &&
+        !canariesAwaitedBy(reconciler.service, slot.number) &&
+        (!servesUntilRelease(reconciler, task) || recoveryHold(reconciler));
       const obstacle = isHeld
         ? waitsFor
         : (slot.throttled ??

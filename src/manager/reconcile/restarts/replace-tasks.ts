@@ -11,6 +11,7 @@ import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { isBesideCanary } from '../updates/canary-slots.js';
 import { hasListenTimedOut } from '../updates/listen-timeout.js';
+import { restartPreviousRelease } from './previous-release.js';
 import { shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
 import { spareIfLost } from './spare-tasks.js';
@@ -24,7 +25,7 @@ export function replaceTasks(reconciler: ServiceReconciler, slot: Slot): void {
   // Ended tasks first: a successor that could not be prepared is tried again after its delay, and not at once.
   for (const task of existing) if (isTaskEnded(task)) restartEndedTask(reconciler, slot, task);
   for (const task of existing) {
-    if (isTaskEnded(task)) continue;
+    if (isTaskEnded(task) || !slot.live.includes(task)) continue;
     if (reconciler.context.supersededTaskIDs.has(task.ID) || isHeldNeedlessly(reconciler.context.view, task)) {
       reconciler.stopTask(slot, task); // at once: all that it writes is lost, or it has not started
       if (slot.live.length === 0) reconciler.createTask(slot, { replaces: task });
@@ -43,6 +44,7 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
   }
   reconciler.stopTask(slot, task); // moves it into slot.ended, which restartTime counts
   if (slot.live.some((other) => isBeingMoved(other) && !isTaskEnded(other))) return; // see moveTask
+  if (restartPreviousRelease(reconciler, slot, task)) return;
   if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, slot, task)) return;
   if (reconciler.specMatch.isUpToDate(task) && hasExited(task)) {
     reconciler.createTask(slot, { replaces: task, startAfter: restartTime(reconciler, slot, task) });
@@ -90,6 +92,7 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
   }
   if (nodes.condition(task.NodeID) === 'gone') reconciler.plan.orphanTask(task, reconciler.now);
   reconciler.stopTask(slot, spareIfLost(reconciler, slot, task));
+  if (replaceable && restartPreviousRelease(reconciler, slot, task)) return;
   if (replaceable && !hasSuccessor(reconciler, slot, task) && !hasRunningTask(reconciler, slot)) {
     const startAfter = lost ? inheritedDelay(reconciler, task) : undefined;
     reconciler.createTask(slot, { replaces: task, ...(startAfter !== undefined && { startAfter, isCounted: true }) });

@@ -10,6 +10,7 @@ import { hasExited } from '../../../model/task/restart-policy.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
+import { isRestartingPreviousRelease } from '../restarts/previous-release.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from '../slots/replicated.js';
@@ -136,6 +137,7 @@ function failedEarly(task: Task, policy: UpdatePolicy): boolean {
 /** Starts, continues or completes the update: replaces as many outdated slots as the policy's parallelism allows now. */
 export function advanceUpdate(reconciler: ServiceReconciler): void {
   if (isPaused(reconciler.service.UpdateStatus)) return;
+  if (isRestartingPreviousRelease(reconciler)) return;
   const outdated = [...reconciler.slots.values()].filter((slot) => isSlotOutdated(reconciler, slot));
   const started = isUpdating(reconciler.service.UpdateStatus);
   const awaitsCanaries = openCanariesOf(reconciler.service) !== undefined;

@@ -29,6 +29,74 @@ describe('a command that waits for a release', () => {
       );
   });
 
+  it('prints the cause of a rollback once', async () => {
+    await deploy(service('web', '1', routed));
+    for (const line of [
+      file(service('web', 'bad', routed)),
+      `service update --image ${cluster.push('bad')} shop_web`,
+    ]) {
+      const text = await cluster.exits(1, line);
+      assert.equal(text.match(/shop_web.1 of .*:bad/g)!.length, 1, text);
+    }
+  });
+
+  const closed = (...Sockets: string[]) => ({ Closed: [80], Sockets });
+  /** `listeningAt`: what nodes report, by the seconds since the command began. */
+  async function waitWith(line: string, listeningAt: (seconds: number) => object): Promise<string> {
+    const began_ms = cluster.clock.now();
+    const { code, err } = await cluster.wait(line, () => {
+      cluster.report({ State: 'running', Listening: listeningAt((cluster.clock.now() - began_ms) / 1000) });
+      cluster.clock.skip(10_000);
+    });
+    return `${code} ${err}`;
+  }
+
+  for (const [socket, seconds] of [
+    ['127.0.0.1:80', 120],
+    ['0.0.0.0:3000', 360],
+  ] as const) {
+    it(`fails if a first version or its next attempt listens on ${socket} instead of its routed port`, async () => {
+      for (const line of [file(service('web', '1', routed)), 'service update --env-add A=1 shop_web'])
+        assert.match(
+          await waitWith(line, (at) => (at < seconds ? closed(socket) : { Ports: [80] })),
+          new RegExp(`^1 .*shop_web.1 listens on ${socket}, but the route points to port 80`, 's'),
+        );
+    });
+  }
+
+  it('waits for a first version that starts slowly', async () => {
+    const slow = (at: number) => (at < 270 ? closed('0.0.0.0:9090') : { Ports: [80] });
+    assert.equal(await waitWith(file(service('web', '1', routed)), slow), '0 ');
+  });
+
+  it('does not wait for a port that is only published, or with the defaults of 0.4', async () => {
+    assert.match(await waitWith(file(service('ftp', '1', 'ports: ["81:80"]')), () => closed()), /^0 /);
+    cluster.setCluster(defaultsFields('0.4'));
+    assert.match(await waitWith(file(service('web', '1', routed)), () => closed()), /^0 /);
+  });
+
+  it('fails if a first version responds only with 500', async () => {
+    const text = await waitWith(file(service('web', '1', routed)), (at) => ({
+      Ports: [80],
+      Probe: { Results: [{ Label: 'shoal.http.port', Port: 80, Result: '500', HasFailed: at > 60 }] },
+    }));
+    assert.match(text, /^1 .*fails the request GET .* with status 500/s);
+  });
+
+  it('ends with the command that starts a stopped stack', async () => {
+    await deploy(service('web', '1'));
+    await cluster.change('stack stop -d shop', 5);
+    const line = file(service('web', '2'));
+    let advice = '';
+    for (const command of [line, `${line} -d`, 'stack rollback shop']) {
+      const { code, out } = await cluster.wait(command);
+      advice = out.trimEnd().split('\n').at(-1)!;
+      assert.match(`${code} ${advice}`, /^0 Stack shop is stopped, so nothing runs/);
+    }
+    await cluster.followAdvice(advice.replaceAll("'", ''));
+    assert.ok(runningOf('1'));
+  });
+
   it('does not roll a stack back further because of a service update that the leader has undone', async () => {
     for (const tag of ['1', '2']) await deploy(service('web', tag));
     await cluster.exits(1, `service update --image ${cluster.push('bad')} shop_web`);
@@ -78,6 +146,8 @@ describe('a command that waits for a release', () => {
       await deploy(service('web', '1'), other);
       const text = await cluster.exits(0, file(service('web', '2'), other));
       assert.match(await cluster.change(/already was not working.*: shoal (.*)/.exec(text)![1]!), /shop_other/);
+      cluster.pass(5);
+      assert.equal((await cluster.history()).at(-1), 'unknown');
       await cluster.exits(1, file(service('web', '2'), other));
     });
   }

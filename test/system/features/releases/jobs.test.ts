@@ -31,6 +31,7 @@ describe('the migration job of a release', () => {
     for (const runs of [1, 2]) {
       const text = await cluster.exits(1, file('bad', '2'));
       assert.match(text, /shop_web: rolled back: the failure of job shop_migrate.*\n.*1 task of the previous version/);
+      assert.equal(text.match(/is not restarted/g)!.length, 1, text);
       cluster.pass(30);
       assert.deepEqual([runsOf('bad'), running()], [runs, old]);
     }
@@ -66,12 +67,105 @@ describe('the migration job of a release', () => {
     assert.match(err, /no such column/);
   });
 
+  const loseNodeOf = (name: string) => {
+    const Node = { ID: running(name)[0]!.NodeID, Status: { State: 'down' as const } };
+    cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node }], Origin: 'dispatcher' });
+  };
+
+  for (const [deploy, State, old, last] of [
+    ['{}', 'complete', '1', '2'],
+    ['{replicas: 2, update_config: {order: start-first}}', 'complete', '1,1', '2,2'],
+    ['{mode: global}', 'failed', '1,1,1', '1,1,1'],
+  ] as const) {
+    it(`does not keep crashed tasks of the old release from restarting while it runs: ${deploy}`, async () => {
+      for (const tag of ['1', '2']) {
+        await cluster.change(`${file(`job${tag}`, tag, '', `${afterJob}, deploy: ${deploy}`)} -d`, 10);
+        cluster.keepsRunning = true;
+      }
+      for (let crashes = 0; crashes < 2; crashes++) {
+        cluster.report({ State: 'failed' }, 'shop_web');
+        cluster.pass(10);
+        assert.equal(serving(), old);
+      }
+      cluster.report({ State }, 'shop_migrate');
+      cluster.pass(30);
+      assert.equal(serving(), last);
+      assert.equal((await cluster.history()).at(-1), State === 'failed' ? 'failed' : 'succeeded');
+    });
+  }
+
+  it('that completes during such a restart still makes the release listen on the old ports', async () => {
+    await release('1');
+    cluster.keepsRunning = true;
+    await release('2', 2);
+    cluster.report({ State: 'failed', Listening: { Ports: [80] } }, 'shop_web');
+    cluster.pass(1);
+    cluster.report({ State: 'complete' }, 'shop_migrate');
+    cluster.pass(3);
+    assert.deepEqual([serving(), running()[0]!.Readiness?.ExpectedPorts], ['2', [80]]);
+  });
+
+  it('does not keep the old release from leaving a lost node while it runs', async () => {
+    await release('1');
+    cluster.keepsRunning = true;
+    const lost = running()[0]!.NodeID;
+    await cluster.change(`${file('job2', '2', `deploy: {placement: {constraints: [node.id!=${lost}]}}`)} -d`, 5);
+    loseNodeOf('web');
+    cluster.pass(10);
+    assert.deepEqual([running().filter(({ NodeID }) => NodeID !== lost).length, runsOf('1')], [1, 2]);
+  });
+
+  it('of another stack does not show its error in the cause of the rollback', async () => {
+    await cluster.deploy('1', '', 10);
+    const job = cluster.deployment(`services: {migrate: {${image('bad')}, deploy: {mode: replicated-job}}}`);
+    await cluster.change(`${job.replace(/shop$/, 'other')} -d`, 5);
+    await cluster.deploy('2', 'deploy: {labels: {shoal.depends-on: "other_migrate:completed"}}', 10);
+    assert.equal(cluster.store.byName('Service', 'shop_web')!.Release!.Message, 'the failure of job other_migrate');
+  });
+
+  const oldFile = (value: number) =>
+    file('job1', '1', `environment: [A=${value > 1}]`, `${afterJob}, environment: [A=${value}]`);
+
+  for (const [kind, job, web] of [
+    ['a manual rollback', 'job2', '2'],
+    ['an automatic rollback', 'job2', 'bad'],
+    ['a failed migration', 'bad', '2'],
+  ] as const) {
+    it(`of the old version is not run again by other changes after ${kind}`, async () => {
+      await cluster.change(`${oldFile(0)} -d`, 10);
+      await cluster.change(`${file(job, web)} -d`, 15);
+      if (serving() === '2') await cluster.change('stack rollback -d shop', 10);
+      for (const value of [1, 2])
+        assert.match(await cluster.exits(0, oldFile(value)), /Skipping job shop_migrate: .*a newer one/);
+      assert.deepEqual([runsOf('job1'), running()[0]!.Spec!.ContainerSpec!.Env], [1, ['A=2']]);
+      await cluster.change(`${file(job, web)} -d`, 1);
+      assert.equal(runsOf(job), 2);
+    });
+  }
+
+  it('of the old version runs on request, and again with each change once that has worked', async () => {
+    await release('1');
+    await release('2');
+    cluster.keepsRunning = true;
+    for (const [State, runs] of [
+      ['failed', 2],
+      ['complete', 4],
+    ] as const) {
+      await cluster.change(`${oldFile(0)} -d --run-jobs`, 2);
+      cluster.report({ State }, 'shop_migrate');
+      cluster.pass(10);
+      await cluster.change(`${oldFile(1)} -d`, 10);
+      assert.equal(runsOf('job1'), runs);
+    }
+    await release('2', 2);
+    assert.equal(runsOf('job2'), 2);
+  });
+
   it('does not run beside itself when its node is lost', async () => {
     await release('1');
     cluster.keepsRunning = true;
     await release('2');
-    const Node = { ID: running('migrate')[0]!.NodeID, Status: { State: 'down' as const } };
-    cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node }], Origin: 'dispatcher' });
+    loseNodeOf('migrate');
     cluster.pass(120);
     assert.deepEqual([runsOf('job2'), serving()], [1, '1']);
   });

@@ -2,6 +2,7 @@ import { booleanFlag, type FlagValues, valueFlag } from '../../../../cli/base/co
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { parseDuration } from '../../../../cli/base/output/units.js';
 import type { DeployResult, DeployStep } from '../../../../model/api-types.js';
+import { quoteShellWord } from '../../../../model/shell-words.js';
 import { deploymentLabels } from '../../labels.js';
 import { type WaitOptions, waitForStack } from './wait.js';
 
@@ -50,6 +51,14 @@ export async function followDeployment(
   });
 }
 
+/** For the last line of a command, whose exit code 0 otherwise means that the stack serves. */
+export function printIfStopped(context: CommandContext, stack: string, { IsStopped }: DeployResult): void {
+  if (IsStopped)
+    context.out.write(
+      `Stack ${stack} is stopped, so nothing runs. To start it: shoal stack start ${quoteShellWord(stack)}\n`,
+    );
+}
+
 export const waitOptionsOf = (values: FlagValues): WaitOptions => ({
   quiet: values.get(noProgressFlag) ?? false,
   // With `--detach=false` there is no limit unless one is set.
@@ -61,8 +70,11 @@ export function printSteps(context: CommandContext, { Steps = [], RolledBackTo }
   for (const step of Steps) {
     context.out.write(describeStep(step, Boolean(RolledBackTo)));
     if (step.IsSkippedJob && !RolledBackTo) {
+      const why = step.IsOutdatedJob
+        ? 'this version has already run, and a newer one has run since'
+        : 'nothing has changed';
       context.out.write(
-        `Skipping job ${step.Name}: nothing has changed. To run it again, deploy with --run-jobs, or give it the label ${deploymentLabels.jobRun}=always\n`,
+        `Skipping job ${step.Name}: ${why}. To run it again, deploy with --run-jobs, or give it the label ${deploymentLabels.jobRun}=always\n`,
       );
     }
     for (const warning of step.Warnings ?? []) context.err.write(`${warning}\n`);

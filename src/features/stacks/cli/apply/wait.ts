@@ -101,11 +101,13 @@ class StackWatcher {
       const now = context.clock.monotonic();
       this.#checkNoneRemoved(services);
       const verdicts = services.map((service) => [service.Name, this.#follow(service, now)] as const);
-      for (const [name, { text }] of verdicts) lines.show({ id: name, text });
+      const isVerified = services.some(({ Release }) => Release);
+      // The command's error has the cause.
+      for (const [name, { state, text }] of verdicts)
+        lines.show({ id: name, text: isVerified && state === 'failed' ? 'failed' : text });
       for (const service of services)
         problems.record(options.unchanged?.has(service.ID) ? withoutRollbackProblem(service) : service, lines);
       const inState = (...states: Verdict['state'][]) => verdicts.filter(([, { state }]) => states.includes(state));
-      const isVerified = services.some(({ Release }) => Release);
       const failed = inState('failed');
       if (failed.length > 0 && inState('undoing').length === 0) return await this.#fail(failed, services);
       if (inState('done').length === verdicts.length) {
@@ -200,7 +202,13 @@ class StackWatcher {
       });
       if (log !== '') this.context.err.write(`\nLast lines of ${name}.${failedTask.Slot}:\n${log}\n`);
     }
-    const reasons = failed.map(([name, { text }]) => `${name}: ${text}`);
+    // The error of a job has its own line, and is also part of the cause of each service that waited for it.
+    const jobErrors = services.flatMap(({ Release, FinalFailure }) =>
+      Release && FinalFailure?.Task ? `: ${FinalFailure.Message}` : [],
+    );
+    const reasons = failed.map(
+      ([name, { text }]) => `${name}: ${jobErrors.reduce((rest, error) => rest.replace(error, ''), text)}`,
+    );
     throw new CliError([...heading, ...reasons, ...outcomeLines(this.#changed(services)), this.#hint()].join('\n'));
   }
 
