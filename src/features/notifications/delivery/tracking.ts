@@ -38,7 +38,8 @@ export function trackProblems(delivery: Delivery, receiver: Receiver, outlook: O
     const isOpen = known !== undefined && !known.Problem?.Until;
     const hasWorsened = known?.Problem?.Severity !== 'error' && sighting === errors.get(problem.ID);
     if (isOpen && !hasWorsened) continue;
-    if (present_ms < settle_ms) isMoreComing = true;
+    // A second writer may corrupt data in a moment, and then exit.
+    if (present_ms < settle_ms && problem.Code !== 'second-writer') isMoreComing = true;
     else tracked.set(problem.ID, begun(sighting, known, all.get(problem.ID)!.since_ms));
   }
 

@@ -63,6 +63,20 @@ describe('what receivers are told', () => {
     assert.deepEqual(chat.requests, []);
   });
 
+  it('is a second writer on the data of a task, even if it lasts only a moment', async () => {
+    const { world } = cluster;
+    const Mounts = [{ Type: 'volume', Source: 'data', Target: '/data' }];
+    world.create('db', 1, { TaskTemplate: { ContainerSpec: { Image: 'db', Mounts } } });
+    await cluster.pass(5);
+    const { ID, NodeID } = world.running()[0]!;
+    for (const Limitations of [[{ Code: 'second-writer', Subjects: [`${ID} old-db-1 data`] }], []]) {
+      const Description = { ...world.node(NodeID).Description, Limitations };
+      world.commit([{ Action: 'observe', Node: { ID: NodeID, Description } }]);
+      await cluster.pass(3);
+    }
+    assert.match(chat.story.join(), /^\+second-writer/);
+  });
+
   it('is one message for a lost node with 200 tasks, and one for its return', async () => {
     const TaskTemplate = { Placement: { Constraints: ['node.hostname==node1'] } };
     for (let at = 0; at < 20; at++) cluster.world.create(`web${at}`, 10, { TaskTemplate });
