@@ -1,3 +1,4 @@
+import { watch } from 'node:fs';
 import type Docker from 'dockerode';
 import type { VolumeContents, VolumeDescription } from '../../model/types.js';
 import type { EngineVolumes, EventStream, MountedVolume, MountingContainer, VolumeEvent } from './engine.js';
@@ -18,6 +19,8 @@ const phases: Record<string, MountingContainer['phase']> = {
 
 export class DockerVolumes implements EngineVolumes {
   readonly #files: VolumeFiles;
+  /** By name, of volumes on the engine's own disk: a network file system may hang. */
+  #directories = new Map<string, string>();
 
   constructor(
     private readonly docker: Docker,
@@ -30,9 +33,23 @@ export class DockerVolumes implements EngineVolumes {
     return this.#files.contentsOf(container, target);
   }
 
+  watch(name: string, call: () => void): () => void {
+    try {
+      const watcher = watch(this.#directories.get(name) ?? '', { persistent: false }, () => {
+        watcher.close();
+        call();
+      }).on('error', () => {});
+      return () => watcher.close();
+    } catch {
+      return () => {}; // the daemon may run in a container
+    }
+  }
+
   list(): Promise<VolumeDescription[]> {
     return this.requests.run('a volume list request', timeout_ms, async (abortSignal) => {
       const { Volumes } = await this.docker.listVolumes({ abortSignal });
+      const plain = Volumes?.filter(({ Driver, Options }) => Driver === 'local' && !Options?.device);
+      this.#directories = new Map(plain?.map(({ Name, Mountpoint }) => [Name, Mountpoint]));
       return (Volumes ?? []).map(({ Name, Driver, Options, Labels, Scope, Mountpoint }) => ({
         Name,
         Driver,

@@ -85,6 +85,8 @@ export interface EngineVolumes {
   mounts(labels: Readonly<Record<string, string>>): Promise<MountedVolume[]>;
   /** Compares the files at a container's mount with those of its image. */
   contentsOf(container: MountingContainer, target: string): Promise<VolumeContents>;
+  /** Calls back at the next change in the top directory of a listed volume, if the daemon can see that. Returns the function that ends the watch. */
+  watch?(name: string, call: () => void): () => void;
   /** Calls back when a volume is created, mounted or removed, from the moment this resolves until the stream ends. */
   events(call: (event: VolumeEvent) => void): Promise<EventStream>;
 }

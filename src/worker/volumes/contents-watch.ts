@@ -1,3 +1,4 @@
+import { DeadlineTimer } from '../../model/async/deadline-timer.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { groupBy } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
@@ -101,6 +102,14 @@ export class ContentsWatch {
     const { engine, clock, log } = this.#options;
     if (this.#watched.get(name) !== watched) return;
     const [{ container, target, contents: former }, start_ms] = [watched, clock.monotonic()];
+    // A node may fail before the next look. The watch begins before the reading, so that no write falls between them.
+    let [hasChanged, onChange] = [false, () => {}];
+    const endWatch =
+      engine.watch?.(name, () => {
+        hasChanged = true;
+        onChange();
+      }) ?? (() => {});
+    watched.cancel = endWatch;
     const found = await engine.contentsOf(container, target).catch((error) => {
       log.debug('cannot read an anonymous volume', { volume: name, reason: messageOf(error) });
       this.#onChange(); // it may have another container by now
@@ -110,11 +119,23 @@ export class ContentsWatch {
     watched.contents = found ?? former; // `unknown` is kept, like data
     watched.isSettled = found !== undefined && !watched.isInUse;
     if (watched.contents !== former || watched.isSettled) this.#onChange();
-    if (!isUnsettled(watched) && !(watched.contents === 'unknown' && watched.isInUse)) return;
+    if (!isUnsettled(watched) && !(watched.contents === 'unknown' && watched.isInUse)) return endWatch();
     const now_ms = clock.monotonic();
     const byAge_ms = Math.min(interval_ms.most, (now_ms - watched.since_ms) / 10);
-    watched.cancel = clock.after(Math.max(interval_ms.least, byAge_ms, (now_ms - start_ms) * restFactor), () =>
-      this.#queue.run(() => this.#inspect(name, watched)),
-    );
+    const rest_ms = Math.max(interval_ms.least, (now_ms - start_ms) * restFactor);
+    const timer = new DeadlineTimer(clock, () => {
+      watched.cancel();
+      void this.#queue.run(() => this.#inspect(name, watched));
+    });
+    watched.cancel = () => {
+      timer.stop();
+      endWatch();
+    };
+    onChange = () => {
+      watched.since_ms = clock.monotonic(); // a new subdirectory is not watched, and may soon get files
+      timer.callWithin(Math.max(0, now_ms + rest_ms - watched.since_ms));
+    };
+    timer.callWithin(Math.max(rest_ms, byAge_ms));
+    if (hasChanged) onChange();
   }
 }

@@ -37,6 +37,24 @@ describe("the report of a node's volumes", () => {
     assert.deepEqual(limitations.list(), []);
   });
 
+  it("has the first write to an old task's anonymous volume within a second, and then ends the watch", async () => {
+    const watchers = new Set<() => void>();
+    const watch = (_name: string, call: () => void) => {
+      watchers.add(call);
+      return () => watchers.delete(call);
+    };
+    Object.assign(engine.volumes, { watch, readContents: () => 'empty' });
+    engine.volumes.ofImages.set('web', ['/data']);
+    const Labels = { [labelNames.nodeID]: 'node', [labelNames.taskID]: 'task' };
+    await engine.start(await engine.create('task', { Image: 'web', Labels, HostConfig: {} }));
+    await clock.advance(900_000);
+    assert.deepEqual([volumes.report?.Volumes[0]?.Contents, watchers.size], ['empty', 1]);
+    engine.volumes.readContents = () => 'data';
+    for (const call of watchers) call();
+    await clock.advance(1_000);
+    assert.deepEqual([volumes.report?.Volumes[0]?.Contents, watchers.size], ['data', 0]);
+  });
+
   it('has the anonymous volumes of tasks, and not those of other containers', async () => {
     engine.volumes.ofImages.set('web', ['/cache']);
     const Labels = { [labelNames.nodeID]: 'node', [labelNames.taskID]: 'task' };
