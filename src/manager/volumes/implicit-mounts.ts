@@ -48,7 +48,26 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
     const own = getOrAdd(mounts, serviceName, () => []);
     if (!own.some((one) => one.Source === Source)) own.push(complete('Mount', { Type: 'volume', Source, Target }));
   };
+  const formerNamesOf = formerNamesFinder(view, specsByPath(view).managing);
+  for (const { Spec } of view.list('Service'))
+    for (const { path } of hostDirectoriesOf(view, Spec))
+      for (const name of [directoryVolumeName(path), ...formerNamesOf(Spec!, path)]) add(Spec!.Name, name);
+  findAnonymous(view, '', add);
+  return mounts;
+}
+
+/** The anonymous volumes among one service's `implicitMounts`, without the cost of finding those of all services. */
+export function anonymousMountsOf(view: View, serviceName: string): Mount[] {
+  const targets = new Map<string, string>();
+  if (isEnabled('volume-recovery', view.cluster()))
+    findAnonymous(view, `${serviceName}.`, (_, source, target) => targets.set(source, target));
+  return Array.from(targets, ([Source, Target]) => complete('Mount', { Type: 'volume', Source, Target }));
+}
+
+/** Only those whose names begin with `prefix`. It may add one several times. */
+function findAnonymous(view: View, prefix: string, add: (service: string, source: string, target: string) => void) {
   const addAnonymous = (name: string, stack?: string, location?: VolumeLocation) => {
+    if (!name.startsWith(prefix)) return;
     const { serviceName = '', target = '' } = parseAnonymousName(name) ?? {};
     const service = view.byName('Service', serviceName);
     if (service === undefined || !tracksData(service) || (stack !== undefined && stack !== stackOf(service))) return;
@@ -57,13 +76,10 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
     if (!hasOtherMountAt(spec, target) || hasNamedSuccessor(view, spec, location))
       add(serviceName, anonymousVolumeName(serviceName, slotTemplate, target), target);
   };
-  const formerNamesOf = formerNamesFinder(view, specsByPath(view).managing);
-  for (const { Spec } of view.list('Service'))
-    for (const { path } of hostDirectoriesOf(view, Spec))
-      for (const name of [directoryVolumeName(path), ...formerNamesOf(Spec!, path)]) add(Spec!.Name, name);
   const located = new Set<Volume | undefined>();
   for (const location of view.list('VolumeLocation')) {
     const { Volume: source, Slot, NodeID, IsKept } = location;
+    if (!source.startsWith(prefix)) continue;
     const volume = view.volumeOn(NodeID, source.replace(slotTemplate, String(Slot)));
     if (IsKept) addAnonymous(source, volume?.Owner?.Stack, location);
     located.add(volume);
@@ -74,7 +90,6 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
       addAnonymous(nameOfVolume(volume), volume.Owner?.Stack ?? '');
   for (const change of view.list('VolumeChange'))
     if (isUnderWay(change)) for (const { Name } of change.Volumes) addAnonymous(Name, change.Stack);
-  return mounts;
 }
 
 /** For `Task.KeptVolumes`. `implicit`: the implicit mounts of its service. */
