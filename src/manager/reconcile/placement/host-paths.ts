@@ -21,9 +21,11 @@ import {
   type DataDirectory,
   hostDirectoriesOf,
   hostPathOn,
+  kindsOf,
   takesAnyContent,
   usesDirectory,
 } from '../../volumes/host-directories.js';
+import { mayLackFile, unsearchedExclusion } from '../../volumes/host-path-nodes.js';
 import { hasRun } from '../../volumes/replica-data.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { parseTime } from '../time.js';
@@ -115,16 +117,20 @@ export class HostPathPlacement {
     const { path } = mount;
     const directory = this.#directories.find((one) => isPathWithin(path, one.path));
     if (!directory || !mount.isWritable || takesAnyContent(this.#spec, mount)) return undefined;
-    const usesOneNode = this.#spec.Mode?.Replicated?.Replicas === 1 || replicasShare(this.#spec, path);
-    if (!usesOneNode || takeoverOf(this.reconciler) || this.#homesOf(directory.path)) return undefined;
+    if (!this.#usesOneNode(path) || takeoverOf(this.reconciler) || this.#homesOf(directory.path)) return undefined;
     const reportOf = ({ ID }: Node) => hostPathOn(this.#view, ID, path);
     const holders = [...this.#nodes.values()].filter((node) => hasData(reportOf(node)));
-    if (new Set(holders.map((node) => reportOf(node)!.Fingerprint)).size < 2) return undefined;
+    if (new Set(holders.map((node) => reportOf(node)!.Fingerprint)).size < 2)
+      return unsearchedExclusion(this.#view, this.#spec, mount, this.#nodes);
     const text = `${path} has different data on ${abbreviatedNodeList(holders)}; choose a node with the placement constraint node.hostname==NAME`;
     return {
       nodeIDs: new Set(this.#nodes.keys()),
       why: explained(text, reason('host-path-ambiguous', { path }, holders)),
     };
+  }
+
+  #usesOneNode(path: string): boolean {
+    return this.#spec.Mode?.Replicated?.Replicas === 1 || replicasShare(this.#spec, path);
   }
 
   #hasRunOn(nodeID: string, path: string): boolean {
@@ -151,8 +157,10 @@ export class HostPathPlacement {
     if (upload?.isFile || isUnpinned(this.#spec, mount)) return undefined;
     const directory = this.#directories.find((one) => isPathWithin(path, one.path));
     const homes = directory && this.#homesOf(directory.path);
-    if (homes && directory.isManaged) return path === directory.path ? this.#needAtHomes(path, homes) : undefined;
     const file = upload ? undefined : this.#need('the file', path, fileKinds, () => true);
+    if (file && homes && directory.isManaged && kindsOf(this.#view, directory.path).has('data-file'))
+      return this.#usesOneNode(path) ? { ...file, isExempt: (id) => mayLackFile(this.#view, id, path, homes) } : file;
+    if (homes && directory.isManaged) return path === directory.path ? this.#needAtHomes(path, homes) : undefined;
     if (file || takesAnyContent(this.#spec, mount)) return file;
     if (homes) return this.#needOfLocated(path, homes);
     const content = this.#need('the content of', path, ['directory']);

@@ -114,6 +114,33 @@ describe('a service with a bind mount', () => {
     assert.equal(nodes().length, 1);
   });
 
+  const endings: [string, () => void, string][] = [
+    ['that node is back', () => cluster.setNodeState('node3', 'ready'), 'node3'],
+    ['the owner creates the directory', () => put('empty', 'node2'), 'node2'],
+  ];
+  for (const [what, end, home] of endings)
+    it(`waits for a node that is down and may have its data, until ${what}`, () => {
+      put('directory', 'node3');
+      cluster.setNodeState('node3', 'down');
+      assert.deepEqual(start(), []);
+      assert.match(cluster.reasonsOf('db')[0]!, /\/srv\/db was not found, but may have data on node3/);
+      end();
+      assert.deepEqual(nodes(), [home]);
+    });
+
+  it("does not wait for a node that is down if the path is in its stack's own place", () => {
+    cluster.setNodeState('node3', 'down');
+    assert.equal(start(bind('/srv/shoal/shop/project/data')).length, 1);
+  });
+
+  it("waits if a project's data file has disappeared", () => {
+    put('data-file', 'node2');
+    assert.deepEqual(start(bind(), { Labels: { 'shoal.project.paths': '{"/data":"./db"}' } }), ['node2']);
+    put('missing', 'node2');
+    cluster.settle();
+    assert.deepEqual(crash(), []);
+  });
+
   it('is not placed before a slow node has reported its data', () => {
     put('directory', 'node3');
     cluster.unresponsiveNodes.add('node3');
