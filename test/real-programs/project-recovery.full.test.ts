@@ -17,9 +17,10 @@ services:
   web:
     build: .
     stop_grace_period: 1s
-    volumes: ["./nginx.conf:/nginx.conf", "./config:/config", "./data:/data", /spool]
+    volumes: ["./nginx.conf:/nginx.conf", "./config:/config", "./data:/data", "./app.db:/app.db", /spool]
 `,
   Dockerfile: 'FROM shoal/web:1\nCOPY code /code\n',
+  'app.db': '',
   code: 'built\n',
   'nginx.conf': 'uploaded\n',
   'config/app.ini': 'shipped\n',
@@ -121,8 +122,27 @@ describe("a project's directories and images, with real engines and restic", fun
     await run('stack rm blog');
   });
 
+  it('backs up, restores and moves a single file without its neighbours, unless a process on the host writes it', async () => {
+    const [home, repository] = ['/home/me/notes', `--repository ${at('notes')} --password-secret password`];
+    await onHost(2, `mkdir -p ${home}; cd ${home}; printf 'rows\\0' >db; chown 1234 db; echo 1 >other`);
+    await create('notes_db', `${home}/db`, './db');
+    await shows('volume ls --no-size', /notes\/db /);
+    assert.match(await run(`volume backup ${repository} notes_db`), /snapshot \w+, 5 ?B/);
+    await onHost(2, `cd ${home}; echo wrong | tee db other; chmod 751 .`);
+    const restore = `volume restore --force ${repository} ${home}/db`;
+    await onHost(2, `exec 3>>${home}/db; sleep 600 </dev/null >/dev/null 2>&1 & echo $! >/opt/writer`);
+    assert.match((await shoal(node(1), ...splitWords(restore))).stderr, /notes\/db open for writing/);
+    await onHost(2, 'kill $(cat /opt/writer)');
+    await run(restore);
+    assert.equal(await onHost(2, `cd ${home}; cat db other; stat -c %a .`), 'rows\0wrong\n751');
+    await run('volume move notes_db node1');
+    assert.equal(await inTask('notes_db', 1, 'cat /data; stat -c %u /data'), 'rows\x001234');
+    assert.equal(await onHost(1, `ls -A ${home}`), 'db');
+    await run('stack rm notes');
+  });
+
   it('names a data file that backups leave out, with a command that saves it', async () => {
-    await onHost(2, `printf 'rows\\0' >${live}.sqlite`);
+    await onHost(2, `printf 'rows\\0' >/opt/linked; ln -s /opt/linked ${live}.sqlite`);
     await create('wiki_db', `${live}.sqlite`, './db.sqlite');
     await inTask('wiki_db', 2, 'true');
     await run(
@@ -145,12 +165,13 @@ describe("a project's directories and images, with real engines and restic", fun
     await run('node update --availability pause node2');
     await run(`stack deploy -c ${newProject(site).track().file} site`);
 
-    await inTask('site_web', 1, 'echo 1 | tee /data/rows /spool/rows; echo edited >>/config/app.ini');
+    await inTask('site_web', 1, 'echo 1 | tee /app.db /data/rows /spool/rows; echo edited >>/config/app.ini');
     await shows('volume ls --no-size', /site\/project\/data /);
+    await shows('volume ls --no-size', /site\/project\/app.db /);
     await run('node update --availability active node2');
     const read = (number: number) =>
-      inTask('site_web', number, 'cat /code /nginx.conf /config/app.ini /data/rows /spool/rows');
-    const contents = 'built\nuploaded\nshipped\nedited\n1\n1';
+      inTask('site_web', number, 'cat /code /nginx.conf /config/app.ini /app.db /data/rows /spool/rows');
+    const contents = 'built\nuploaded\nshipped\nedited\n1\n1\n1';
     await run('volume move site_web node2');
     assert.equal(await read(2), contents);
     await run(`swarm update --backup manual --backup-repository ${at('repository')} --backup-password password`);
@@ -171,6 +192,7 @@ describe("a project's directories and images, with real engines and restic", fun
     assert.match(stdout, /^by-hand:1 +[\da-f]{8}, /m, stderr);
     assert.match(stderr, /attention.\nlicensed needs the host path \/opt\/licence.* on node3.\n$/);
     assert.equal(await read(3), contents);
+    assert.doesNotMatch((await shoal(node(3), 'status')).stdout, /app\.ini/); // a conflict, if the install record were unreadable
     assert.equal(await engine(3, 'images -q --no-trunc assets:1'), assets);
     await onHost(3, 'echo key >/opt/licence');
     assert.equal(await inTask('licensed', 3, 'cat /licence; wc -c </big'), 'key\n30000000');

@@ -1,10 +1,10 @@
 import fs from 'node:fs';
 import { posix } from 'node:path';
 import type { HostPath } from '../../model/types.js';
-import { contentKey } from '../../model/volume/upload-format.js';
-import { contentAt } from './file-contents.js';
+import { contentKey, recordBeside } from '../../model/volume/upload-format.js';
+import { contentAt, withFile } from './file-contents.js';
 import { firstEntries } from './fingerprint.js';
-import { readInstallRecord, recordBeside } from './install-record.js';
+import { readInstallRecord } from './install-record.js';
 
 const sharedTypes =
   /^(?:fuse\.)?(?:nfs4?|ceph(?:-fuse)?|glusterfs|cifs|smb3|lustre|gfs2|ocfs2|gpfs|beegfs|sshfs|juicefs|seaweedfs|mfs|rclone|s3fs)$/;
@@ -69,7 +69,13 @@ function looksLikeData(path: string, { size }: fs.Stats): boolean {
   }
 }
 
-/** For a local directory: whether a part of its path is a symbolic link. Top-level links are the system's own. */
+export function isSQLite(path: string): boolean {
+  const header = Buffer.alloc(16);
+  withFile(path, (file) => fs.readSync(file, header));
+  return header.toString('latin1') === 'SQLite format 3\0';
+}
+
+/** For a local path: whether a part of its path is a symbolic link. Top-level links are the system's own. */
 export function isLinked(root: string, path: string): boolean {
   const parts = path.split('/');
   const isLink = (end: number) =>
@@ -78,7 +84,7 @@ export function isLinked(root: string, path: string): boolean {
 }
 
 /** Undefined for a file that was not uploaded. An empty upload is there for the application to fill. */
-function differsFromUpload(path: string): boolean | undefined {
+export function differsFromUpload(path: string): boolean | undefined {
   const [entry] = readInstallRecord(recordBeside(path))?.entries ?? [];
   return entry && (entry.size === 0 || contentAt(path, [entry.size]) !== contentKey(entry));
 }

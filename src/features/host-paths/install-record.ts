@@ -1,8 +1,7 @@
-import fs from 'node:fs';
-import { basename, dirname } from 'node:path';
 import { tryParseJSON } from '../../model/text.js';
-import { isUploadEntry, reservedPrefix, type UploadEntry } from '../../model/volume/upload-format.js';
+import { isUploadEntry, type UploadEntry } from '../../model/volume/upload-format.js';
 import { statsAt, withFile } from './file-contents.js';
+import { readSealed } from './sealed-file.js';
 
 /** What a node has installed at the source of a mount. A writable directory contains its record, so that moves and restores take it along. */
 export interface InstallRecord {
@@ -18,14 +17,11 @@ export interface InstallRecord {
 
 const record_bytes_max = 64 * 1024 ** 2;
 
-/** For a single file, or a read-only upload. */
-export const recordBeside = (path: string): string => `${dirname(path)}/${reservedPrefix}.${basename(path)}.record`;
-
 /** Undefined if it is missing or malformed. An application can write it, so it is checked like an upload. */
 export function readInstallRecord(path: string): InstallRecord | undefined {
   const stats = statsAt(path);
   if (!stats?.isFile() || stats.size > record_bytes_max) return undefined;
-  const record = tryParseJSON(withFile(path, (file) => fs.readFileSync(file, 'utf8'))) as InstallRecord | undefined;
+  const record = tryParseJSON(withFile(path, readSealed)) as InstallRecord | undefined;
   const areEntries = (list: unknown) => Array.isArray(list) && list.every(isUploadEntry);
   return record && areEntries(record.entries) && areEntries(record.bases) && Array.isArray(record.conflicts)
     ? record

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fingerprintOf } from './fingerprint.js';
-import { inspectPath, isLinked, resolveOnHost, sharedMountPoints } from './inspect-path.js';
+import { inspectPath, isLinked, isSQLite, resolveOnHost, sharedMountPoints } from './inspect-path.js';
 
 const root = process.argv[2]!;
 createInterface({ input: process.stdin }).once('line', (line) => {
@@ -13,7 +13,8 @@ createInterface({ input: process.stdin }).once('line', (line) => {
     if (!['directory', 'empty', 'data-file'].includes(Kind)) return { Kind };
     const resolved = resolveOnHost(root, path)!;
     const Fingerprint = fingerprintOf(resolved, shared);
-    if (Kind === 'data-file') return { Kind, Fingerprint };
+    if (Kind === 'data-file')
+      return { Kind, Fingerprint, IsLinked: isLinked(root, path), IsSQLite: isSQLite(resolved) };
     return {
       Kind,
       Fingerprint,

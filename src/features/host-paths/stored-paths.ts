@@ -3,6 +3,7 @@ import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-upd
 import { hostPathOn } from '../../manager/volumes/host-directories.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { HostPath, OperationInit } from '../../model/types.js';
+import { directoryVolumeName } from '../../model/volume/aliases.js';
 import { inspectedPathsOf } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
 import { type InspectedPath, isPathLost } from './lost-paths.js';
@@ -19,7 +20,12 @@ export function storeReport(
   mounted: Iterable<string>,
 ): OperationInit[] {
   const [node, stored] = [view.get('Node', ID), view.get('NodePaths', ID)];
-  const found = new Map(report.map((one) => [one.Path, one]));
+  // A text file that was moved or restored to this node does not look like data.
+  const hasArrived = ({ Path, Kind }: (typeof report)[number]) =>
+    Kind === 'file' && view.volumeOn(ID, directoryVolumeName(Path))?.Description?.Alias?.IsFile;
+  const found = new Map(
+    report.map((one) => [one.Path, hasArrived(one) ? { ...one, Kind: 'data-file' as const } : one]),
+  );
   const Paths = [...mounted].flatMap((path) => merged(path, hostPathOn(view, ID, path), found.get(path)) ?? []);
   if (node === undefined || isDeepStrictEqual(Paths, stored?.Paths ?? [])) return [];
   const NodePaths = { ...stored, ID, NodeName: nodeDisplayName(node), Paths };
@@ -29,7 +35,7 @@ export function storeReport(
 function merged(Path: string, before: HostPath | undefined, now: InspectedPath | undefined): HostPath | undefined {
   if (now === undefined || (now.Kind === 'unknown' && before)) return before;
   if (before && isPathLost(before, now)) return { ...before, IsLost: true };
-  const { IsLinked, IsMountPoint, Fingerprint } = now;
+  const { IsLinked, IsMountPoint, IsSQLite, Fingerprint } = now;
   const Kind = before?.Kind === 'data-file' && now.Kind === 'file' ? before.Kind : now.Kind; // an application has filled it
   return {
     Path,
@@ -37,6 +43,7 @@ function merged(Path: string, before: HostPath | undefined, now: InspectedPath |
     IsLost: false,
     ...(IsLinked && { IsLinked }),
     ...(IsMountPoint && { IsMountPoint }),
+    ...(IsSQLite && { IsSQLite }),
     ...(Fingerprint && { Fingerprint }),
   };
 }

@@ -99,7 +99,9 @@ function isInRepository(view: View, path: string): boolean {
 /** What the copier refuses would fail the backups of the service's volumes too. */
 export function canBeCopied(view: View, path: string): boolean {
   const isLinked = [...wholeView(view).list('NodePaths')].some((one) => byPath(one).get(path)?.IsLinked);
-  return isDataPath(path) && !isLinked && !kindsOf(view, path).has('data-file') && !isInRepository(view, path);
+  // A single file is copied through its parent directory.
+  const hasParent = !kindsOf(view, path).has('data-file') || path.lastIndexOf('/') > 0;
+  return isDataPath(path) && !isLinked && hasParent && !isInRepository(view, path);
 }
 
 const isRecorded = (view: View, path: string) => [...view.volumesNamed(directoryVolumeName(path))].length > 0;

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { basename, dirname } from 'node:path';
 import { ShoalError } from '../errors.js';
 import { compareCodeUnits, tryParseJSON } from '../text.js';
 
@@ -11,6 +12,9 @@ export const uploadLimits = { bytes: 256 * 1024 ** 2, entries: 50_000 };
 export const uploadLimitsText = '256 MiB in 50,000 files';
 /** Names that nodes use for their records and drafts. */
 export const reservedPrefix = '.shoal-files';
+
+/** The install record of a single file, or a read-only upload. */
+export const recordBeside = (path: string): string => `${dirname(path)}/${reservedPrefix}.${basename(path)}.record`;
 
 const pageEntries_max = 200;
 

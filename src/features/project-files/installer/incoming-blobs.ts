@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import { posix } from 'node:path';
-import { blobDigest } from '../../../model/volume/upload-format.js';
+import { blobDigest, recordBeside } from '../../../model/volume/upload-format.js';
 import { readChunk, statsAt } from '../../host-paths/file-contents.js';
-import { readInstallRecord, recordBeside } from '../../host-paths/install-record.js';
+import { readInstallRecord } from '../../host-paths/install-record.js';
 
 /** Yields the blobs from a manager, in any order. */
 export type FetchBlobs = (digests: readonly string[]) => AsyncIterable<Buffer>;

@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import { posix } from 'node:path';
-import { contentKey, type UploadEntry } from '../../../model/volume/upload-format.js';
+import { contentKey, recordBeside, type UploadEntry } from '../../../model/volume/upload-format.js';
 import { statsAt, withFile } from '../../host-paths/file-contents.js';
-import { readInstallRecord, recordBeside } from '../../host-paths/install-record.js';
+import { readInstallRecord } from '../../host-paths/install-record.js';
 import { namesAt } from './incoming-blobs.js';
 
 /** Smaller uploads are copied quickly, and may be configuration: cron rejects a file that has several hard links. */

@@ -2,10 +2,17 @@ import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import { posix } from 'node:path';
 import { spaceShortage } from '../../../model/node/disks.js';
-import { decodeUpload, reservedPrefix, sizeOfAll, type UploadEntry } from '../../../model/volume/upload-format.js';
+import {
+  decodeUpload,
+  recordBeside,
+  reservedPrefix,
+  sizeOfAll,
+  type UploadEntry,
+} from '../../../model/volume/upload-format.js';
 import { inheritedReserve } from '../../../worker/helper-containers/reserve-variable.js';
 import { statsAt } from '../../host-paths/file-contents.js';
-import { type InstallRecord, readInstallRecord, recordBeside } from '../../host-paths/install-record.js';
+import { type InstallRecord, readInstallRecord } from '../../host-paths/install-record.js';
+import { writeSealed } from '../../host-paths/sealed-file.js';
 import { ConfinedTree } from './confined-tree.js';
 import { FileMerge, setPermissions, writeNewFile } from './file-merge.js';
 import { type FetchBlobs, IncomingBlobs, namesAt } from './incoming-blobs.js';
@@ -152,7 +159,7 @@ export class StackDirectory {
 function saveRecord(path: string, record: InstallRecord, owner: FileOwner | undefined): void {
   const isMounted = isMountedRecord(posix.basename(path));
   writeNewFile(`${path}.draft`, (file) => {
-    fs.writeFileSync(file, JSON.stringify(record));
+    writeSealed(file, JSON.stringify(record));
     fs.fsyncSync(file);
   });
   // The task's user cannot read it, but owns it, so that its `chown -R` succeeds.

@@ -10,7 +10,9 @@ import type { Problem } from '../../../model/status/report.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
+import { isDataFile } from '../mounts/host-files.js';
 import {
+  databasesWithoutJournal,
   dumpWarnings,
   leftOutOfSpec,
   leftOutOfTasks,
@@ -18,7 +20,6 @@ import {
   leftOutWarnings,
   unmanagedMounts,
 } from '../mounts/left-out.js';
-import type { WritableMount } from '../mounts/writable-mounts.js';
 import { clusterBackupLabels } from './cluster-labels.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
@@ -67,12 +68,18 @@ export function coverageProblems(view: View): Problem[] {
       );
     const leftOut =
       isSet && (!covered.has(Name) || isCoveredImplicitly(service.Spec)) ? leftOutOfService(view, service) : [];
-    const files = unsavedFilesOf(view, service);
+    const files = savesFiles(view, service) ? unmanagedMounts(view, service.Spec!).filter(({ isFile }) => isFile) : [];
     if (files[0] && files.length >= leftOut.length)
       return problem(
         files.map((file) => leftOutWarning('the backup', service.Spec!, file)).join('; '),
         `If a file needs no backup, list its mount path in the label ${backupLabels.covers}. Otherwise copy it while the application does not write, and put it into the new mount:`,
         `shoal cp ${quoteShellWord(`${Name}:${files[0].target}`)} ${Name}-data`,
+      );
+    const [database] = savesFiles(view, service) ? databasesWithoutJournal(view, service.Spec!) : [];
+    if (database && leftOut.length === 0)
+      return problem(
+        `the backup has the SQLite database ${database}, but not its journal, which lies outside the mount. It may lack recent transactions, or be inconsistent if one was being written`,
+        `Keep the database in a mounted directory or volume. To accept the risk, list ${database} in the label ${backupLabels.covers}.`,
       );
     if (leftOut.length === 0) return [];
     const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
@@ -90,18 +97,17 @@ export function coverageProblems(view: View): Problem[] {
   });
 }
 
-/** Also with the service's own schedule: its other project paths are backed up without a label, so its owner expects the same of these. */
-function unsavedFilesOf(view: View, { Spec }: Service): WritableMount[] {
+/** Also with the service's own schedule: its other project paths are backed up without a label, so its owner expects the same of single files. */
+function savesFiles(view: View, { Spec }: Service): boolean {
   const labels = backupLabelsOf(view, Spec);
-  if (!labels || backupLabels.command.read(labels) || !pinsHostPaths(view, Spec!.Name)) return [];
-  return unmanagedMounts(view, Spec!).filter(({ isFile }) => isFile);
+  return labels !== undefined && !backupLabels.command.read(labels) && pinsHostPaths(view, Spec!.Name);
 }
 
 function includeCommand(view: View, spec: ServiceSpec): string {
   // Only the node knows whether a path is a single file; a name with an extension probably is.
   const paths = unmanagedMounts(view, spec)
     .map(({ source }) => source)
-    .filter((path) => canBeCopied(view, path) && !/[^/]\.\w+$/.test(path));
+    .filter((path) => canBeCopied(view, path) && !isDataFile(view, path) && !/[^/]\.\w+$/.test(path));
   const directories = quoteShellWord([...labelledDirectoriesOf(spec.Labels), ...paths].join(','));
   return paths.length === 0 ? '' : `shoal service update --volume-directories ${directories} ${spec.Name}`;
 }

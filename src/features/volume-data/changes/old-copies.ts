@@ -3,6 +3,7 @@ import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
 import type { OperationInit, Volume, VolumeCopy } from '../../../model/types.js';
+import { isInStackDirectory } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { removeWork, workIDOf } from './progress.js';
@@ -42,7 +43,9 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   if (!IsInPlace) return forget;
   // The time for which its node was down does not count: nobody could recover the data then.
   const kept_ms = Date.parse(ExpiresAt) - Date.parse(copy.StateAt);
-  const expiry = copy.Retired?.IsUnexpected && {
+  // Nor does the time for which a process on the node went on writing.
+  const wasInUse = copy.Error !== '' && kept_ms > 0 && Volumes.some(({ Alias }) => isInStackDirectory(Alias));
+  const expiry = (copy.Retired?.IsUnexpected || wasInUse) && {
     ExpiresAt: new Date(Date.parse(work.UpdatedAt) + kept_ms).toISOString(),
   };
   return [update({ ...expiry, IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];

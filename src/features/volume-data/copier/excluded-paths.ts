@@ -1,24 +1,47 @@
-import { readlinkSync } from 'node:fs';
+import { fstatSync, readlinkSync, statSync } from 'node:fs';
 
-// A backup repository may lie inside a host directory. Helper programs neither read nor remove it.
+// Helper programs neither read nor remove a backup repository inside a host directory, or the neighbours of a single file.
+
+/** As in `HostDirectory`. */
+type Selection = { excluded: readonly string[]; included?: readonly string[] | undefined };
 
 /** For a container that mounts these directories at /data/0, /data/1 and so on. */
-export function exclusionVariable(roots: readonly ({ excluded: readonly string[] } | undefined)[]): string {
-  const paths = roots.flatMap((root, at) => root?.excluded.map((path) => `/data/${at}/${path}`) ?? []);
-  return `SHOAL_EXCLUDED_PATHS=${JSON.stringify(paths)}`;
+export function exclusionVariable(roots: readonly (Selection | undefined)[]): string {
+  const excluded = roots.flatMap((root, at) => root?.excluded.map((path) => `/data/${at}/${path}`) ?? []);
+  const included = roots.flatMap((root, at) => (root?.included ? [[`/data/${at}`, root.included]] : []));
+  return `SHOAL_EXCLUDED_PATHS=${JSON.stringify([excluded, included])}`;
 }
 
-const excludedPaths: readonly string[] = JSON.parse(process.env.SHOAL_EXCLUDED_PATHS ?? '[]');
+const [excludedPaths = [], includedByRoot = []]: [string[]?, [string, string[]][]?] = JSON.parse(
+  process.env.SHOAL_EXCLUDED_PATHS ?? '[]',
+);
+
+/** Compared first: a deep directory has no readable path. */
+const parentInodes = includedByRoot.map(([root]) => statSync(root).ino);
+const pathOf = (folder: number) => readlinkSync(`/proc/self/fd/${folder}`);
+
+/** Undefined unless the directory is mounted for a single file. */
+export const includedNamesOf = (directory: string): string[] | undefined =>
+  includedByRoot.find(([root]) => root === directory)?.[1];
+
+/** Such a directory keeps its own owner and mode. */
+export const isParentOfSingleFile = (folder: number): boolean =>
+  parentInodes.length > 0 &&
+  parentInodes.includes(fstatSync(folder).ino) &&
+  includedNamesOf(pathOf(folder)) !== undefined;
 
 /** `name`: its bytes as Latin-1, as everywhere in the copier. */
 export function exclusionAt(folder: number, name: string): 'excluded' | 'ancestor' | undefined {
-  if (excludedPaths.length === 0) return undefined;
+  if (excludedPaths.length + includedByRoot.length === 0) return undefined;
   const text = Buffer.from(name, 'latin1').toString();
-  if (!excludedPaths.some((one) => `${one}/`.includes(`/${text}/`))) return undefined;
-  return exclusionOf(`${readlinkSync(`/proc/self/fd/${folder}`)}/${text}`);
+  if (!excludedPaths.some((one) => `${one}/`.includes(`/${text}/`)) && !isParentOfSingleFile(folder)) return undefined;
+  return exclusionOf(`${pathOf(folder)}/${text}`);
 }
 
 export function exclusionOf(path: string): ReturnType<typeof exclusionAt> {
-  if (excludedPaths.includes(path)) return 'excluded';
+  const isNeighbour = includedByRoot.some(
+    ([root, names]) => path.startsWith(`${root}/`) && !names.includes(path.slice(root.length + 1).split('/')[0]!),
+  );
+  if (isNeighbour || excludedPaths.includes(path)) return 'excluded';
   return excludedPaths.some((one) => one.startsWith(`${path}/`)) ? 'ancestor' : undefined;
 }

@@ -1,7 +1,7 @@
 import { closeSync, constants, ftruncateSync } from 'node:fs';
 import type { BaseReader } from './base-reader.js';
 import { writeFully } from './disk-table.js';
-import { exclusionAt } from './excluded-paths.js';
+import { exclusionAt, isParentOfSingleFile } from './excluded-paths.js';
 import { applyMetadata } from './metadata.js';
 import { badStream, type RecordFields, recordKinds } from './records.js';
 import {
@@ -123,7 +123,7 @@ export class TreeReceiver implements RootReceiver {
 
   private applyToFolder(folder: number, fields: RecordFields): void {
     if (fields.kind === recordKinds.close) {
-      closing(folder, () => applyMetadata(fields, folder, S_IFDIR));
+      closing(folder, () => isParentOfSingleFile(folder) || applyMetadata(fields, folder, S_IFDIR));
       this.folders.pop();
       return;
     }

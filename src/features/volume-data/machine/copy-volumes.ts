@@ -1,9 +1,11 @@
+import { basename, dirname } from 'node:path';
 import type Docker from 'dockerode';
 import { codeOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeAlias, VolumeDescription } from '../../../model/types.js';
 import { isInStackDirectory } from '../../../model/volume/aliases.js';
 import { copierLabel, copierNamePrefix, copyLabel, copyVolumeName } from '../../../model/volume/copies.js';
 import { boundDirectoryOf, isPathWithin } from '../../../model/volume/directories.js';
+import { recordBeside } from '../../../model/volume/upload-format.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
@@ -23,8 +25,13 @@ export interface HostDirectory {
   path: string;
   /** The backup repositories inside it, relative to it. */
   excluded: readonly string[];
+  /** If `path` is a single file: its name, and that of its install record. Copies are directories with these. */
+  included?: readonly string[] | undefined;
   isInStackDirectory: boolean;
 }
+
+/** The directory that helper programs mount. */
+export const mountSourceOf = ({ path, included }: HostDirectory): string => (included ? dirname(path) : path);
 
 export type NodeAlias = VolumeAlias & { repositories?: readonly string[] };
 
@@ -68,7 +75,8 @@ export class CopyVolumes {
       const excluded = (alias.ProjectPath ? repositories : [])
         .filter((one) => one.startsWith(`${path}/`))
         .map((one) => one.slice(path.length + 1));
-      return { name, path, excluded, isInStackDirectory: isInStackDirectory(alias) };
+      const included = alias.IsFile ? [basename(path), basename(recordBeside(path))] : undefined;
+      return { name, path, excluded, included, isInStackDirectory: isInStackDirectory(alias) };
     });
   }
 

@@ -13,7 +13,7 @@ import { startTransfer } from '../copier/transfer.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 import { ResticMachine } from '../restic/restic-machine.js';
 import { receiverCapabilities, senderCapabilities } from './copier-capabilities.js';
-import { CopyVolumes, copyVolumeNames, type NodeAlias, requirePlainVolume } from './copy-volumes.js';
+import { CopyVolumes, copyVolumeNames, mountSourceOf, type NodeAlias, requirePlainVolume } from './copy-volumes.js';
 import { Freezes } from './freeze/freezes.js';
 import type { PauseSurroundings } from './freeze/pause-records.js';
 import { HostDirectories } from './host-directories.js';
@@ -200,7 +200,7 @@ export class EngineVolumeMachine implements VolumeMachine {
     const roots = volumes.map((name, at) => {
       const [[directory], Target] = [this.#volumes.directories([name]), `/data/${at}`];
       const mount = directory
-        ? { Type: 'bind', Source: directory.path, Target }
+        ? { Type: 'bind', Source: mountSourceOf(directory), Target }
         : volumeMount(this.#volumes.engineName(name), Target);
       return { ...mount, ReadOnly: true };
     });

@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { json } from 'node:stream/consumers';
 import type { Clock } from '../../../model/async/clock.js';
 import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
@@ -10,7 +11,7 @@ import { reserveVariable } from '../../../worker/helper-containers/reserve-varia
 import { exclusionVariable } from '../copier/excluded-paths.js';
 import { startTransfer } from '../copier/transfer.js';
 import { receiverCapabilities } from './copier-capabilities.js';
-import type { HostDirectory } from './copy-volumes.js';
+import { type HostDirectory, mountSourceOf } from './copy-volumes.js';
 import type { DirectoryState } from './inspect-directory.js';
 
 /** A network file system may hang. */
@@ -25,20 +26,31 @@ export class HostDirectories {
     private readonly clock: Clock,
   ) {}
 
-  /** Creates the directory. Throws if it exists and has data. */
+  /** Creates the directory, or an empty file. Throws if it exists and has data. */
   async create(directory: HostDirectory): Promise<void> {
-    if ((await this.requireReplaceable(directory)).isEmpty) return;
-    throw new ShoalError(
-      'name-conflict',
-      `the directory ${directory.path} has data on the target node; rename it there first, unless both nodes share that directory`,
-    );
+    const { name, path, included } = directory;
+    const kind = included ? 'file' : 'directory';
+    if (!(await this.requireReplaceable(directory)).isEmpty)
+      throw new ShoalError(
+        'name-conflict',
+        `the ${kind} ${path} has data on the target node; rename it there first, unless both nodes share that ${kind}`,
+      );
+    if (included) await this.#run(name, ['touch', basename(path)], [mountSourceOf(directory)]);
   }
 
-  /** The engine follows symbolic links, and a task that mounts a parent directory could plant one. Top-level links are the system's own. */
-  async requireRealPath({ name, path }: HostDirectory, copyID = ''): Promise<void> {
-    const top = topOf(path);
-    const { channel, stop } = await this.#start(`check-${copyID}${name}`, 'volume-swap', ['check', path], [top]);
-    const found = await json(channel).finally(stop);
+  /**
+   * The engine follows symbolic links, and a task that mounts a parent directory could plant one. Top-level links are the system's own.
+   * `copyID`: of a copy that is to be made, for which a single file must exist.
+   */
+  async requireRealPath({ name, path, included }: HostDirectory, copyID = ''): Promise<void> {
+    const check = (command: string) => this.#run(copyID + name, [command, path], [topOf(path)]);
+    if (included && (await check('is-file'))) return;
+    const found = await check('check');
+    if (included && (found !== null || copyID !== ''))
+      throw new ShoalError(
+        'failed-precondition',
+        `${path} is missing, is no regular file, or lies behind a symbolic link`,
+      );
     if (found === null) return;
     throw new ShoalError(
       'failed-precondition',
@@ -46,15 +58,22 @@ export class HostDirectories {
     );
   }
 
-  /** Creates the directory if it is missing. Throws if it cannot take other contents, or those of the copy. */
-  async requireReplaceable(directory: HostDirectory, copyID?: string): Promise<DirectoryState> {
-    const { name, path } = directory;
+  /** Creates the directory if it is missing. `copyID`: of its next contents. */
+  async inspect(directory: HostDirectory, copyID?: string): Promise<DirectoryState> {
+    const { name } = directory;
     if (copyID === undefined) await this.requireRealPath(directory); // with a copy, this is a second look
-    const sources = [path, ...(copyID === undefined ? [] : [copyVolumeName(copyID, name)])];
-    const { channel, stop } = await this.#start(`inspect-${name}`, 'volume-swap', ['inspect'], sources, directory);
-    const state = (await json(channel).finally(stop)) as DirectoryState;
+    const sources = [mountSourceOf(directory), ...(copyID === undefined ? [] : [copyVolumeName(copyID, name)])];
+    return (await this.#run(name, ['inspect'], sources, directory)) as DirectoryState;
+  }
+
+  /** As `inspect`, but throws if it cannot take other contents, or those of the copy. */
+  async requireReplaceable(directory: HostDirectory, copyID?: string): Promise<DirectoryState> {
+    const state = await this.inspect(directory, copyID);
     if (state.obstacle === undefined) return state;
-    throw new ShoalError('failed-precondition', `the contents of ${path} cannot be replaced: ${state.obstacle}`);
+    throw new ShoalError(
+      'failed-precondition',
+      `the contents of ${directory.path} cannot be replaced: ${state.obstacle}`,
+    );
   }
 
   async findEmpty(volumes: readonly VolumeDescription[], taskID: string): Promise<VolumeDescription[]> {
@@ -77,26 +96,29 @@ export class HostDirectories {
   }
 
   save(directory: HostDirectory, copyID: string): Promise<void> {
-    return this.#copy(directory, directory.path, copyVolumeName(copyID, directory.name));
+    return this.#copy(directory, mountSourceOf(directory), copyVolumeName(copyID, directory.name));
   }
 
   /** Replaces all contents of the directory. It may use the disk reserve: stopping would leave neither state. */
   fill(directory: HostDirectory, copyID: string): Promise<void> {
-    return this.#copy(directory, copyVolumeName(copyID, directory.name), directory.path, [
+    return this.#copy(directory, copyVolumeName(copyID, directory.name), mountSourceOf(directory), [
       reserveVariable({ bytes: 0, share: 0 }),
     ]);
   }
 
   async clear(directory: HostDirectory, copyID: string): Promise<void> {
     await this.requireRealPath(directory);
-    const { channel, stop } = await this.#start(
-      `clear-${directory.name}`,
-      'volume-swap',
+    await this.#run(
+      directory.name,
       ['clear'],
-      [directory.path, copyVolumeName(copyID, directory.name)],
+      [mountSourceOf(directory), copyVolumeName(copyID, directory.name)],
       directory,
     );
-    await json(channel).finally(stop);
+  }
+
+  async #run(name: string, args: string[], sources: string[], directory?: HostDirectory): Promise<unknown> {
+    const { channel, stop } = await this.#start(`${args[0]}-${name}`, 'volume-swap', args, sources, directory);
+    return json(channel).finally(stop);
   }
 
   async #copy(directory: HostDirectory, from: string, to: string, variables: string[] = []): Promise<void> {
@@ -142,14 +164,15 @@ export class HostDirectories {
       program,
       args: [...args, ...sources.map((_, at) => `/data/${at}`)],
       variables: [exclusionVariable([directory]), ...variables],
-      capabilities: receiverCapabilities,
+      capabilities: [...receiverCapabilities, 'LEASE'],
       mounts: [{ Type: 'volume', Target: '/scratch' }],
       mountsHostPaths: true,
       overrides: {
         config: {},
         hostConfig: {
           Binds: sources.map(
-            (source, at) => `${source}:/data/${at}${['check', 'empty', 'send'].includes(args[0]!) ? ':ro' : ''}`,
+            (source, at) =>
+              `${source}:/data/${at}${['check', 'is-file', 'empty', 'send'].includes(args[0]!) ? ':ro' : ''}`,
           ),
         },
       },

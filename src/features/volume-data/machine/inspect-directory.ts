@@ -1,6 +1,8 @@
 import * as fs from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { exclusionOf } from '../copier/excluded-paths.js';
+import { statsAt } from '../../host-paths/file-contents.js';
+import { differsFromUpload } from '../../host-paths/inspect-path.js';
+import { exclusionOf, includedNamesOf } from '../copier/excluded-paths.js';
 import {
   closing,
   errnoCodeOf,
@@ -11,8 +13,9 @@ import {
   unlinkAt,
 } from '../copier/system-calls.js';
 import { measureVolume } from '../copier/volume-size.js';
+import { findHostWrites, type HostWrites, isOnLocalDisk, isOpenForWriting } from './host-writers.js';
 
-export interface DirectoryState {
+export interface DirectoryState extends HostWrites {
   isEmpty: boolean;
   /** Why its contents cannot be replaced. */
   obstacle?: string | undefined;
@@ -28,19 +31,40 @@ export function findNonDirectory(path: string, top: string): string | null {
   return null;
 }
 
+const mountedAt = (path: string, top: string) => [top, ...path.split('/').slice(2)].join('/');
+
 /** Empty directories do not count: the engine creates them for nested mounts, and mkfs creates lost+found. */
 const hasFiles = (path: string): boolean =>
   fs.readdirSync(path, { withFileTypes: true }).some((one) => !one.isDirectory() || hasFiles(`${path}/${one.name}`));
 
 /** Takes the arguments of `findNonDirectory`; for a volume, `path` is ''. What lies behind a symbolic link is not known. */
 export function lacksFiles(path: string, top: string): boolean {
-  const mounted = [top, ...path.split('/').slice(2)].join('/');
+  const mounted = mountedAt(path, top);
   return findNonDirectory(path, top) === null && !(fs.existsSync(mounted) && hasFiles(mounted));
 }
 
 /** `replacement`: the directory that has its next contents. */
 export function inspectDirectory(path: string, replacement: string | undefined): DirectoryState {
-  return { isEmpty: isEmpty(path), obstacle: obstacleOf(path, replacement) };
+  const obstacle = obstacleOf(path, replacement);
+  const [file] = includedNamesOf(path) ?? [];
+  return {
+    isEmpty: file === undefined ? isEmpty(path) : isUnwritten(`${path}/${file}`),
+    obstacle,
+    ...(obstacle === undefined && findHostWrites(path)), // a mount inside it may hang
+  };
+}
+
+const isUnwritten = (file: string) => !statsAt(file)?.size || differsFromUpload(file) === false;
+
+/** Creates an empty file unless there is one: for a container that mounts a missing path, the engine would create a directory. */
+export function provideFile(path: string): null {
+  if (!statsAt(path)) fs.writeFileSync(path, '', { flag: 'wx' });
+  return null;
+}
+
+/** Takes the arguments of `findNonDirectory`. */
+export function isRealFile(path: string, top: string): boolean {
+  return findNonDirectory(path, top) === path && fs.lstatSync(mountedAt(path, top)).isFile();
 }
 
 function isEmpty(directory: string): boolean {
@@ -51,33 +75,21 @@ function isEmpty(directory: string): boolean {
   });
 }
 
-/** The types of statfs(2) that no other machine mounts. */
-const localFileSystems = {
-  ext: 0xef53,
-  xfs: 0x58465342,
-  btrfs: 0x9123683e,
-  zfs: 0x2fc12fc1,
-  f2fs: 0xf2f52010,
-  bcachefs: 0xca451a4e,
-  tmpfs: 0x01021994,
-  overlay: 0x794c7630,
-};
-
 /** Leaves a directory as it is if its file system, or one that is mounted inside, may be shared with the data's new node. */
 export function clearDirectory(path: string, copy: string): DirectoryState {
-  const isLocal = Object.values(localFileSystems).includes(fs.statfsSync(path).type);
-  if (isLocal && obstacleOf(path, undefined) === undefined)
+  if (isOnLocalDisk(path) && obstacleOf(path, undefined) === undefined)
     closing(openRootFolder(path), (root) => closing(openRootFolder(copy), (saved) => removeSaved(root, saved)));
   return inspectDirectory(path, undefined);
 }
 
-/** Programs on the host are not stopped for a move. What they have written since the copy was made stays. */
+/** Programs on the host are not stopped for a move. What they have written since the copy was made stays, and so does what they have open. */
 function removeSaved(live: number, saved: number): void {
   for (const name of namesInFolder(live)) {
     const [theirs, own] = [statusAt(saved, name), statusAt(live, name)];
     if (!own || !theirs || own.type !== theirs.type) continue;
     if (own.type !== fs.constants.S_IFDIR) {
-      if (own.size === theirs.size && isDeepStrictEqual(own.modified, theirs.modified)) unlinkAt(live, name, false);
+      const isSaved = own.size === theirs.size && isDeepStrictEqual(own.modified, theirs.modified);
+      if (isSaved && !isOpenForWriting(live, name)) unlinkAt(live, name, false);
       continue;
     }
     closing(openFolderAt(live, name), (inner) =>
@@ -111,6 +123,11 @@ function obstacleOf(path: string, replacement: string | undefined): string | und
     return 'root cannot create files in it and set their owners';
   }
   if (replacement === undefined) return undefined;
+  // Anybody with the password can write a snapshot, and the neighbours of a single file are not Shoal's to replace.
+  const names = includedNamesOf(path);
+  const isForeign = (entry: fs.Dirent) => !entry.isFile() || !names?.includes(entry.name);
+  if (names && fs.readdirSync(replacement, { withFileTypes: true }).some(isForeign))
+    return 'it is a single file, and the copy has other contents';
   const sizeOf = (one: string) => closing(openRootFolder(one), (root) => measureVolume(root, () => {}).room_bytes);
   const { bavail, bsize } = fs.statfsSync(path);
   return sizeOf(replacement) > sizeOf(path) + bavail * bsize ? 'its file system has too little free space' : undefined;

@@ -2,10 +2,19 @@
 // volume-swap inspect DIRECTORY [REPLACEMENT]: prints a DirectoryState.
 // volume-swap clear DIRECTORY COPY: removes what the copy has too, and prints a DirectoryState.
 // volume-swap check PATH TOP: prints the result of findNonDirectory.
+// volume-swap is-file PATH TOP: prints the result of isRealFile.
+// volume-swap touch NAME DIRECTORY: creates an empty file unless there is one.
 // volume-swap empty PATHS_AS_JSON TOP...: prints the results of lacksFiles.
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../model/errors.js';
-import { clearDirectory, findNonDirectory, inspectDirectory, lacksFiles } from './inspect-directory.js';
+import {
+  clearDirectory,
+  findNonDirectory,
+  inspectDirectory,
+  isRealFile,
+  lacksFiles,
+  provideFile,
+} from './inspect-directory.js';
 import { swapFolders } from './swap-folders.js';
 
 function respond(compute: () => unknown): void {
@@ -20,6 +29,8 @@ const [first = '', directory = '', other] = process.argv.slice(2);
 if (first === 'inspect') respond(() => inspectDirectory(directory, other));
 else if (first === 'clear') respond(() => clearDirectory(directory, other!));
 else if (first === 'check') respond(() => findNonDirectory(directory, other!));
+else if (first === 'is-file') respond(() => isRealFile(directory, other!));
+else if (first === 'touch') respond(() => provideFile(`${other}/${directory}`));
 else if (first === 'empty')
   respond(() => process.argv.slice(4).map((top, at) => lacksFiles(JSON.parse(directory)[at], top)));
 else

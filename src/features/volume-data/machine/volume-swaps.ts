@@ -4,9 +4,16 @@ import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { VolumeDescription } from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
-import type { HostDirectory } from './copy-volumes.js';
-import { type CopyVolumes, copyVolumeNames, type EngineVolume, requirePlainVolume } from './copy-volumes.js';
+import {
+  type CopyVolumes,
+  copyVolumeNames,
+  type EngineVolume,
+  type HostDirectory,
+  mountSourceOf,
+  requirePlainVolume,
+} from './copy-volumes.js';
 import type { HostDirectories } from './host-directories.js';
+import type { HostWrites } from './host-writers.js';
 import { SwapContainer, undecided } from './swap-container.js';
 import type { Swap, SwapAnswer, SwapRequest } from './swap-folders.js';
 
@@ -126,12 +133,16 @@ export class VolumeSwaps {
     formerID: string,
   ): Promise<void> {
     await this.volumes.createCopy(formerID, names);
+    const saved = new Map<HostDirectory, HostWrites>();
     for (const directory of directories) {
-      await this.directories.requireReplaceable(directory);
-      await this.directories.save(directory, formerID);
+      const state = await this.directories.requireReplaceable(directory);
+      requireNoWriter(directory, state);
+      saved.set(directory, state);
+      if (!(directory.included && state.isEmpty)) await this.directories.save(directory, formerID);
     }
     // The saved contents may have taken the free space.
-    for (const directory of directories) await this.directories.requireReplaceable(directory, copyID);
+    for (const [directory, before] of saved)
+      requireNoWriter(directory, await this.directories.requireReplaceable(directory, copyID), before);
   }
 
   /** After a refusal the copy has nothing but duplicates of directories. */
@@ -161,13 +172,13 @@ export class VolumeSwaps {
       });
     let answer = await ask(directories.length > 0 ? 'untouched' : undefined);
     if ('needs' in answer && answer.needs === 'save') {
+      const cleared = directories.filter(({ isInStackDirectory }) => isInStackDirectory);
+      for (const directory of cleared) requireNoWriter(directory, await this.directories.inspect(directory));
       for (const directory of directories) await this.directories.save(directory, copyID);
       swap.obstacle = await this.#obstacle(names); // the copying may have taken hours
       answer = await ask('saved');
       // Never in a repeated call: by then a directory may be in use again.
-      if ('hadData' in answer)
-        for (const directory of directories)
-          if (directory.isInStackDirectory) await this.directories.clear(directory, copyID);
+      if ('hadData' in answer) for (const directory of cleared) await this.directories.clear(directory, copyID);
     }
     const isUnneeded = 'refusal' in answer ? state === undefined : !accepted(answer).hadData;
     if (isUnneeded && aside.volumes.every((name) => answer.empty.includes(name)))
@@ -195,6 +206,15 @@ export class VolumeSwaps {
     const container = this.#container(name, involved);
     return requireDecided(await container.ask(request).finally(() => container.close()));
   }
+}
+
+/** What a process writes to a deleted file, or after the directory was saved, would be in no copy. */
+function requireNoWriter(directory: HostDirectory, now: HostWrites, before = now): void {
+  if (now.openFile === undefined && now.version === before.version) return;
+  const what = now.openFile
+    ? `${mountSourceOf(directory)}/${now.openFile} open for writing`
+    : `changed ${directory.path} since the tasks stopped`;
+  throw new ShoalError('failed-precondition', `a process on the node has ${what}; stop that process first`);
 }
 
 function asideOf(copyID: string, names: readonly string[]): Swap['aside'] {

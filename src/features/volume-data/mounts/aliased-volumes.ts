@@ -44,7 +44,7 @@ export function withCurrentAliases(view: View, work: VolumeWork): VolumeWork {
   const Volumes = work.Volumes.map(({ Alias: stored, ...volume }) => {
     // A node empties a project directory that it sets aside, and cannot see that it exports it to the data's new node.
     if (work.Action === 'set-aside' && stored?.ProjectPath && kindsOf(view, stored.Directory).has('shared'))
-      return { ...volume, Alias: { Volume: '', Directory: stored.Directory } };
+      return { ...volume, Alias: { Volume: '', Directory: stored.Directory, ...(stored.IsFile && { IsFile: true }) } };
     const Alias = stored?.Directory ? stored : view.volumeOn(work.NodeID, volume.Name)?.Description?.Alias;
     return { ...volume, ...(Alias && { Alias }) };
   });

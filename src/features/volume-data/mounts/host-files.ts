@@ -4,7 +4,7 @@ import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { uploadOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
 
-/** Backups, copies and moves take only directories: a database's journal lies beside its file, where a mount of that file does not reach. */
+/** Backups, copies and moves take a single file only if it belongs to a project. */
 export const isDataFile = (view: View, path: string): boolean => kindsOf(view, path).has('data-file');
 
 export const dataFileAdvice = 'keep the file in a mounted directory or volume';

@@ -1,5 +1,5 @@
 import { posix } from 'node:path';
-import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
+import { hostPathOn, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -16,6 +16,7 @@ import {
   labelledDirectoriesOf,
   volumeDirectoriesLabel,
 } from '../../../model/volume/directories.js';
+import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels } from '../backups/labels.js';
 import { dataFileAdvice } from './host-files.js';
@@ -65,6 +66,19 @@ export function unmanagedMounts(view: View, spec: ServiceSpec): WritableMount[] 
   const task = { ...futureTask(spec, 1), NodeID: latest?.NodeID ?? '' };
   const isCovered = ({ isFile, target }: WritableMount) => isFile && coveredPathsOf(spec).includes(target);
   return leftOutMounts(view, task, names).filter((mount) => mount.kind !== 'named' && !isCovered(mount));
+}
+
+/** The targets of SQLite databases that are backed up as single files. Their journals lie beside them in the container, where the mount does not reach. */
+export function databasesWithoutJournal(view: View, spec: ServiceSpec): string[] {
+  const databases = managedDirectoriesOf(view, spec).filter((path) =>
+    [...view.volumesNamed(directoryVolumeName(path))].some(({ NodeID }) => hostPathOn(view, NodeID, path)?.IsSQLite),
+  );
+  return hostMountsOf(spec.TaskTemplate)
+    .filter(
+      ({ path, target, isWritable }) =>
+        isWritable && databases.includes(path) && !coveredPathsOf(spec).includes(target),
+    )
+    .map(({ target }) => target);
 }
 
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>

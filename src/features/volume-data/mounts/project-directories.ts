@@ -1,6 +1,11 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { hasSucceeded } from '../../../manager/volumes/former-parents.js';
-import { managedDirectoriesOf, pinsHostPaths, specsByPath } from '../../../manager/volumes/host-directories.js';
+import {
+  hostPathOn,
+  managedDirectoriesOf,
+  pinsHostPaths,
+  specsByPath,
+} from '../../../manager/volumes/host-directories.js';
 import type {
   OperationInit,
   ServiceSpec,
@@ -14,6 +19,7 @@ import { isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { projectPathOf } from '../../../model/volume/project-mounts.js';
 import type { View } from '../../../store/view.js';
+import { isDataFile } from './host-files.js';
 
 /** The alias of a host directory. That of a project directory stays on record when its stack is removed, so it still counts as a volume. */
 export function directoryAlias(view: View, Directory: string): VolumeAlias {
@@ -26,7 +32,16 @@ export function directoryAlias(view: View, Directory: string): VolumeAlias {
     specs.length === 0 || (awaitsParent && !managing.has(Directory))
       ? [recordedProjectDirectory(view, directoryVolumeName(Directory))?.ProjectPath]
       : specs.flatMap((spec) => projectPathsOf(view, spec, Directory));
-  return { Volume: '', Directory, ...(ProjectPath && { ProjectPath }) };
+  if (!ProjectPath) return { Volume: '', Directory };
+  return { Volume: '', Directory, ProjectPath, ...(isSingleFile(view, Directory) && { IsFile: true }) };
+}
+
+/** The node with the data outranks others. Reports end with the last service that mounts the path. */
+function isSingleFile(view: View, path: string): boolean {
+  const name = directoryVolumeName(path);
+  const homes = [...view.volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
+  if (homes.some(({ NodeID }) => hostPathOn(view, NodeID, path)?.Kind === 'directory')) return false;
+  return isDataFile(view, path) || recordedProjectDirectory(view, name)?.IsFile === true;
 }
 
 function projectPathsOf(view: View, spec: ServiceSpec, directory: string): string[] {
@@ -46,9 +61,9 @@ export function recordedProjectDirectory(view: View, name: string, stack = ''): 
 /** A label or a node's report changes what is a project directory, without a new task. */
 export function updateDirectoryAliases({ view }: { view: View }): OperationInit[] {
   return [...view.list('Volume')].flatMap((volume) => {
-    const { Directory, ProjectPath } = volume.Description?.Alias ?? {};
+    const { Directory, ProjectPath, IsFile } = volume.Description?.Alias ?? {};
     const Alias = Directory && directoryAlias(view, Directory);
-    if (!Alias || Alias.ProjectPath === ProjectPath) return [];
+    if (!Alias || (Alias.ProjectPath === ProjectPath && Alias.IsFile === IsFile)) return [];
     return updateIfUnchanged('Volume', { ...volume, Description: { ...volume.Description, Alias } });
   });
 }

@@ -76,7 +76,7 @@ describe("a stack's directory on a node", function () {
     await install({ 'x/a': '1', 'x/b/c': '1' });
     const { path } = node;
     node = newProject({});
-    execFileSync('cp', ['-r', `${path}/project`, node.path]);
+    execFileSync('cp', ['-a', `${path}/project`, node.path]);
     await install({ 'x/a/c': '2', 'x/b': '2' });
     assert.deepEqual(contents(), { 'a/c': '2', b: '2' });
   });
@@ -91,6 +91,24 @@ describe("a stack's directory on a node", function () {
     node = newProject({});
     await install({ 'x/a': '1' });
     assert.notDeepEqual(records(), [first]);
+  });
+
+  it('has no file names or hashes in the records that a web server could serve', async () => {
+    for (const path of ['x/hidden-page', 'x']) {
+      node = newProject({});
+      await install({ [path]: '1' });
+      const names = fs.readdirSync(node.path, { recursive: true, encoding: 'utf8' });
+      const record = names.find((name) => name.includes('.shoal-files'));
+      assert.doesNotMatch(fs.readFileSync(`${node.path}/${record}`, 'latin1'), /hidden-page|[\da-f]{64}/);
+    }
+  });
+
+  it('overwrites nothing after a copy that has dropped the key of its record', async () => {
+    await install({ 'x/a': '1', 'x/b': '1' });
+    const { path } = node;
+    node = newProject({});
+    execFileSync('cp', ['-r', `${path}/project`, node.path]);
+    assert.deepEqual((await install({ 'x/a': '2', 'x/b': '1' })).conflicts, ['project/x/a']);
   });
 
   it('follows no symbolic link, inside a mount or as its source', async () => {

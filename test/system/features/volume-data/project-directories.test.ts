@@ -50,7 +50,7 @@ describe('the bind mounts of a project', () => {
     lead();
   }
 
-  it('are backed up if they are directories, and named if they have other data', async () => {
+  it('are backed up if they are directories or data files, and named if they have other data', async () => {
     const found = {
       data: { Kind: 'directory' },
       conf: { Kind: 'file' },
@@ -65,8 +65,11 @@ describe('the bind mounts of a project', () => {
       found,
     );
     const { err } = await api.shoal('volume backup -d ./data/');
-    assert.deepEqual(api.records[0]!.Volumes, [directoryVolumeName(`${project}/data`)]);
-    assert.deepEqual(err.match(/(?<=leaves out )\S+/g), ['/sqlite', '/restic', '/link'], err);
+    assert.deepEqual(
+      api.records[0]!.Volumes,
+      ['data', 'sqlite'].map((name) => directoryVolumeName(`${project}/${name}`)),
+    );
+    assert.deepEqual(err.match(/(?<=leaves out )\S+/g), ['/restic', '/link'], err);
     assert.match((await api.shoal('volume backup ./other')).err, /no stack has a project directory/);
   });
 
@@ -76,11 +79,23 @@ describe('the bind mounts of a project', () => {
       if (schedule === 'cluster')
         await api.shoal('swarm update --backup @daily --backup-repository /mnt/b --backup-password word');
       const labels = { ...relative('data', 'db'), ...(schedule === 'service' && backupLabelsOf({})) };
-      await runApp([bind('data'), bind('db')], labels, { db: { Kind: 'data-file' } });
+      await runApp([bind('data'), bind('db')], labels, { db: { Kind: 'data-file', IsLinked: true } });
       assert.match((await api.shoal('status')).out, /only partly backed up.*single file \S+db; to include it, keep/s);
       const { err } = await api.shoal('service update -d --label-add shoal.volume.backup.covers=/db shop_app');
       assert.doesNotMatch((await api.shoal('status')).out, /partly/, err);
     });
+
+  it('are in the status if they are SQLite databases, whose journals no backup has', async () => {
+    await api.addSecret('word');
+    await runApp(
+      [bind('db')],
+      { ...relative('db'), ...backupLabelsOf({}) },
+      { db: { Kind: 'data-file', IsSQLite: true } },
+    );
+    assert.match((await api.shoal('status')).out, /SQLite database \/db, but not its journal/);
+    await api.shoal('service update -d --label-add shoal.volume.backup.covers=/db shop_app');
+    assert.doesNotMatch((await api.shoal('status')).out, /partly/);
+  });
 
   it('are shown by their paths in errors and in the status', async () => {
     await runApp([bind('data')], relative('data'));

@@ -111,3 +111,18 @@ describe('the old copy of a volume', () => {
     assert.equal(cluster.store.get('VolumeWork', 'old.set-aside')!.NodeID, 'again');
   });
 });
+
+describe('the old copy of a project directory', () => {
+  it('is kept for its full time after a process on its node has delayed it', () => {
+    const Alias = { Directory: '/srv/shoal/shop/project/data', ProjectPath: './data' };
+    const StateAt = new Date(now - 1_000).toISOString();
+    const { tend } = clusterWith(
+      node('a', 'ready'),
+      oldCopy({ IsInPlace: true, Error: 'in use', StateAt, Volumes: [{ Name: 'data', Alias }] }),
+      {
+        VolumeWork: { ID: 'old.set-aside', Status: { State: 'done', HadData: true } },
+      },
+    );
+    assert.equal(Date.parse(tend().ExpiresAt), now + 1_000);
+  });
+});

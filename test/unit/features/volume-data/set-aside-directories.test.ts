@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Transform } from 'node:stream';
 import { CopyVolumes, type NodeAlias } from '../../../../src/features/volume-data/machine/copy-volumes.js';
-import { clearDirectory } from '../../../../src/features/volume-data/machine/inspect-directory.js';
+import { clearDirectory, inspectDirectory } from '../../../../src/features/volume-data/machine/inspect-directory.js';
 import { swapFolders } from '../../../../src/features/volume-data/machine/swap-folders.js';
 import { VolumeSwaps } from '../../../../src/features/volume-data/machine/volume-swaps.js';
 import { copyVolumeName } from '../../../../src/model/volume/copies.js';
@@ -13,7 +13,7 @@ import { ManualClock } from '../../../helpers/manual-clock.js';
 
 const Directory = '/srv/shoal/shop/project/data';
 
-describe('a directory whose data has left its node', () => {
+describe('a directory whose data is set aside', () => {
   let root: string;
   let isMounted: boolean;
   const live = () => join(root, 'live');
@@ -37,6 +37,8 @@ describe('a directory whose data has left its node', () => {
       if (path === '/volumes') return {};
       if (path === '/containers/json')
         return isMounted ? [{ Id: 'shell', State: 'running', Mounts: [{ Source: Directory, RW: true }] }] : [];
+      const existing = join(root, path.slice('/volumes/'.length), '_data');
+      if (fs.existsSync(existing)) return { Name: path.split('/')[2], Mountpoint: existing };
       if (path !== '/volumes/create') return undefined;
       const Mountpoint = join(root, body.Name, '_data');
       fs.mkdirSync(Mountpoint, { recursive: true });
@@ -45,21 +47,56 @@ describe('a directory whose data has left its node', () => {
     return new CopyVolumes({ request } as never, undefined, new Map([['data', { Volume: '', Directory, ...alias }]]));
   }
 
-  function setAside(steps = {}) {
+  function swapsWith(steps: object) {
     const start = async () => ({
       channel: new Transform({
         transform: (line, _, done) => done(null, `${JSON.stringify(swapFolders(root, JSON.parse(line)))}\n`),
       }),
     });
-    const directories = { save, clear: async () => clearDirectory(live(), saved()), ...steps };
-    const swaps = new VolumeSwaps(
+    const inspect = async () => inspectDirectory(live(), undefined);
+    const directories = {
+      save,
+      inspect,
+      requireReplaceable: inspect,
+      clear: async () => clearDirectory(live(), saved()),
+      ...steps,
+    };
+    return new VolumeSwaps(
       volumesWith({ ProjectPath: './data' }),
-      { start } as never,
+      { start, removeAll() {} } as never,
       new ManualClock(),
       directories as never,
     );
-    return swaps.setAside('old', ['data']);
   }
+  const setAside = (steps = {}) => swapsWith(steps).setAside('old', ['data']);
+
+  async function restore(steps = {}) {
+    const [state] = await volumesWith({}).createCopy('new', ['data']);
+    fs.writeFileSync(join(state!.Mountpoint, 'complete'), '');
+    const volumes = [{ Name: 'data', Alias: { Directory } }];
+    return swapsWith({ fill: async () => {}, ...steps }).install('new', volumes as never, 'old', async () => {});
+  }
+
+  for (const [what, replace] of Object.entries({ emptied: setAside, restored: restore }))
+    it(`is not ${what} until a process closes a file that it writes, although others may read`, async () => {
+      const [reader, writer] = ['r', 'a'].map((flags) => fs.openSync(join(live(), 'rows'), flags));
+      await assert.rejects(replace(), /has \/srv\/shoal\/shop\/project\/data\/rows open for writing/);
+      fs.writeSync(writer!, ' late');
+      fs.closeSync(writer!);
+      await replace().finally(() => fs.closeSync(reader!));
+      assert.equal(fs.readFileSync(join(saved(), 'rows'), 'utf8'), 'old late');
+    });
+
+  it('is not restored if the host has written since it was saved', async () => {
+    await assert.rejects(restore({ save: () => save().then(() => writeOld('more')) }), /has changed \S+ since/);
+  });
+
+  it('keeps a file that a process has opened since it was saved', async () => {
+    let writer = -1;
+    await setAside({ save: () => save().then(() => (writer = fs.openSync(join(live(), 'rows'), 'a'))) });
+    fs.closeSync(writer);
+    assert.deepEqual(fs.readdirSync(live()), ['rows']);
+  });
 
   it('is saved and emptied', async () => {
     await setAside();

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { copyName } from '../../../../model/service/image-name.js';
@@ -50,10 +51,15 @@ function commandOf(view: View, service: Service, record: VolumeBackup, Command: 
   const task = complete('Task', { ServiceID: service.ID, ServiceName, ServiceLabels, Slot, NodeID });
   const container = expandContainer(task, spec!.ContainerSpec!, view.get('Node', NodeID)?.Description ?? undefined);
   const { Image, Env, User, Groups, Dir } = container;
+  const fileOptionsOf = (name: string) => {
+    const alias = view.volumeOn(NodeID, name)?.Description?.Alias;
+    return alias?.IsFile && { VolumeOptions: { Subpath: posix.basename(alias.Directory) } };
+  };
   const Mounts = Volumes.flatMap((Source) => [
     ...container.Mounts.filter((mount) => mount.Type === 'volume' && mount.Source === Source),
     ...mountTargetsOf(view, service, Source).map((Target) => ({
       ...container.Mounts.find((one) => one.Target === Target),
+      ...fileOptionsOf(Source),
       Source,
       Target,
     })),
