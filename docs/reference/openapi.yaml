@@ -8790,6 +8790,9 @@ components:
         ProjectPath:
           type: string
           description: of a project directory, such as ./data
+        IsFile:
+          type: boolean
+          description: Directory is a single file of a project
     VolumeBackupInfo:
       type: object
       properties:

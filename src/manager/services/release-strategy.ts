@@ -6,7 +6,7 @@ import type { View } from '../../store/view.js';
 import { updatePolicyOf } from '../reconcile/policy.js';
 import { routedPortsOf } from '../reconcile/routed-ports.js';
 import { kindsOf } from '../volumes/host-directories.js';
-import { anonymousMountsOf } from '../volumes/implicit-mounts.js';
+import { keptMountsOf } from '../volumes/implicit-mounts.js';
 import { namedMountsOf } from '../volumes/task-volumes.js';
 
 // Whether two versions of a service can run at the same time.
@@ -17,7 +17,7 @@ export function writableDataOf(view: View, spec: ServiceSpec): string {
     const kinds = kindsOf(view, path);
     return kinds.has('data-file') || !(isFile || kinds.has('file') || kinds.has('special'));
   };
-  const volumes = [...namedMountsOf(spec.TaskTemplate), ...anonymousMountsOf(view, spec.Name)];
+  const volumes = [...namedMountsOf(spec.TaskTemplate), ...keptMountsOf(view, spec.Name)];
   const isBorrowing = spec.Labels['shoal.volumes-from']?.split(',').some((source) => !source.endsWith(':ro'));
   return (
     volumes.find(({ ReadOnly, Target }) => !ReadOnly && Target !== '')?.Target ??

@@ -57,7 +57,7 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
 }
 
 /** The anonymous volumes among one service's `implicitMounts`, without the cost of finding those of all services. */
-export function anonymousMountsOf(view: View, serviceName: string): Mount[] {
+export function keptMountsOf(view: View, serviceName: string): Mount[] {
   const targets = new Map<string, string>();
   if (isEnabled('volume-recovery', view.cluster()))
     findAnonymous(view, `${serviceName}.`, (_, source, target) => targets.set(source, target));

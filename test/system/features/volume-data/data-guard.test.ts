@@ -6,7 +6,7 @@ import { tendCopy } from '../../../../src/features/volume-data/changes/old-copie
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { anonymousMountsOf, implicitMounts, keptVolumesOf } from '../../../../src/manager/volumes/implicit-mounts.js';
+import { implicitMounts, keptMountsOf, keptVolumesOf } from '../../../../src/manager/volumes/implicit-mounts.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { VolumeContents } from '../../../../src/model/types.js';
 import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
@@ -179,8 +179,8 @@ describe('the check of data before a change', () => {
     api.observeNode('node2', { Status: { State: 'down' } });
     lead();
     assert.deepEqual([...implicitMounts(view).keys()], ['shop_data']);
-    assert.deepEqual(anonymousMountsOf(view, 'shop_data'), implicitMounts(view).get('shop_data'));
-    assert.deepEqual(anonymousMountsOf(view, 'shop'), []);
+    assert.deepEqual(keptMountsOf(view, 'shop_data'), implicitMounts(view).get('shop_data'));
+    assert.deepEqual(keptMountsOf(view, 'shop'), []);
   });
 
   for (const contents of ['empty', 'data'] as const)
