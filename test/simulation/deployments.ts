@@ -75,6 +75,8 @@ async function deployVersions(
 /** A generated stack is deployed in several versions, and rolled back. */
 export async function simulateDeployments(seed: number, { version, labels }: Defaults) {
   const cluster = await new StackCluster(seed).start();
+  // A dry run announces that tasks will wait for a node, and not the rollback that follows if none joins.
+  cluster.changeLeader('releases');
   const story: string[] = [];
   try {
     const stored = cluster.store.cluster()!;

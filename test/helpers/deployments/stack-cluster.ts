@@ -64,8 +64,8 @@ export class StackCluster {
     this.changeLeader();
   }
 
-  /** The controllers lose their memory. */
-  changeLeader(): void {
+  /** The controllers lose their memory. `without`: the name of one that does not run. */
+  changeLeader(without = ''): void {
     const load = {
       of: (id: string): ServiceLoad => {
         const usage = [...this.store.tasksOfService(id)].map(({ ID }) => [ID, { cpus: 0, memory_bytes: 0 }] as const);
@@ -73,7 +73,7 @@ export class StackCluster {
       },
     };
     this.#schedule = new ControllerSchedule(
-      createControllers({ raftStatus: () => undefined, load, ...this.inputs }),
+      createControllers({ raftStatus: () => undefined, load, ...this.inputs }).filter(({ name }) => name !== without),
       true,
     );
   }

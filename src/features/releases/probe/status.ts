@@ -1,6 +1,7 @@
 import { adviceByCode } from '../../../manager/status/advice.js';
 import { type FeatureStatus, type JudgedService, serviceProblem } from '../../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode } from '../../../manager/status/service-slots.js';
+import { listenLabels } from '../../../model/service/listen-labels.js';
 import { explainProbe, isServerError, isSuspect } from '../../../model/task/probe.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import type {} from './problem-codes.js';
@@ -13,19 +14,20 @@ export const probeStatus: FeatureStatus = {
   judge(found, of) {
     const failing = findFailingProbe(of);
     if (failing === undefined) return found;
-    const { Message, hasFailed, task, until_ms } = failing;
+    const { Message, isAwaited, hasFailed, task, until_ms } = failing;
     const problem = serviceProblem('probe-failing', of.service, {
       Severity: hasFailed ? 'error' : 'warning',
       Message,
       Remedy: adviceByCode['probe-failed']!,
       Facts: { task: task.ID },
     });
-    if (!hasFailed) return { ...found, notices: [...found.notices, problem] };
+    const validUntil_ms = isAwaited ? Math.min(found.validUntil_ms, until_ms) : found.validUntil_ms;
+    if (!hasFailed) return { ...found, notices: [...found.notices, problem], validUntil_ms };
     return {
       ...found,
       health: { ...found.health, State: 'failing', IsUp: false, Message },
       problems: [...found.problems, problem],
-      validUntil_ms: Math.min(found.validUntil_ms, until_ms),
+      validUntil_ms,
     };
   },
 
@@ -50,7 +52,17 @@ function findFailingProbe({ view, service, now_ms }: JudgedService) {
   if (!task || !failure || failures.includes(undefined)) return undefined;
   const until_ms = Date.parse(task.CreatedAt) + firstVersion_ms;
   const isFirst = now_ms < until_ms && tasks.every(({ Probe }) => Probe?.IsFirst);
-  const isAwaited = isFirst && isServerError(failure.Result);
+  // A web server whose application does not respond. 503 may be a page for setting it up.
+  const isBadGateway = ['502', '504'].includes(failure.Result);
+  const timeoutAt_ms = Date.parse(task.Status!.RunningAt) + listenLabels.timeout.read(service.Spec!.Labels);
+  const isAwaited = isFirst && (isBadGateway || isServerError(failure.Result));
+  const hasFailed = isAwaited && (isBadGateway ? now_ms >= timeoutAt_ms : failure.HasFailed);
   const Message = `${task.Name} ${explainProbe(task, failure).text}`;
-  return { task, Message, isAwaited, hasFailed: isAwaited && failure.HasFailed, until_ms };
+  return {
+    task,
+    Message,
+    isAwaited,
+    hasFailed,
+    until_ms: isAwaited && !hasFailed && isBadGateway ? timeoutAt_ms : until_ms,
+  };
 }

@@ -158,3 +158,13 @@ story('that is the first and gives only 500 gets visitors, and fails its command
 story('that is the first may give 500 while its database is set up', {}, async (owner) => {
   await owner.deploy('STATUS=500, FOR=30');
 });
+
+for (const [seconds, code] of [
+  [20, 0],
+  [90, 1],
+] as const) {
+  const labels = 'shoal.listen.timeout: 40s';
+  story(`that is the first and gives 502 for ${seconds} s exits with ${code}: ${labels}`, { labels }, async (owner) => {
+    await owner.deploy(`STATUS=502, FOR=${seconds}`, code);
+  });
+}
