@@ -100,3 +100,6 @@ export function isUploadEntry(value: unknown): value is UploadEntry {
   if (!Array.isArray(chunks) || typeof size !== 'number' || size < 0 || mode !== (Number(mode) & 0o777)) return false;
   return chunks.every(isBlobDigest) && chunks.length === Math.ceil(size / blob_bytes_max);
 }
+
+/** The extended attribute with the key of an install record. */
+export const recordKeyAttribute = 'user.shoal.key';

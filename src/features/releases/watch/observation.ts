@@ -119,11 +119,11 @@ export class ReleaseObservation {
       of.now_ms,
     );
     const totals = new Map(loads.flatMap((load) => [...load.tasks]));
-    const serves = tasks.some(
-      (task) => isTaskWanted(task) && isTaskReady(task) && !this.#outages.isLost(of.view, task.NodeID, of.now_ms),
-    );
-    const isCounted = serves && !frontends.some(mayBeAtFault);
-    this.#requests.add(totals, new Set(isCounted ? totals.keys() : []), new Set(), of.now_ms);
+    const serves = (task: Task) =>
+      isTaskWanted(task) && isTaskReady(task) && !this.#outages.isLost(of.view, task.NodeID, of.now_ms);
+    const isCounted = tasks.some(serves) && !frontends.some(mayBeAtFault);
+    const counted = isCounted ? frontends.flatMap(({ ID }) => [...of.view.tasksOfService(ID)]).filter(serves) : [];
+    this.#requests.add(totals, new Set(counted.map(({ ID }) => ID)), new Set(), of.now_ms);
     if (this.#baseline.Requests === 0 && of.now_ms - this.#since_ms < firstFigures_ms)
       this.#noteBaseline(loads.flatMap(({ latest }) => latest));
   }

@@ -98,7 +98,7 @@ function mayRelyOn(view: View, service: Service, other: Service): boolean {
   return tasks.some((task) => task.Status?.Listening?.Ports.length || expectedPortsOf(task).length > 0);
 }
 
-function canReach({ Spec }: Service, { Spec: theirs }: Service): boolean {
+export function canReach({ Spec }: Service, { Spec: theirs }: Service): boolean {
   const networks = ['host', ...networkAttachmentsOf(Spec).map(({ Target }) => Target)];
   const isPublished = Boolean(theirs!.EndpointSpec?.Ports.length);
   return isPublished || networkAttachmentsOf(theirs).some(({ Target }) => networks.includes(Target));

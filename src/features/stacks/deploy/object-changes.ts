@@ -26,8 +26,15 @@ export function fileChanges(
 
 /** `view` has the networks of both. */
 export function serviceChanges(view: View, before: Service, after: Service): PreviewChange[] {
-  const [was, is] = [shownSpec(view, before), shownSpec(view, after)];
-  const changes = specChanges('ServiceSpec', was, is).filter(
+  const [was, is] = [before, after].map((service) => {
+    const spec = shownSpec(view, service);
+    // For a release, Docker's default is another setting than none.
+    const { Order = '', FailureAction = '' } = service.Spec!.UpdateConfig ?? {};
+    return before.Release && after.Release
+      ? { ...spec, UpdateConfig: { ...spec.UpdateConfig!, Order, FailureAction } }
+      : spec;
+  });
+  const changes = specChanges('ServiceSpec', was!, is!).filter(
     (change) => marksExternalVolume(change) || !(emptyValues.has(change.Before) && emptyValues.has(change.After)),
   );
   changes.push(...imagePinChanges(before.Spec, after.Spec));

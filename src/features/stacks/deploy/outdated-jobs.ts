@@ -6,7 +6,9 @@ import { ServiceSlots } from '../../../manager/status/service-slots.js';
 import { isSkippedJob } from '../../../model/service/release-jobs.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Deployment, ServiceSpec } from '../../../model/types.js';
+import { isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
+import { stacksDirectory, uploadDigestsOf } from '../../../model/volume/project-mounts.js';
 import { specIn } from '../history/entries.js';
 import { userDeploymentsOf } from '../history/rollback-target.js';
 import { mayHaveWorked, outcomeStateOf } from '../history/summary.js';
@@ -18,6 +20,7 @@ interface JobRun {
 
 /** Whether the job has already run as `next` describes it, and a newer version has run since. An old migration may refuse the newer schema. */
 export function isOutdatedJob(of: JudgedService, next: ServiceSpec): boolean {
+  if (mayGetCodeFromHost(next)) return false;
   const isUnchanged = doesSameWork(of.service.Spec!, next);
   if (isUnchanged && !isSkippedJob(of.service) && !judgeProgress(new ServiceSlots(of)).FinalFailure) return false;
   // A run that has refused the schema does not make its version the current one.
@@ -34,12 +37,19 @@ export function isOutdatedJob(of: JudgedService, next: ServiceSpec): boolean {
     );
 }
 
+/** `git pull` changes such files without a trace in the spec. */
+const mayGetCodeFromHost = ({ TaskTemplate }: ServiceSpec) =>
+  hostMountsOf(TaskTemplate).some(({ path }) => !isPathWithin(path, stacksDirectory));
+
 /** The oldest first. */
 function runsOf({ view, service }: JudgedService): JobRun[] {
   return userDeploymentsOf(view, stackOf(service)).flatMap((entry) => {
     const spec = specIn(entry, service.Spec!.Name);
     const hasRun =
-      entry.Author === null || entry.Steps.some(({ ID, IsSkippedJob }) => ID === service.ID && !IsSkippedJob);
+      entry.Author === null ||
+      entry.Steps.some(
+        ({ Kind, Name, IsSkippedJob }) => Kind === 'service' && Name === service.Spec!.Name && !IsSkippedJob,
+      );
     return spec && hasRun ? { entry, spec } : [];
   });
 }
@@ -47,7 +57,7 @@ function runsOf({ view, service }: JudgedService): JobRun[] {
 /** Where migrations can come from. Variables and secrets do not count: a job usually shares them with its application. */
 const codeOf = (spec: ServiceSpec) => [
   buildOf(spec),
-  hostMountsOf(spec.TaskTemplate).flatMap(({ upload }) => upload ?? []),
+  uploadDigestsOf(spec.TaskTemplate),
   spec.TaskTemplate?.ContainerSpec?.Configs.map(({ ConfigID }) => ConfigID),
 ];
 const commandOf = ({ TaskTemplate }: ServiceSpec) => [

@@ -121,7 +121,7 @@ export class HostPathPlacement {
     const reportOf = ({ ID }: Node) => hostPathOn(this.#view, ID, path);
     const holders = [...this.#nodes.values()].filter((node) => hasData(reportOf(node)));
     if (new Set(holders.map((node) => reportOf(node)!.Fingerprint)).size < 2)
-      return unsearchedExclusion(this.#view, this.#spec, mount, this.#nodes);
+      return this.#earlier.length > 0 ? undefined : unsearchedExclusion(this.#view, this.#spec, mount, this.#nodes);
     const text = `${path} has different data on ${abbreviatedNodeList(holders)}; choose a node with the placement constraint node.hostname==NAME`;
     return {
       nodeIDs: new Set(this.#nodes.keys()),

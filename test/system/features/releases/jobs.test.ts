@@ -143,6 +143,12 @@ describe('the migration job of a release', () => {
     });
   }
 
+  it('of the old version runs if it mounts a host directory, which may have new migrations', async () => {
+    for (const tag of ['1', '2', '1'])
+      await cluster.change(`${file(`job${tag}`, tag, 'volumes: ["/opt/sql:/sql"]')} -d`, 10);
+    assert.equal(runsOf('job1'), 2);
+  });
+
   it('of the old version runs on request, and again with each change once that has worked', async () => {
     await release('1');
     await release('2');

@@ -90,6 +90,13 @@ describe('a release of a stack', () => {
     });
   }
 
+  it("stores a setting that only spells out Docker's default, and its removal", async () => {
+    for (const order of ['', 'stop-first', '']) {
+      await cluster.deploy('1', routed(`update_config: {delay: 1s, ${order && `order: ${order}`}}`), 1);
+      assert.equal(stored().Spec!.UpdateConfig!.Order, order);
+    }
+  });
+
   it('is not rolled back to a first version that never worked', async () => {
     await cluster.deploy('bad1');
     await cluster.deploy('bad2');

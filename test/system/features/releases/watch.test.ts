@@ -106,17 +106,18 @@ describe('the watch of a release', () => {
     assert.deepEqual([Labels.a, Labels.b, Mode!.Replicated!.Replicas], ['1', '2', 2]);
   });
 
-  for (const [title, before, web, expected] of [
+  for (const [title, before, web, expected, more = ''] of [
+    ['keeps a server that the failing routed service does not depend on', 0, '1', ['1', 'app2'], 'depends_on: [db], '],
     ['rolls back a server behind the routed service when requests begin to fail', 0, '1', ['1', 'app1']],
     ['keeps a server behind a routed service that failed as often before', 0.5, '1', ['1', 'app2']],
     ['keeps a server behind a routed service whose own release fails', 0, '2', ['1', 'app2']],
   ] as const)
     itInFull(title, async () => {
       const backend = (build: string) => `app: {image: "${cluster.push(build)}"}`;
-      await cluster.ship('1', { errors: () => before }, routed(), backend('app1'));
+      await cluster.ship('1', { errors: () => before }, more + routed(), backend('app1'));
       cluster.visit(30);
       cluster.report({ State: 'running', Listening: { Ports: [8000] } }, 'shop_app');
-      await cluster.ship(web, failsHalf, routed(), backend('app2'));
+      await cluster.ship(web, failsHalf, more + routed(), backend('app2'));
       cluster.visit(70);
       assert.deepEqual(
         ['web', 'app'].map((name) => cluster.buildOf(cluster.stored(name).Spec)),

@@ -133,6 +133,14 @@ describe('a service with a bind mount', () => {
     assert.equal(start(bind('/srv/shoal/shop/project/data')).length, 1);
   });
 
+  it('does not wait for a node that is down if it has run, and gets another path', () => {
+    cluster.setNodeState('node3', 'down');
+    start(bind('/srv/shoal/shop/project/data'));
+    cluster.update('db', (spec) => Object.assign(spec.TaskTemplate!.ContainerSpec!, { Mounts: [bind()] }));
+    cluster.settle();
+    assert.equal(cluster.running('db')[0]?.Spec!.ContainerSpec!.Mounts[0]!.Source, '/srv/db');
+  });
+
   it("waits if a project's data file has disappeared", () => {
     put('data-file', 'node2');
     assert.deepEqual(start(bind(), { Labels: { 'shoal.project.paths': '{"/data":"./db"}' } }), ['node2']);
