@@ -37,7 +37,7 @@ export function useTestLab(hosts: number, options: Partial<LabOptions> = {}): ()
     lab = await Lab.up({ name, hosts, sharedEngine: undefined, engineFlags: [], daemonFlags: [], ...options });
   });
   after(async function () {
-    this.timeout(120_000);
+    this.timeout(600_000); // a busy disk deletes 400 files a second, and a Debian image has tens of thousands
     await lab?.down();
   });
   return () => {

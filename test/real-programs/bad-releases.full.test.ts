@@ -9,10 +9,10 @@ describe('a bad release of Django, Express and nginx with default settings', fun
 
   async function isBack(site: ReleasedSite): Promise<void> {
     await site.serves(good);
-    if (site === django)
+    for (const name of site === django ? ['worker', 'scheduler'] : [])
       await eventually(
-        async () => (await site.shoal('exec django_worker printenv RELEASE')).trim() === good,
-        'the worker is rolled back',
+        async () => (await site.shoal(`exec django_${name} printenv RELEASE`)).trim() === good,
+        `the ${name} is rolled back`,
       );
   }
 

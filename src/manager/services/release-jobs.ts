@@ -3,7 +3,7 @@ import type { Service } from '../../model/types.js';
 import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
 import { forceUpdateOf } from '../reconcile/updates/own-changes.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
-import { buildOf } from './release.js';
+import { buildFields, buildOf } from './release.js';
 import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
 type Write = ServiceWrite & Partial<ServiceUpdate>;
@@ -19,7 +19,7 @@ export function withJobDecision(after: Service, write: Write): Service {
     return { ...after, Release: { ...Release, SkipsJobs } };
   }
   // Also a job that is new, or only runs again, takes its build back if it fails.
-  const ofRun = { DeploymentID: isRestored ? '' : deploymentID, Build: buildOf(Spec!), SkipsJobs: false };
+  const ofRun = { DeploymentID: isRestored ? '' : deploymentID, ...buildFields(Spec!), SkipsJobs: false };
   const job = { ...after, Release: { ...Release, ...ofRun } };
   return isSkipped ? asSkippedJob(job, before) : job;
 }

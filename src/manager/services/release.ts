@@ -3,6 +3,7 @@ import { settingOf } from '../../model/defaults/settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { normaliseServiceSpec } from '../../model/service/comparable-spec.js';
+import { normaliseImageName } from '../../model/service/image-name.js';
 import { hasServedOnData, isReleaseTask, isReleaseUndecided } from '../../model/service/release.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isTaskReady } from '../../model/task/readiness.js';
@@ -70,7 +71,7 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
   const settled = settledRelease(view, after, before.Spec!);
   if (!isOwn) return settled;
   const DeploymentID = (!isRollback && replacesTasks(before, spec) && deploymentID) || '';
-  if (isJob(spec.Mode)) return { ...settled, DeploymentID, Build: buildOf(spec) };
+  if (isJob(spec.Mode)) return { ...settled, DeploymentID, ...buildFields(spec) };
   const { Order, FailureAction } = (given ?? spec).UpdateConfig ?? {};
   const order = { ...settled, StartsFirst: settled.StopFirstCause === '' && Order !== 'stop-first' };
   if (isRollback || (isSame && !skipsLast) || FailureAction === 'continue') return order;
@@ -79,7 +80,7 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
     ...order,
     State: 'open',
     DeploymentID: DeploymentID || (earlier?.DeploymentID ?? ''),
-    Build: buildOf(spec),
+    ...buildFields(spec),
     FormerSpecVersion: before.SpecVersion - Number(skipsLast && !replacesTasks(before, spec)),
     RollsBack: !FailureAction && !isAutomatic && (earlier?.RollsBack || hasWorked(view, before, now)),
     Data: writableDataOf(view, spec),
@@ -116,6 +117,11 @@ function hasWorked(view: View, service: Service, now_ms: number): boolean {
     return false;
   return judgeSpec({ view, service, now_ms }).state !== 'failed';
 }
+
+export const buildFields = (spec: ServiceSpec): Pick<Release, 'Build' | 'Image'> => ({
+  Build: buildOf(spec),
+  Image: normaliseImageName(spec.TaskTemplate!.ContainerSpec?.Image ?? ''),
+});
 
 /** Each service of a project has its own name for the image that it builds. */
 export function buildOf({ TaskTemplate }: ServiceSpec): string {

@@ -1,6 +1,6 @@
 import * as features from '../../features/status.js';
 import { factsOf } from '../../model/reasons/reasons.js';
-import { isNeverRestarted } from '../../model/service/release-jobs.js';
+import { isNeverRestarted, isReleaseJob } from '../../model/service/release-jobs.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import { measureRollout, type Rollout } from '../../model/status/rollout.js';
@@ -166,11 +166,14 @@ function finalProblem(
 ): Problem {
   const name = service.Spec?.Name;
   const advice = adviceByReason({ Status: view.get('Task', Task?.ID ?? '')?.Status });
+  const again = isReleaseJob(service)
+    ? 'Fix the cause, and deploy the stack again. To run only this version of the job again:'
+    : 'Fix the cause, and start it again:';
   return serviceProblem('service-failed', service, {
     Severity: 'error',
     Message: `${name} ${Task ? 'has failed' : 'cannot start'}`,
     Details: Message,
-    Remedy: Task ? `${advice} Fix the cause, and start it again:`.trim() : 'Fix the service that it depends on.',
+    Remedy: Task ? `${advice} ${again}`.trim() : 'Fix the service that it depends on.',
     ...(Task && { Command: `shoal service update --force ${name}`, Facts: { task: Task.ID } }),
   });
 }

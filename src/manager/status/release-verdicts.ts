@@ -1,7 +1,7 @@
 import { isOneOf } from '../../model/collections.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import { dependenciesOf } from '../../model/service/depends-on.js';
-import { openReleaseOf } from '../../model/service/release.js';
+import { openReleaseOf, runSameBuild } from '../../model/service/release.js';
 import { isReleaseJob } from '../../model/service/release-jobs.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import { isJob } from '../../model/service/service-mode.js';
@@ -26,11 +26,7 @@ export function verdictByOthers(of: JudgedService, peers: readonly Service[]): E
   if (Release!.State === 'settled' && of.now_ms - Date.parse(LastChange?.At ?? '') > follow_ms_max) return undefined;
   const follows =
     Release!.DeploymentID !== '' && PreviousSpec !== null && (!isJob(Spec!.Mode) || isScheduledJob(Spec!.Labels));
-  const sameBuild = follows
-    ? peers.filter(
-        ({ Release: other }) => other?.DeploymentID === Release!.DeploymentID && other.Build === Release!.Build,
-      )
-    : [];
+  const sameBuild = follows ? peers.filter((other) => runSameBuild(of.service, other)) : [];
   const jobs = openReleaseOf(of.service) ? [...awaitedJobsOf(of), ...sameBuild.filter(isReleaseJob)] : [];
   const [failure] = jobs.flatMap((service) => failureOfJob({ ...of, service }, stackOf(of.service)) ?? []);
   const name = sameBuild.find((one) => one.Release!.State === 'rolled-back')?.Spec?.Name;

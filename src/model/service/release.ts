@@ -22,6 +22,12 @@ export const isReleaseUndecided = ({ Release }: Pick<Service, 'Release'>): boole
 export const hasFailedRelease = (service: Service | undefined): boolean =>
   isOneOf(service?.Release?.State, ['rolled-back', 'failed']);
 
+/** Whether one deployment gave both the same image. The service that builds an image has its ID, and those that reuse it have only its name. */
+export function runSameBuild({ Release: a }: Service, { Release: b }: Service): boolean {
+  if (!a || !b || a.DeploymentID !== b.DeploymentID) return false;
+  return a.Build === b.Build || a.Image.startsWith(`${b.Image}@`) || b.Image.startsWith(`${a.Image}@`);
+}
+
 export const isReleaseTask = ({ Release }: Service, task: Task): boolean =>
   task.SpecVersion > (Release?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
 

@@ -16,7 +16,7 @@ import type { Visit } from './visitor.js';
 
 const context = join(packageRoot(), 'test/helpers/real-programs/released-project');
 
-/** A stack with one replica, no health check and no update settings, and its visitors. Django's has a database, a migration and a worker. */
+/** A stack with one replica, no health check and no update settings, and its visitors. Django's has a database, a migration and two workers. */
 export class ReleasedSite {
   /** Since the last deployment began. */
   visits: Visit[] = [];
@@ -92,8 +92,9 @@ export class ReleasedSite {
     return {
       db: { image: servers.postgres.image, command: ['sh', '-c', servers.postgres.script], healthcheck },
       migrate: { ...built, command: 'sh migrate.sh', depends_on: { db: { condition: 'service_healthy' } } },
-      web: { ...web, depends_on: { migrate: { condition: 'service_completed_successfully' } } },
-      worker: { ...built, command: 'sleep infinity' },
+      web: { ...web, image: 'django-app', depends_on: { migrate: { condition: 'service_completed_successfully' } } },
+      worker: { image: 'django-app', init: true, environment: { DEPLOYED: this.release }, command: 'sleep infinity' },
+      scheduler: { ...built, command: 'sleep infinity' },
     };
   }
 }

@@ -12,13 +12,38 @@ import { canReach } from './outages.js';
  * fails requests for as long as it recovers.
  */
 export function frontendsOf({ view, service }: JudgedService): Service[] {
-  const isRouted = (one: Service) => routedPortsOf(one, view.cluster()).size > 0;
-  const listens = [...view.tasksOfService(service.ID)].some(({ Status }) => Status?.Listening?.Ports.length);
-  if (!listens || service.Release!.Data || isRouted(service)) return [];
-  return [...view.list('Service')].filter(
-    (one) => stackOf(one) === stackOf(service) && isRouted(one) && mayUse(view, one, service),
-  );
+  if (service.Release!.Data || !isBackend(view, service)) return [];
+  return [...view.list('Service')].filter((one) => isFrontendOf(view, one, service));
 }
+
+/** Of a frontend and its backend, the later release is blamed first; within one deployment, the frontend's. */
+export const isBlamedBefore = (frontend: Service, backend: Service): boolean =>
+  hasFailedAndRuns(frontend) || (isUnproven(frontend) && frontend.SpecVersion >= backend.SpecVersion);
+
+/** Whether the failed requests of a routed service are to be blamed on the release of a server behind it. */
+export const hasSuspectBackend = ({ view, service }: JudgedService): boolean =>
+  [...view.list('Service')].some(
+    (one) =>
+      one.SpecVersion > service.SpecVersion &&
+      (isUnproven(one) || hasFailedAndRuns(one)) &&
+      isBackend(view, one) &&
+      isFrontendOf(view, service, one),
+  );
+
+const isUnproven = (service: Service) =>
+  isReleaseUndecided(service) && service.SpecVersion !== service.Release!.FormerSpecVersion;
+
+const hasFailedAndRuns = ({ Release, UpdateStatus }: Service) =>
+  Release?.State === 'failed' || UpdateStatus?.State === 'rollback_started';
+
+const isRouted = (view: View, service: Service) => routedPortsOf(service, view.cluster()).size > 0;
+
+const isBackend = (view: View, service: Service) =>
+  !isRouted(view, service) &&
+  [...view.tasksOfService(service.ID)].some(({ Status }) => Status?.Listening?.Ports.length);
+
+const isFrontendOf = (view: View, frontend: Service, backend: Service) =>
+  stackOf(frontend) === stackOf(backend) && isRouted(view, frontend) && mayUse(view, frontend, backend);
 
 /** A frontend that declares dependencies is taken to declare all. */
 function mayUse(view: View, frontend: Service, backend: Service): boolean {
@@ -27,9 +52,3 @@ function mayUse(view: View, frontend: Service, backend: Service): boolean {
     for (const { service } of dependenciesOf(view.byName('Service', name)?.Spec?.Labels ?? {})) used.add(service);
   return used.size > 1 ? used.has(backend.Spec!.Name) : canReach(frontend, backend);
 }
-
-/** A frontend's own release is blamed first. */
-export const mayBeAtFault = (frontend: Service): boolean =>
-  (isReleaseUndecided(frontend) && frontend.SpecVersion !== frontend.Release!.FormerSpecVersion) ||
-  frontend.Release?.State === 'failed' ||
-  frontend.UpdateStatus?.State === 'rollback_started';

@@ -16,7 +16,7 @@ import { isTaskReady, usualStart_ms } from '../../../model/task/readiness.js';
 import type { Release, ReleaseBaseline, Service, Task, TaskTraffic } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { CrashRecord, usualCrashes } from './crashes.js';
-import { frontendsOf, mayBeAtFault } from './frontends.js';
+import { frontendsOf, hasSuspectBackend, isBlamedBefore } from './frontends.js';
 import { Outages } from './outages.js';
 import { RequestSamples } from './request-samples.js';
 
@@ -100,6 +100,7 @@ export class ReleaseObservation {
     const tolerance = Math.max(tolerance_min, MaxFailureRatio, canaryPolicyOf(service.Spec)?.tolerance ?? 0);
     if (crashed || !this.#requests.judge(this.#baseline, tolerance)) return crashed;
     // Only now, because the search for outages reads other services.
+    if (hasSuspectBackend(of)) this.#requests.forgetUntil(of.now_ms);
     this.#requests.forgetUntil(this.#outages.find(of).reduce((last, { to_ms }) => Math.max(last, to_ms), 0));
     return this.#requests.judge(this.#baseline, tolerance);
   }
@@ -121,7 +122,7 @@ export class ReleaseObservation {
     const totals = new Map(loads.flatMap((load) => [...load.tasks]));
     const serves = (task: Task) =>
       isTaskWanted(task) && isTaskReady(task) && !this.#outages.isLost(of.view, task.NodeID, of.now_ms);
-    const isCounted = tasks.some(serves) && !frontends.some(mayBeAtFault);
+    const isCounted = tasks.some(serves) && !frontends.some((one) => isBlamedBefore(one, of.service));
     const counted = isCounted ? frontends.flatMap(({ ID }) => [...of.view.tasksOfService(ID)]).filter(serves) : [];
     this.#requests.add(totals, new Set(counted.map(({ ID }) => ID)), new Set(), of.now_ms);
     if (this.#baseline.Requests === 0 && of.now_ms - this.#since_ms < firstFigures_ms)

@@ -3,6 +3,7 @@ import { writableDataOf } from '../../../manager/services/release-strategy.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { isNodeUp, isTaskWanted, ServiceSlots, stateTimeOf } from '../../../manager/status/service-slots.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
+import { runSameBuild } from '../../../model/service/release.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
@@ -86,8 +87,7 @@ function mayRelyOn(view: View, service: Service, other: Service): boolean {
   if (other.ID === service.ID || isJob(theirs.Mode) || scheduleOf(other)) return false;
   if (dependenciesOf(spec.Labels).some((one) => one.service === theirs.Name)) return true;
   if (dependenciesOf(theirs.Labels).some((one) => one.service === spec.Name)) return false;
-  if (other.Release?.Build === service.Release!.Build && other.Release.DeploymentID === service.Release!.DeploymentID)
-    return false; // it is part of the release
+  if (runSameBuild(service, other)) return false; // it is part of the release
   const isOfStack = stackOf(other) === stackOf(service);
   const isSite = routedPortsOf(other, view.cluster()).size > 0;
   if (!isOfStack && (isSite || !canReach(service, other))) return false;

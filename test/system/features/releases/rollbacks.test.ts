@@ -129,6 +129,19 @@ describe('a release of a stack', () => {
     assert.match(await status(), /due to the rollback of shop_web, which runs the same build/);
   });
 
+  it('takes a service back that names the image which it builds', async () => {
+    for (const [tag, web] of [
+      ['1', ''],
+      ['2', 'mem_reservation: 512G'],
+    ] as const) {
+      const [image] = cluster.push(tag).split('@');
+      const services = `web: {image: "${image}@sha256:${tag.repeat(64)}", ${web}}, worker: {image: "${image}"}`;
+      await cluster.change(`${cluster.deployment(`services: {${services}}`)} -d --resolve-image=never`, 40);
+    }
+    assert.notEqual(stored().Release!.Build, stored('worker').Release!.Build);
+    assert.equal(stored('worker').UpdateStatus?.State, 'rollback_completed');
+  });
+
   it('that has worked for hours stays when a worker of its build fails at its first start', async () => {
     for (const tag of ['1', '2']) {
       const image = `image: "${cluster.push(tag)}"`;

@@ -19,6 +19,8 @@ describe('the watch of a release', () => {
     cluster.visit(old.exitsAfter_s ? 110 : 30);
     await cluster.ship('2', program, settings);
   }
+  const runsBadApp = () =>
+    cluster.running('app').some(({ Spec }) => cluster.buildOf({ TaskTemplate: Spec }) === 'app2');
   function outcome(): string {
     cluster.visit(400, () => !/open|failing/.test(cluster.state));
     return cluster.state;
@@ -124,6 +126,20 @@ describe('the watch of a release', () => {
         expected,
       );
     });
+
+  itInFull('blames the later release of a server behind the routed service, and not its own', async () => {
+    for (const [web, app, program] of [
+      ['1', 'app1', {}],
+      ['2', 'app1', {}],
+      ['2', 'app2', { errors: () => Number(runsBadApp()) }],
+    ] as const) {
+      await cluster.ship(web, program, routed(), `app: {image: "${cluster.push(app)}"}`);
+      cluster.visit(5);
+      cluster.report({ State: 'running', Listening: { Ports: [8000] } }, 'shop_app');
+      cluster.visit(45);
+    }
+    assert.deepEqual([cluster.state, runsBadApp()], ['2 open', false]);
+  });
 
   itInFull('notices a crash without a task history', async () => {
     await cluster.change('swarm update --task-history-limit 0', 0);
