@@ -55,6 +55,7 @@ class ReleaseController implements Controller {
   /** Once one task of the release has a node, the cluster is short of room, and the release is not at fault. */
   #lackOfNode(view: View, service: Service, since: number | undefined, now_ms: number): Explanation | undefined {
     if (!openReleaseOf(service) || service.UpdateStatus?.State !== 'updating') return undefined;
+    if (service.UpdateStatus.Restart) return undefined; // such as a run of swarm-cronjob, which may wait for room
     if (!service.Release!.RollsBack && service.Spec!.UpdateConfig?.FailureAction !== 'rollback') return undefined;
     const tasks = [...view.tasksOfService(service.ID)];
     if (tasks.some((task) => isReleaseTask(service, task) && task.NodeID !== '')) return undefined;

@@ -19,10 +19,13 @@ export interface EngineCall {
 
 export interface EngineEvent {
   Action: string;
+  timeNano?: number;
   Actor: { ID: string; Attributes: Record<string, string | undefined> };
 }
 
 const timeout_ms_default = 120_000;
+/** Their events have arrived long before so many more reads have followed. */
+const reads_max = 256;
 
 /** The real engine's client, for requests that `Engine` lacks. */
 export interface EngineAccess extends Pick<EngineRequests, 'request' | 'hijack' | 'events'> {
@@ -34,6 +37,8 @@ export interface EngineAccess extends Pick<EngineRequests, 'request' | 'hijack' 
 /** Makes the calls to one engine: each has a timeout, and all can be aborted at once. */
 export class EngineRequests {
   private readonly aborts = new Set<AbortController>();
+  /** The latest calls of `whileReading`. */
+  #reads: { containerID: string; from_ms: number; to_ms: number }[] = [];
 
   constructor(
     private readonly modem: Docker['modem'],
@@ -62,9 +67,27 @@ export class EngineRequests {
       const request = modemRequest('GET', '/events', { query: { filters: JSON.stringify(filters) } });
       const stream = await dialEngine<Readable>(this.modem, { ...request, isStream: true, abortSignal });
       return async () => {
-        for await (const line of jsonLines(stream)) onEvent(line as Event);
+        for await (const line of jsonLines(stream))
+          if (!this.#isOwnMount(line as EngineEvent | null)) onEvent(line as Event);
       };
     });
+
+  /** To send a container's files, the engine mounts all its volumes for writing. `events` leaves that out: backups and moves would take it for a writer. */
+  whileReading<T>(containerID: string, open: () => Promise<T>): Promise<T> {
+    const read = { containerID, from_ms: this.clock.now() - 1, to_ms: Number.POSITIVE_INFINITY };
+    this.#reads = [...this.#reads.slice(1 - reads_max), read];
+    return open().finally(() => {
+      read.to_ms = this.clock.now() + 1;
+    });
+  }
+
+  #isOwnMount(event: Partial<EngineEvent> | null): boolean {
+    if (event?.Action !== 'mount') return false;
+    const [id, at_ms] = [event.Actor?.Attributes?.container, (event.timeNano ?? 0) / 1e6];
+    return this.#reads.some(
+      ({ containerID, from_ms, to_ms }) => containerID === id && from_ms <= at_ms && at_ms <= to_ms,
+    );
+  }
 
   /** Runs one call. Throws `unavailable` if it takes longer than `timeout_ms`. */
   run<T>(what: string, timeout_ms: number, call: (signal: AbortSignal) => Promise<T>): Promise<T> {

@@ -66,7 +66,9 @@ export class VolumeFiles {
   #someFile(id: string, target: string, test: (path: string, stamp: string, size: number) => boolean) {
     return this.#requests.run('a request for files', timeout_ms, async (abortSignal) => {
       const request = { method: 'GET', path: `/containers/${id}/archive?`, options: { path: `${target}/` } };
-      const archive = await dialEngine<Readable>(this.#docker.modem, { ...request, isStream: true, abortSignal });
+      const archive = await this.#requests.whileReading(id, () =>
+        dialEngine<Readable>(this.#docker.modem, { ...request, isStream: true, abortSignal }),
+      );
       let isFound = false;
       await readTar(archive, async ({ name, type, size = 0, mtime, linkname }, content) => {
         const stamp = linkname || `${size} ${mtime?.getTime()}`;

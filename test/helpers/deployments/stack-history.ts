@@ -98,6 +98,8 @@ export async function assertAsIfNew(deployer: CheckedDeployer, flags: readonly s
   const fresh = await new StackCluster(1).start();
   try {
     fresh.pushes = deployer.cluster.pushes;
+    const Cluster = { ...deployer.cluster.store.cluster()!, ID: fresh.store.cluster()!.ID }; // with the same defaults
+    fresh.api.backend.commit({ Operations: [{ Action: 'update', Cluster }] });
 
     const { code, err } = await deployer.shoal(
       '-H',

@@ -31,9 +31,11 @@ export class DisplacementInvariants {
     const here = [...view.tasksOfNode(task.NodeID)];
     const heir = here.find(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
     assert.ok(heir !== undefined, `${what}, which does not come`);
-    // A task that was lost with its node runs on there, and keeps its resources until it is adopted or given up.
+    // A task that was lost with its node runs on there, and keeps its resources until it is adopted or given up. One that has moved may drain for an hour.
     const others = here.filter(
-      (other) => (isWanted(other) || isSpared(other)) && !heir.AwaitedTaskIDs.includes(other.ID),
+      (other) =>
+        (isWanted(other) || isSpared(other) || (other.Rebalancing === 'moving' && other.Status?.State === 'running')) &&
+        !heir.AwaitedTaskIDs.includes(other.ID),
     );
     const there = view.get('Node', task.NodeID)?.Description?.Resources?.NanoCPUs ?? 0;
     assert.ok(reservedBy([...others, task]) > there, `${what}, which has room beside it`);

@@ -84,7 +84,10 @@ for (const [flags, fewest] of [
   story(`shows within 30 s why a release does not listen, and pauses it after 5 minutes (${flags})`, async (owner) => {
     await owner.create(flags);
     await owner.update(`-d ${loopback}`);
-    await owner.wait(30);
+    const hasStarted = () =>
+      owner.tasks.some(({ SpecVersion, Status }) => SpecVersion === owner.service.SpecVersion && Status?.RunningAt);
+    for (let waited_s = 0; waited_s < 20 && !hasStarted(); waited_s++) await owner.wait(1); // the old task drains first
+    await owner.wait(29);
     assert.match(owner.problems, cause);
     await owner.wait(260);
     assert.equal(owner.service.UpdateStatus?.State, 'updating');

@@ -167,7 +167,9 @@ describe('what is up, and what needs attention', () => {
     await start();
     const dashboard = openDashboard();
     await deploy(`image: web, deploy: {replicas: 2, ${quickly}}`);
-    const update = await shoal(['service', 'update', '-q', '--no-resolve-image', '--image', 'bad', 's_web']);
+    const update = await shoal(
+      'service update -q --update-failure-action pause --no-resolve-image --image bad s_web'.split(' '),
+    );
     assert.match(`${update.code} ${update.err}`, /^1 service update paused/);
     assert.deepEqual(await agreedStatus(dashboard), ['failing', 'tasks-failing', 'update-paused']);
     assert.equal((await shoal(['service', 'rollback', '-q', 's_web'])).code, 0);

@@ -22,14 +22,19 @@ const isRestarting = ({ UpdateStatus }: Service) => Boolean(UpdateStatus?.Restar
 
 /** Of a user's update. */
 export const isRollbackAfterFailure = (service: Service, before: Service) =>
-  stateOf(service) === 'rollback_started' && stateOf(before) !== 'rollback_started' && !isRestarting(before);
+  stateOf(service) === 'rollback_started' &&
+  stateOf(before) !== 'rollback_started' &&
+  (isFailing(before) || !isRestarting(before));
 
 export const ownWritePromises: readonly GuidePromise[] = [
   {
     says: 'services: a rollback leads to the version before the last update, whatever features have done since',
     onOwnWrite: ({ service }, before) =>
       !isRollbackAfterFailure(service, before) &&
-      !isDeepStrictEqual(declared(service.PreviousSpec), declared(before.PreviousSpec)) &&
+      !isDeepStrictEqual(
+        declared(service.PreviousSpec),
+        declared((isFailing(service) && before.Release?.FormerSpec) || before.PreviousSpec),
+      ) &&
       `it led to ${versionOf(before.PreviousSpec) || 'nothing'}, and now to ${versionOf(service.PreviousSpec)}`,
   },
   {
