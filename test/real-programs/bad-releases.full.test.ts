@@ -45,7 +45,14 @@ describe('a bad release of Django, Express and nginx with default settings', fun
         await isBack(site);
         // After a crash, requests are held instead of failing.
         const first = site.visits.findIndex(({ status, took_ms }) => status !== 200 || took_ms > 3_000);
-        const back = site.visits.slice(first).find(({ body }) => body === good)!;
+        const back = site.visits
+          .slice(
+            Math.max(
+              first,
+              site.visits.findLastIndex(({ body }) => body === site.release),
+            ),
+          )
+          .find(({ body }) => body === good)!;
         const time_s = (back.sentAt_ms + back.took_ms - site.visits.at(first)!.sentAt_ms) / 1000;
         console.log(`      ${site.name}: back after ${time_s.toFixed(1)} s, ${site.failures.length} requests failed`);
         assert.match(await site.shoal(`stack history --format {{.State}} ${site.name}`), /failed\n$/);

@@ -56,7 +56,7 @@ export class ReleasedSite {
     const file = join(this.lab().layout.directory, `${this.name}.yml`);
     writeFileSync(file, JSON.stringify({ services: this.#services(behaviour) }));
     this.visits = [];
-    const deploy = ['stack', 'deploy', '--resolve-image=never', '-c', file, this.name];
+    const deploy = ['stack', 'deploy', '--build', '--resolve-image=never', '-c', file, this.name];
     const { code, stdout, stderr } = await shoal(this.lab().hosts[0]!, ...deploy);
     return { code, output: stdout + stderr };
   }

@@ -19,6 +19,14 @@ function story(title: string, steps: (owner: Owner) => Promise<void>, cluster = 
 const loopback = '--env-add ADDRESS=127.0.0.1';
 const cause = /listens on 127.0.0.1:80, but published port 8080 points to port 80/;
 
+/** Returns once its first task runs: the old one may drain for some seconds. */
+async function startDeafRelease(owner: Owner): Promise<void> {
+  await owner.update(`-d ${loopback}`);
+  const hasStarted = () =>
+    owner.tasks.some(({ SpecVersion, Status }) => SpecVersion === owner.service.SpecVersion && Status?.RunningAt);
+  for (let waited_s = 0; waited_s < 20 && !hasStarted(); waited_s++) await owner.wait(1);
+}
+
 for (const flags of ['--update-monitor 60s', '--canary-replicas 1']) {
   story(`fails an update whose new task has crashed and was restarted without a manager (${flags})`, async (owner) => {
     const [manager, worker] = [owner.hosts[0]!, owner.hosts[1]!];
@@ -83,10 +91,7 @@ for (const [flags, fewest] of [
 
   story(`shows within 30 s why a release does not listen, and pauses it after 5 minutes (${flags})`, async (owner) => {
     await owner.create(flags);
-    await owner.update(`-d ${loopback}`);
-    const hasStarted = () =>
-      owner.tasks.some(({ SpecVersion, Status }) => SpecVersion === owner.service.SpecVersion && Status?.RunningAt);
-    for (let waited_s = 0; waited_s < 20 && !hasStarted(); waited_s++) await owner.wait(1); // the old task drains first
+    await startDeafRelease(owner);
     await owner.wait(29);
     assert.match(owner.problems, cause);
     await owner.wait(260);
@@ -230,7 +235,7 @@ for (const replicas of [1, 3]) {
 
 story('serves again by the command that is suggested while a release is awaited', async (owner) => {
   await owner.create();
-  await owner.update(`-d ${loopback}`);
+  await startDeafRelease(owner);
   await owner.wait(30);
   await owner.shoal(/shoal (service rollback \S+)/.exec(await owner.shoal('status', 1))![1]!);
   assert.deepEqual([owner.endpoints.length, owner.problems], [1, '']);
@@ -265,7 +270,7 @@ story('fails canaries that do not listen', async (owner) => {
 
 story('keeps a broken release out of rotation through restarts of all daemons', async (owner) => {
   await owner.create('--replicas 3 --listen-timeout 40s');
-  await owner.update(`-d ${loopback}`);
+  await startDeafRelease(owner);
   await owner.wait(30);
   for (const host of owner.hosts) void host.restart('stop', 500);
   await owner.wait(30);
