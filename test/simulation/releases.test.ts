@@ -1,8 +1,11 @@
-import { simulateSeeds } from './run-seeds.js';
+import { itInFull } from '../helpers/seeds.js';
+import { simulateEach, simulateSeeds } from './run-seeds.js';
 
 describe('watched releases', function () {
   this.timeout(3_600_000);
 
   it('are rolled back within 30 s if they crash or fail requests, and never for faults around them', () =>
     simulateSeeds('releases', { short: 1, full: 20 }, ['good', 'crashes', 'failsHalf', 'lostLeaders']));
+
+  itInFull('are not compared with an old task that lost its node', () => simulateEach('releases', [73186305], '0.5'));
 });

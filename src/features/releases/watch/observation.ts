@@ -5,6 +5,7 @@ import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.j
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { isTaskWanted } from '../../../manager/status/service-slots.js';
 import type { LoadSource, ServiceLoad } from '../../../manager/usage/service-load.js';
+import { groupBy } from '../../../model/collections.js';
 import type { Explanation } from '../../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../../model/service/background-writes.js';
 import { canaryPolicyOf } from '../../../model/service/canary-policy.js';
@@ -13,6 +14,7 @@ import { isSuspended } from '../../../model/service/downtime.js';
 import { hasServedOnData, isReleaseTask, withFailedRelease } from '../../../model/service/release.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { isTaskReady, usualStart_ms } from '../../../model/task/readiness.js';
+import { slotKey } from '../../../model/task/task-names.js';
 import type { Release, ReleaseBaseline, Service, Task, TaskTraffic } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { CrashRecord, usualCrashes } from './crashes.js';
@@ -25,6 +27,8 @@ const watch_ms = 5 * 60_000;
 const tolerance_min = 0.05;
 /** Nodes have been polled within this time. */
 const firstFigures_ms = 7_000;
+/** A task that has run this long has enough requests of its own. */
+const ownFigures_ms = 20_000;
 
 /** Whether nothing can be learnt about an open release until its update is resumed, or it gets its first task. */
 export function isDormant(view: View, service: Service): boolean {
@@ -55,7 +59,7 @@ export class ReleaseObservation {
     this.#key = keyOf(service);
     this.#load = load;
     this.#since_ms = now_ms;
-    this.#formerTaskIDs = new Set(former.map(({ ID }) => ID));
+    this.#formerTaskIDs = new Set(withoutLongReplaced(former, now_ms).map(({ ID }) => ID));
     this.#frontendIDs = frontendsOf(of).map(({ ID }) => ID);
     this.#outages = new Outages(parseTime(service.UpdateStatus?.StartedAt) ?? now_ms);
     this.#crashes = new CrashRecord(now_ms, this.#outages, this.#requests);
@@ -160,4 +164,12 @@ function formerTasksOf({ view, service }: JudgedService): Task[] {
   return [...view.tasksOfService(service.ID)].filter(
     (task) => !isReleaseTask(service, task) && current.has(former, task),
   );
+}
+
+/** The last requests to a task that crashed or lost its node have failed, and say nothing about how its release did afterwards. */
+function withoutLongReplaced(tasks: readonly Task[], now_ms: number): Task[] {
+  return [...groupBy(tasks, slotKey).values()].flatMap((slot) => {
+    const measured = slot.filter(({ Status }) => now_ms - Date.parse(Status?.RunningAt ?? '') > ownFigures_ms);
+    return slot.filter((task) => !measured.some(({ CreatedAt }) => CreatedAt > task.CreatedAt));
+  });
 }

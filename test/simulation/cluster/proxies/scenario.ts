@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { hasDrainLimits } from '../../../../src/model/task/draining.js';
 import type { Task } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 import type { World } from '../../world.js';
@@ -91,7 +92,10 @@ class ProxiesScenario extends ScriptedScenario {
     const { now_ms } = this.world;
     for (const task of view.list('Task')) {
       if (task.Status?.State !== 'running' || task.DesiredState === 'running') continue;
-      if (!this.leftAt.has(task.ID) || this.isLeaderRestarting) this.leftAt.set(task.ID, now_ms);
+      const hasRequests =
+        hasDrainLimits(view.cluster()) &&
+        this.cluster.hosts.some(({ process }) => process?.plane.drainingTasks().includes(task.ID));
+      if (!this.leftAt.has(task.ID) || this.isLeaderRestarting || hasRequests) this.leftAt.set(task.ID, now_ms);
     }
     for (const [id, left_ms] of this.leftAt) {
       const { ServiceName = '', Status, Rebalancing } = view.get('Task', id) ?? {};
