@@ -138,7 +138,7 @@ describe('a service with a bind mount', () => {
     start(bind('/srv/shoal/shop/project/data'));
     cluster.update('db', (spec) => Object.assign(spec.TaskTemplate!.ContainerSpec!, { Mounts: [bind()] }));
     cluster.settle();
-    assert.equal(cluster.running('db')[0]?.Spec!.ContainerSpec!.Mounts[0]!.Source, '/srv/db');
+    assert.equal(cluster.running('db')[0]!.Spec!.ContainerSpec!.Mounts[0]!.Source, '/srv/db');
   });
 
   it("waits if a project's data file has disappeared", () => {
