@@ -112,5 +112,9 @@ export class AccessLog {
 function withoutCredentials(fields: Record<string, unknown>): Record<string, unknown> {
   const { host, path } = fields;
   if (typeof host !== 'string' || typeof path !== 'string') return fields;
-  return { ...fields, host: host.replace(/^.*@/, ''), path: path.replace(/^[^/].*@|;[^/#]*|#.*/g, '') };
+  return { ...fields, host: host.replace(/^.*@/, ''), path: maskTokens(path.replace(/^[^/].*@|;[^/#]*|#.*/g, '')) };
 }
+
+/** Password reset links and webhooks have their secret in the path. Unlike the words of a title, random text mixes letters with digits, or both cases. */
+const maskTokens = (path: string): string =>
+  path.replace(/[\w-]{16,}/g, (run) => (/\d[a-zA-Z]|[a-zA-Z]\d|[a-z][A-Z]/.test(run) ? `${run.slice(0, 4)}***` : run));

@@ -276,6 +276,10 @@ describe('logs on nodes', () => {
         '/cart;jsessionid=secret/1': '/cart/1',
         '/in;a#token=se/cret': '/in',
         'ftp://ann:secret@shop.test/': 'shop.test/',
+        '/reset/MQ/c5k2xa-0f3b9d7e41a6c8d2b5e7f9a1c3d5e7f9/': '/reset/MQ/c5k2***/',
+        '/hooks/1b9d6bcd-bbfd-4b2d-9b5d-ab8dfbbd4bed': '/hooks/1b9d***',
+        '/invite/xQzT_kLmW-aBcDeFgHiJ.json': '/invite/xQzT***.json',
+        '/blog/Top-10-walks-of-2026': '/blog/Top-10-walks-of-2026',
         '/users/@ann': '/users/@ann',
       };
       for (const [given, expected] of Object.entries(kept)) {
