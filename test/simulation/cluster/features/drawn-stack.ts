@@ -11,6 +11,8 @@ export interface DrawnService {
   name: string;
   replicas: number;
   image: string;
+  /** Unless a feature states another. */
+  failureAction?: 'pause';
   /** What each of its features adds to the file. */
   features: Map<string, ComposeKeys>;
 }
@@ -84,13 +86,17 @@ export class DrawnStack {
     if (keys !== undefined) service.features.set(name, keys);
   }
 
-  keysOf({ image, replicas, features: drawn }: DrawnService): ComposeKeys {
+  keysOf({ image, replicas, failureAction, features: drawn }: DrawnService): ComposeKeys {
     const ends = [...drawn.keys()].some((name) => features[name]!.ends);
     const base = {
       image,
       command: commandOf(image, ends),
       stop_grace_period: '2s',
-      deploy: { replicas, labels: listenSettings },
+      deploy: {
+        replicas,
+        labels: listenSettings,
+        ...(failureAction && { update_config: { failure_action: failureAction } }),
+      },
     };
     return [...drawn.values()].reduce(merged, base);
   }

@@ -80,6 +80,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   resume: {
     fits: (service) => replacesTasks(service) && failureActionOf(service) === 'pause',
     async run(stage, service, name) {
+      drawn(stage, name).failureAction = 'pause';
       drawn(stage, name).image = stage.stack.newImage('missing');
       stage.tell(`the file has ${name} with ${drawn(stage, name).image}`);
       await stage.deploy();
