@@ -4,7 +4,7 @@ import { sendJSON } from '../../api/http/response.js';
 import type { Route } from '../../api/http/router.js';
 import { propose } from '../../api/objects/propose.js';
 import { reviewChange } from '../../api/objects/review-change.js';
-import { routedPortsOf } from '../../manager/reconcile/routed-ports.js';
+import { isRouted } from '../../manager/reconcile/routed-ports.js';
 import { retryOnConflict, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
@@ -108,8 +108,6 @@ function requireServices(view: View, stack: string): Service[] {
   if (services.length === 0) throw new ShoalError('not-found', `there is no stack ${stack}`);
   return services;
 }
-
-const isRouted = (view: View, service: Service) => routedPortsOf(service, wholeView(view).cluster()).size > 0;
 
 const withMaintenanceFields = (service: Service, fields: Partial<Maintenance>): Service => ({
   ...service,

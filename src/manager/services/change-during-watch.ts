@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { openCanariesOf } from '../../model/service/canary-status.js';
 import { registryOf } from '../../model/service/image-name.js';
-import { openReleaseOf } from '../../model/service/release.js';
+import { hasNewTaskSpec, openReleaseOf } from '../../model/service/release.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { wholeView } from '../../store/view.js';
 import { isUpdating } from '../reconcile/policy.js';
@@ -14,7 +14,7 @@ import type { ServiceUpdate } from './service-rules.js';
 /** A route's new port may itself be at fault, and a service with data is not rolled back once it has served. */
 export function leavesWatchRunning(after: Service, { before, given, view }: ServiceUpdate): boolean {
   const release = openReleaseOf(before);
-  if (!release?.RollsBack || release.Data || before.SpecVersion === release.FormerSpecVersion) return false;
+  if (!release?.RollsBack || release.Data || !hasNewTaskSpec(before)) return false;
   if (!before.PreviousSpec || isUpdating(before.UpdateStatus) || openCanariesOf(before)) return false;
   if (given?.UpdateConfig?.FailureAction || replacesTasks(before, after.Spec!)) return false;
   if (registryOfSpec(before.Spec!) !== registryOfSpec(before.PreviousSpec)) return false; // its credentials are not kept

@@ -4,7 +4,7 @@ import type { Service, ServiceSpec } from '../../model/types.js';
 import { hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
 import { updatePolicyOf } from '../reconcile/policy.js';
-import { routedPortsOf } from '../reconcile/routed-ports.js';
+import { isRouted } from '../reconcile/routed-ports.js';
 import { kindsOf } from '../volumes/host-directories.js';
 import { keptMountsOf } from '../volumes/implicit-mounts.js';
 import { namedMountsOf } from '../volumes/task-volumes.js';
@@ -35,7 +35,7 @@ const exclusiveOption = /^shoal\.(devices|gpus|network-mode|mac-address|networks
 export function stopFirstCause(view: View, service: Service, data: string): string {
   const spec = service.Spec!;
   if (data !== '') return `it writes data to ${data}`;
-  if (routedPortsOf(service, view.cluster()).size === 0) return 'it has no HTTP route';
+  if (!isRouted(view, service)) return 'it has no HTTP route';
   if (spec.TaskTemplate?.LeaseMilliseconds !== undefined) return 'at most one of its tasks may run';
   if (networkAttachmentsOf(spec).some(({ Target }) => Target === 'host')) return 'it uses the host network';
   if (spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return 'it has a port in host mode';

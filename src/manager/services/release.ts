@@ -20,9 +20,7 @@ import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 export const guardsReleases = (view: View): boolean =>
   isEnabled('releases', view.cluster()) && settingOf('releases', view.cluster()) === 'verified';
 
-/** `before`: the spec that it replaces, whose tasks may write data too. */
-function settledRelease(view: View, service: Service, before = service.Spec!): Release {
-  const data = writableDataOf(view, service.Spec!) || writableDataOf(view, before);
+function settledRelease(view: View, service: Service, data = writableDataOf(view, service.Spec!)): Release {
   return complete('Release', { State: 'settled', StopFirstCause: stopFirstCause(view, service, data) });
 }
 
@@ -68,7 +66,8 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
   const continued = isRollback ? undefined : continuedRelease(after, update, isSame, skipsLast);
   if (continued) return continued;
 
-  const settled = settledRelease(view, after, before.Spec!);
+  const Data = writableDataOf(view, spec);
+  const settled = settledRelease(view, after, Data || writableDataOf(view, before.Spec!));
   if (!isOwn) return settled;
   const DeploymentID = (!isRollback && replacesTasks(before, spec) && deploymentID) || '';
   if (isJob(spec.Mode)) return { ...settled, DeploymentID, ...buildFields(spec) };
@@ -83,7 +82,7 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
     ...buildFields(spec),
     FormerSpecVersion: before.SpecVersion - Number(skipsLast && !replacesTasks(before, spec)),
     RollsBack: !FailureAction && !isAutomatic && (earlier?.RollsBack || hasWorked(view, before, now)),
-    Data: writableDataOf(view, spec),
+    Data,
     HasServed: skipsLast && hasServedOnData(before, view.tasksOfService(before.ID), now),
   };
 }

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { ingressPortKeys } from '../../model/service/published-ports.js';
 import type { View } from '../../store/view.js';
-import { routedPortsOf } from '../reconcile/routed-ports.js';
+import { isRouted } from '../reconcile/routed-ports.js';
 import type { NodeLoadSource } from './node-usage-client.js';
 
 const timeout_ms = 4_000;
@@ -41,7 +41,7 @@ function bypassesKernelHttp(view: View, serviceID: string): boolean {
   if (service === undefined) return false;
   const ports = ingressPortKeys(service);
   if (ports.some((port) => port.startsWith('tcp/'))) return false;
-  return ports.length > 0 || routedPortsOf(service, view.cluster()).size > 0;
+  return ports.length > 0 || isRouted(view, service);
 }
 
 function countsRequests(kernelVersion: string): boolean {

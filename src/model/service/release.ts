@@ -28,6 +28,10 @@ export function runSameBuild({ Release: a }: Service, { Release: b }: Service): 
   return a.Build === b.Build || a.Image.startsWith(`${b.Image}@`) || b.Image.startsWith(`${a.Image}@`);
 }
 
+/** False for a release that changes only what running tasks take over, such as a route. */
+export const hasNewTaskSpec = ({ Release, SpecVersion }: Service): boolean =>
+  SpecVersion > (Release?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
+
 export const isReleaseTask = ({ Release }: Service, task: Task): boolean =>
   task.SpecVersion > (Release?.FormerSpecVersion ?? Number.POSITIVE_INFINITY);
 

@@ -1,4 +1,4 @@
-import { routedPortsOf } from '../../../manager/reconcile/routed-ports.js';
+import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { ServiceSlots, stateTimeOf } from '../../../manager/status/service-slots.js';
 import { getOrAdd } from '../../../model/collections.js';
@@ -140,7 +140,7 @@ function hasCrashed(of: JudgedService, { Status }: Task): boolean {
 }
 
 const hasVisitors = ({ view, service }: JudgedService) =>
-  Boolean(service.Spec!.EndpointSpec?.Ports.length) || routedPortsOf(service, view.cluster()).size > 0;
+  Boolean(service.Spec!.EndpointSpec?.Ports.length) || isRouted(view, service);
 
 const hasLostConnection = (task: Task | undefined) =>
   task?.Status?.Output?.Log.some((line) => lostConnection.test(line));

@@ -1,7 +1,7 @@
-import { routedPortsOf } from '../../../manager/reconcile/routed-ports.js';
+import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
-import { isReleaseUndecided } from '../../../model/service/release.js';
+import { hasNewTaskSpec, isReleaseUndecided } from '../../../model/service/release.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -30,13 +30,10 @@ export const hasSuspectBackend = ({ view, service }: JudgedService): boolean =>
       isFrontendOf(view, service, one),
   );
 
-const isUnproven = (service: Service) =>
-  isReleaseUndecided(service) && service.SpecVersion !== service.Release!.FormerSpecVersion;
+const isUnproven = (service: Service) => isReleaseUndecided(service) && hasNewTaskSpec(service);
 
 const hasFailedAndRuns = ({ Release, UpdateStatus }: Service) =>
   Release?.State === 'failed' || UpdateStatus?.State === 'rollback_started';
-
-const isRouted = (view: View, service: Service) => routedPortsOf(service, view.cluster()).size > 0;
 
 const isBackend = (view: View, service: Service) =>
   !isRouted(view, service) &&

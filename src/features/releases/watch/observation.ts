@@ -1,5 +1,5 @@
 import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
-import { routedPortsOf } from '../../../manager/reconcile/routed-ports.js';
+import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import { isInTheFuture, parseTime } from '../../../manager/reconcile/time.js';
 import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
@@ -11,7 +11,7 @@ import { asBackgroundWrite } from '../../../model/service/background-writes.js';
 import { canaryPolicyOf } from '../../../model/service/canary-policy.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isSuspended } from '../../../model/service/downtime.js';
-import { hasServedOnData, isReleaseTask, withFailedRelease } from '../../../model/service/release.js';
+import { hasNewTaskSpec, hasServedOnData, isReleaseTask, withFailedRelease } from '../../../model/service/release.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { isTaskReady, usualStart_ms } from '../../../model/task/readiness.js';
 import { slotKey } from '../../../model/task/task-names.js';
@@ -32,9 +32,9 @@ const ownFigures_ms = 20_000;
 
 /** Whether nothing can be learnt about an open release until its update is resumed, or it gets its first task. */
 export function isDormant(view: View, service: Service): boolean {
-  const { ID, Release, SpecVersion, UpdateStatus } = service;
+  const { ID, Release, UpdateStatus } = service;
   if (isPaused(UpdateStatus) || isSuspended(service)) return true;
-  if (Release!.Watch || SpecVersion === Release!.FormerSpecVersion || scheduleOf(service)) return false;
+  if (Release!.Watch || !hasNewTaskSpec(service) || scheduleOf(service)) return false;
   return ![...view.tasksOfService(ID)].some((task) => isTaskWanted(task) || isReleaseTask(service, task));
 }
 
@@ -85,7 +85,7 @@ export class ReleaseObservation {
       Release: { ...service.Release!, HasServed: this.#hasServed, ...fields },
     });
     const progress = this.#progress(of, tasks);
-    const hasNewTasks = isJudged && service.SpecVersion > service.Release!.FormerSpecVersion;
+    const hasNewTasks = isJudged && hasNewTaskSpec(service);
     const cause = hasNewTasks && progress?.State !== 'settled' ? this.#judge(of, tasks) : undefined;
     if (cause) return withFailedRelease(withRelease({}), cause);
     return progress && asBackgroundWrite(withRelease(progress), new Date(now_ms).toISOString());
@@ -97,7 +97,7 @@ export class ReleaseObservation {
     if (openCanariesOf(service)) return undefined; // they have their own verdict
     const frontends = this.#frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
     if (frontends.length > 0) this.#countAtFrontends(of, tasks, frontends);
-    else if (routedPortsOf(service, view.cluster()).size > 0 || this.#crashes.isUndecided)
+    else if (isRouted(view, service) || this.#crashes.isUndecided)
       this.#count(of, tasks, this.#load.of(service.ID, ['traffic']));
     // The update itself counts the crashes within a stated monitoring period.
     const crashed = Monitor ? undefined : this.#crashes.judge(of, tasks, this.#baseline);

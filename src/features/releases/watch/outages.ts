@@ -1,4 +1,4 @@
-import { routedPortsOf } from '../../../manager/reconcile/routed-ports.js';
+import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import { writableDataOf } from '../../../manager/services/release-strategy.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { isNodeUp, isTaskWanted, ServiceSlots, stateTimeOf } from '../../../manager/status/service-slots.js';
@@ -89,7 +89,7 @@ function mayRelyOn(view: View, service: Service, other: Service): boolean {
   if (dependenciesOf(theirs.Labels).some((one) => one.service === spec.Name)) return false;
   if (runSameBuild(service, other)) return false; // it is part of the release
   const isOfStack = stackOf(other) === stackOf(service);
-  const isSite = routedPortsOf(other, view.cluster()).size > 0;
+  const isSite = isRouted(view, other);
   if (!isOfStack && (isSite || !canReach(service, other))) return false;
   const tasks = [...view.tasksOfService(other.ID)];
   const hasData = writableDataOf(view, theirs) !== '';
