@@ -3224,6 +3224,10 @@ paths:
                     type: string
                   Token:
                     type: string
+                  Warnings:
+                    type: array
+                    items:
+                      type: string
                 required:
                   - ID
                   - Token
@@ -4211,6 +4215,9 @@ components:
           description: "RFC 3339; '': never"
         Description:
           type: string
+        AllowsBuilds:
+          type: boolean
+          description: it may build images for its stacks; needs the role operate, and Stack
     AccessTokenSpecInput:
       type: object
       properties:
@@ -4227,6 +4234,9 @@ components:
           description: "RFC 3339; '': never"
         Description:
           type: string
+        AllowsBuilds:
+          type: boolean
+          description: it may build images for its stacks; needs the role operate, and Stack
     AppArmorOptsInput:
       type: object
       properties:
@@ -8039,6 +8049,46 @@ components:
             - admin
             - operate
             - view
+        allowsBuilds:
+          type: boolean
+          description: An admin has granted builds to its token.
+        givenIDs:
+          type: object
+          properties:
+            forEach:
+              type: object
+              properties: {}
+              description: Executes a provided function once per each value in the ReadonlySet object, in insertion order.
+            has:
+              type: object
+              properties: {}
+            size:
+              type: number
+            __@iterator@130:
+              type: object
+              properties: {}
+              description: Iterates over values in the set.
+            entries:
+              type: object
+              properties: {}
+              description: Returns an iterable of [v,v] pairs for every value `v` in the set.
+            keys:
+              type: object
+              properties: {}
+              description: Despite its name, returns an iterable of the values in the set.
+            values:
+              type: object
+              properties: {}
+              description: Returns an iterable of values in the set.
+          required:
+            - forEach
+            - has
+            - size
+            - __@iterator@130
+            - entries
+            - keys
+            - values
+          description: "During a deployment: what its stacks were given before the first step, which may remove the only service that has it."
       required:
         - kind
         - name

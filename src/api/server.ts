@@ -15,6 +15,7 @@ import { type AddressAccess, connectedCaller, describeCaller } from './access/ca
 import { authorizeRequest } from './access/permissions.js';
 import { restrictBackend } from './access/restricted-backend.js';
 import type { Backend } from './backend.js';
+import { restrictBuildRequest } from './builds/build-requests.js';
 import { ReplicaHistory } from './dashboard/replica-history.js';
 import { EngineRouter } from './engine/engine-router.js';
 import { proxyRequest } from './engine/proxy.js';
@@ -219,6 +220,7 @@ async function admit(
   }
   context.caller = { ...context.caller, claims: parseClaims(request.headers) };
   api.access.endWithAccess(context.caller, request.socket, lifetime);
+  await restrictBuildRequest(api, context);
   if (
     (route === undefined || route.isProxied) &&
     method !== 'GET' &&

@@ -101,6 +101,8 @@ const features = {
   'defaults-versions': 6,
   /** Managers store the files of projects, and nodes install them. */
   'project-files': 6,
+  /** Access tokens can be granted builds. */
+  'token-builds': 6,
   /** Stacks can take over Compose projects. */
   'compose-takeover': 6,
   /** Nodes report what they have at the sources of bind mounts. */

@@ -164,8 +164,8 @@ export class AccessControl {
 }
 
 function callerWith({ ID, Spec }: AccessToken, expires = Spec?.ExpiresAt ?? ''): Caller {
-  const { Name: name = '', Role, Stack: stack = '' } = Spec ?? {};
-  return { kind: 'token', name, role: Role as AccessRole, stack, expires, tokenID: ID };
+  const { Name: name = '', Role, Stack: stack = '', AllowsBuilds } = Spec ?? {};
+  return { kind: 'token', name, role: Role as AccessRole, stack, expires, tokenID: ID, allowsBuilds: !!AllowsBuilds };
 }
 
 /** Milliseconds since 1970. */

@@ -17,6 +17,10 @@ export interface Caller {
   expires: string;
   /** '' without a token. */
   tokenID: string;
+  /** An admin has granted builds to its token. */
+  allowsBuilds?: boolean;
+  /** During a deployment: what its stacks were given before the first step, which may remove the only service that has it. */
+  givenIDs?: ReadonlySet<string>;
   claims?: ClientClaims;
 }
 

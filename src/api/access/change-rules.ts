@@ -13,6 +13,7 @@ import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { Network, Node, OperationInit, Secret, Service, ServiceSpec, StackProject } from '../../model/types.js';
 import { kinds, type ObjectKind, type ObjectTypes, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
+import { withGivenVolumes } from '../services/given-objects.js';
 import type { Caller } from './caller.js';
 import { addedHostAccess } from './host-access.js';
 import { requireRole } from './permissions.js';
@@ -117,7 +118,7 @@ function authorizeService(
     requireRole(caller, 'admin', `adding ${added} to a service, which gives access to its node,`);
   if (before) authorizeCodeChange(caller, view, before, Spec);
   if (caller.stack === '') return;
-  authorizeMounts(caller, view, before, Spec);
+  authorizeMounts(caller, view, withGivenVolumes(view, before), Spec);
   requireOwnNamespaces(caller, view, before, Spec);
   if (!before) requireUnclaimedName(caller, view, Spec.Name);
 }

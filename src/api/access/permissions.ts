@@ -29,22 +29,36 @@ const engineAccess: readonly (readonly [method: string, path: RegExp, access: Ro
   ['GET', /^\/distribution\/.+\/json$/, 'operators'], // the digest of an image, before a service is created with it
 ];
 
+/** The requests to an engine by which clients build an image. src/api/builds/ limits what a token may do with them. */
+const buildSteps = [
+  ['session', /^POST \/session$/],
+  ['build', /^POST \/build$/],
+  ['tag', /^POST \/images\/sha256:[\da-f]{64}\/tag$/],
+  ['inspect', /^GET \/images\/.+\/json$/],
+] as const;
+
+export const buildStepOf = (method: string, path: string) =>
+  buildSteps.find(([, form]) => form.test(`${method} ${path}`))?.[0];
+
 /** Throws `unauthorized` without any role, `forbidden` with what is missing. `access`: of the route; undefined for a request to an engine. */
 export function authorizeRequest(caller: Caller, method: string, path: string, access: RouteAccess | undefined): void {
   if (access === undefined) authorizeEngineRequest(caller, method, path);
-  else requireAccess(caller, access, `${method} ${path}`);
+  else requireAccess(caller, access, method, path);
 }
 
 /** The same for a request that a handler passes on to an engine. */
 export function authorizeEngineRequest(caller: Caller, method: string, path: string): void {
   const access = engineAccess.find(([one, form]) => one === method && form.test(path))?.[2] ?? 'admins';
-  requireAccess(caller, access, `${method} ${path}`);
+  requireAccess(caller, access, method, path);
 }
 
-function requireAccess(caller: Caller, access: RouteAccess, what: string): void {
+function requireAccess(caller: Caller, access: RouteAccess, method: string, path: string): void {
   const { role, isForStacks } = neededRights[access];
   if (role === undefined) return;
-  requireRole(caller, role, what);
+  const [what, step] = [`${method} ${path}`, buildStepOf(method, path)];
+  if (step && caller.allowsBuilds) return;
+  const advice = '. To build images, ask an admin for a token that was created with --allow-builds';
+  requireRole(caller, role, what, step === 'session' || step === 'build' ? advice : '');
   if (caller.stack === '' || isForStacks) return;
   throw new ShoalError(
     'forbidden',
@@ -53,7 +67,7 @@ function requireAccess(caller: Caller, access: RouteAccess, what: string): void 
 }
 
 /** Throws as `authorizeRequest`. `what`: what the role is needed for. */
-export function requireRole(caller: Caller, role: AccessRole, what: string): void {
+export function requireRole(caller: Caller, role: AccessRole, what: string, advice = ''): void {
   if (caller.role === undefined) {
     throw new ShoalError(
       'unauthorized',
@@ -63,6 +77,6 @@ export function requireRole(caller: Caller, role: AccessRole, what: string): voi
   if (hasRole(caller.role, role)) return;
   throw new ShoalError(
     'forbidden',
-    `${what} needs the role ${role}; the access token ${caller.name} has the role ${caller.role}`,
+    `${what} needs the role ${role}; the access token ${caller.name} has the role ${caller.role}${advice}`,
   );
 }

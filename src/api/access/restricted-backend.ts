@@ -6,6 +6,7 @@ import { kinds, type NamedKind, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 import { checkChange } from '../objects/check-change.js';
+import { withGivenRecord } from '../services/given-objects.js';
 import { type Caller, describeCaller } from './caller.js';
 import { authorizeChange } from './change-rules.js';
 import { withLabelOrigin } from './label-origin.js';
@@ -74,7 +75,7 @@ function restrictManager(
       const lastChange = { Kind: Actor.Kind, Name: Actor.Name, At: transaction.Time ?? '' };
       const signed = Operations.map((operation) =>
         withLastChange(withLabelOrigin(operation, caller, manager.view), lastChange),
-      );
+      ).map((operation) => withGivenRecord(operation, caller, manager.view));
       const result = await manager.propose({ ...transaction, Operations: signed, Actor }, term);
       if (!Operations.some(({ Task }) => Task?.OneOff)) record(change); // a run is logged once, not with each renewal
       return result;

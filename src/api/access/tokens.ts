@@ -3,6 +3,7 @@ import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { validateAccessTokenSpec } from '../../model/validate/access-token.js';
+import { buildGrantWarning } from '../builds/build-requests.js';
 import { readRequiredJSON } from '../http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { sendEmpty, sendJSON } from '../http/response.js';
@@ -45,10 +46,12 @@ async function create(api: Api, context: RequestContext): Promise<void> {
   if (!isEnabled('access-tokens', view.cluster())) {
     throw new ShoalError('failed-precondition', 'access tokens need managers of shoal 0.2.0 or newer: upgrade all');
   }
+  if (Spec.AllowsBuilds && !isEnabled('token-builds', view.cluster()))
+    throw new ShoalError('failed-precondition', '--allow-builds needs shoal 0.5.0 or newer on all managers');
   const ID = newID(api.random);
   const { text, hash } = createSecret(ID, api.random);
   await propose(api, manager, [{ Action: 'create', ID, AccessToken: { ID, Spec, SecretHash: hash } }]);
-  sendJSON(context, 201, { ID, Token: text });
+  sendJSON(context, 201, { ID, Token: text, ...(Spec.AllowsBuilds && { Warnings: [buildGrantWarning] }) });
 }
 
 async function remove(api: Api, context: RequestContext): Promise<void> {

@@ -7,6 +7,7 @@ import { kinds, type NamedKind, type ObjectKind, type ObjectTypes } from '../../
 import { type NodeAllocation, NodeTasks } from '../../store/node-tasks.js';
 import { RejectionError } from '../../store/rejection.js';
 import type { Change, Commit, View } from '../../store/view.js';
+import { givenIDsOf } from '../services/given-objects.js';
 import type { Caller } from './caller.js';
 
 /** The same for events, by the object that they are about. */
@@ -23,9 +24,11 @@ export function isVisibleEvent({ role, stack }: Pick<Caller, 'stack'> & Partial<
  * do their networks; those of no stack are for all. Who may only look gets what looks like a secret covered.
  */
 export class VisibleView implements View {
+  #given: { index: number; ids: ReadonlySet<string> } | undefined;
+
   constructor(
     readonly all: View,
-    readonly caller: Pick<Caller, 'role' | 'stack'>,
+    readonly caller: Pick<Caller, 'role' | 'stack' | 'givenIDs'>,
     private readonly showsAllVolumes = false,
   ) {}
 
@@ -115,7 +118,16 @@ export class VisibleView implements View {
     if (kinds[kind].onlyByAdmins === 'seen') return false;
     if (this.caller.stack === '' || (kind === 'Volume' && this.showsAllVolumes)) return true;
     const owner = kinds[kind].stackOf?.(object, (id) => this.all.get('Service', id));
-    return owner === undefined || matchesStack(this.caller.stack, owner);
+    return owner === undefined || matchesStack(this.caller.stack, owner) || this.#isGiven(kind, object.ID);
+  }
+
+  /** Clients look up what an admin has given to a stack before they deploy with it. */
+  #isGiven(kind: ObjectKind, id: string): boolean {
+    const { role, stack, givenIDs } = this.caller;
+    if (role !== 'operate' || (kind !== 'Secret' && kind !== 'Config' && kind !== 'Network')) return false;
+    if (this.#given?.index !== this.index)
+      this.#given = { index: this.index, ids: givenIDs ?? givenIDsOf(this.all, stack) };
+    return this.#given.ids.has(id);
   }
 }
 

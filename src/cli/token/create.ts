@@ -1,9 +1,10 @@
 import { accessRoles } from '../../model/access/roles.js';
 import { timestamp } from '../../model/async/clock.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { textFlag, valueFlag } from '../base/command-line/flag.js';
+import { booleanFlag, textFlag, valueFlag } from '../base/command-line/flag.js';
 import { CliError } from '../base/errors.js';
 import { parseDuration } from '../base/output/units.js';
+import { printWarnings } from '../base/output/warnings.js';
 
 const roleFlag = textFlag(
   'role',
@@ -25,27 +26,41 @@ const expiresFlag = valueFlag(
     return lifetime_ms;
   },
 );
+const buildsFlag = booleanFlag(
+  'allow-builds',
+  "Let the token build images for its stacks. Builds are not isolated: they can read other stacks' images and build cache",
+);
 const descriptionFlag = textFlag('description', 'Note on who uses the token and why');
 
 export const tokenCreate: CommandSpec = {
   usage: '[OPTIONS] TOKEN',
-  flags: [descriptionFlag, expiresFlag, roleFlag, stackFlag],
+  flags: [buildsFlag, descriptionFlag, expiresFlag, roleFlag, stackFlag],
   async run(context, values, [name]) {
     const role = values.get(roleFlag);
     if (role === undefined) throw new CliError(`--role is needed: ${accessRoles.join(', ')}`);
     const lifetime_ms = values.get(expiresFlag);
     const { clock } = context;
-    const { Token } = await context.client.post<{ Token: string }>('/shoal/tokens/create', {
-      body: {
-        Name: name,
-        Role: role,
-        Stack: values.get(stackFlag) ?? '',
-        Description: values.get(descriptionFlag) ?? '',
-        ...(lifetime_ms !== undefined && {
-          ExpiresAt: timestamp({ ...clock, now: () => clock.now() + lifetime_ms }),
-        }),
+    const AllowsBuilds = values.get(buildsFlag);
+    const { Token, Warnings } = await context.client.post<{ Token: string; Warnings?: string[] }>(
+      '/shoal/tokens/create',
+      {
+        body: {
+          Name: name,
+          Role: role,
+          Stack: values.get(stackFlag) ?? '',
+          Description: values.get(descriptionFlag) ?? '',
+          ...(AllowsBuilds && { AllowsBuilds }),
+          ...(lifetime_ms !== undefined && {
+            ExpiresAt: timestamp({ ...clock, now: () => clock.now() + lifetime_ms }),
+          }),
+        },
       },
-    });
+    );
+    // A daemon that knows the grant always explains it.
+    if (AllowsBuilds)
+      printWarnings(context, {
+        Warnings: Warnings ?? ['this token cannot build: the daemon is older than shoal 0.5.0'],
+      });
     context.err.write('The access token, which is shown only now:\n');
     context.out.write(`${Token}\n`);
   },

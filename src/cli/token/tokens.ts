@@ -27,6 +27,7 @@ const listing: ListFormat<Row> = {
     { name: 'Name', header: 'NAME', value: ({ token }) => token.Spec?.Name ?? '' },
     { name: 'Role', header: 'ROLE', value: ({ token }) => token.Spec?.Role ?? '' },
     { name: 'Stack', header: 'STACK', value: ({ token }) => token.Spec?.Stack ?? '' },
+    { name: 'Builds', header: 'BUILDS', value: ({ token }) => (token.Spec?.AllowsBuilds ? 'allowed' : '') },
     { name: 'Expires', header: 'EXPIRES', value: expiry },
     { name: 'CreatedAt', header: 'CREATED', value: ({ token, now_ms }) => ago(token.CreatedAt, now_ms) },
     { name: 'Description', header: 'DESCRIPTION', value: ({ token }) => token.Spec?.Description ?? '' },
@@ -42,7 +43,8 @@ export const tokenLs: CommandSpec = {
     const rows = tokens
       .map((token) => ({ token, now_ms }))
       .sort((a, b) => compareNames(a.token.Spec?.Name ?? '', b.token.Spec?.Name ?? ''));
-    context.out.write(await formatList(listing, rows, values));
+    const table = [...listing.table, ...(tokens.some(({ Spec }) => Spec?.AllowsBuilds) ? ['Builds'] : [])];
+    context.out.write(await formatList({ ...listing, table }, rows, values));
   },
 };
 

@@ -15,6 +15,9 @@ export function validateAccessTokenSpec(spec: AccessTokenSpec, now_ms: number, w
   if (spec.Stack !== '' && spec.Role === 'admin') {
     fail(`${where}.Stack`, 'the role admin always applies to the whole cluster; use the role operate or view');
   }
+  if (spec.AllowsBuilds && (spec.Role !== 'operate' || spec.Stack === '')) {
+    fail(`${where}.AllowsBuilds`, "needs the role operate and a stack; use --stack '*' for all stacks");
+  }
   if (spec.ExpiresAt !== '') {
     const expires_ms = /^\d{4}-\d\d-\d\dT/.test(spec.ExpiresAt) ? Date.parse(spec.ExpiresAt) : Number.NaN;
     if (Number.isNaN(expires_ms)) fail(`${where}.ExpiresAt`, `${quotedValue(spec.ExpiresAt)} is not an RFC 3339 time`);

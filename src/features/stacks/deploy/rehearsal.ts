@@ -4,6 +4,7 @@ import { restrictBackend } from '../../../api/access/restricted-backend.js';
 import type { Backend, ManagerBackend } from '../../../api/backend.js';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { isDryRun } from '../../../api/objects/dry-run.js';
+import { givenIDsOf } from '../../../api/services/given-objects.js';
 import { applyOperations } from '../../../manager/dry-run/cluster-simulation.js';
 import type { NodeImageNames } from '../../../manager/images/image-offers.js';
 import { prepareUserChange } from '../../../manager/replicated-store/user-changes.js';
@@ -88,12 +89,13 @@ export class Rehearsal {
     const backend = new Proxy(this.#real.backend, {
       get: (target, name) => Reflect.get(Object.hasOwn(replaced, name) ? replaced : target, name),
     });
+    const caller = { ...this.context.caller, givenIDs: givenIDsOf(this.before, this.context.caller.stack) };
     this.api = {
       ...this.#real,
       beforeDeployment: this.before,
       stackRollback: restored && { restoredImages, runsJobs },
       // Only the whole deployment is checked: what one step breaks, a later one may fix.
-      backend: restrictBackend(backend, this.context.caller, silentLog, () => {}),
+      backend: restrictBackend(backend, caller, silentLog, () => {}),
     };
   }
 

@@ -1,5 +1,4 @@
 import type { Caller } from '../../../api/access/caller.js';
-import { requireRole } from '../../../api/access/permissions.js';
 import { limitedError } from '../../../api/access/volume-rules.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
 import { matchesStack } from '../../../model/access/roles.js';
@@ -9,6 +8,7 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume, tasksOfGroup } from '../changes/group.js';
+import { authorizeDirectory } from './directory-rights.js';
 
 /**
  * Plans a move in the whole state. For a caller who is limited to stacks, throws `forbidden` if it would stop a service of others, take a volume of
@@ -54,10 +54,11 @@ export function planReplacementWithinStacks(
   return change;
 }
 
-/** Throws `forbidden` if a promotion or a restore would stop a service of others, or replace a volume of theirs or a host directory. `view`: as the caller sees it. */
+/** Throws `forbidden` if a promotion or a restore would stop a service of others, or replace a volume or a host directory of theirs. `view`: as the caller sees it. */
 export function authorizeReplacement(caller: Caller, view: View, change: VolumeChange): void {
-  if (change.Volumes.some(({ Alias }) => Alias?.Directory))
-    requireRole(caller, 'admin', 'replacing the contents of a host directory');
+  for (const { Alias } of change.Volumes)
+    if (Alias?.Directory)
+      authorizeDirectory(caller, view, Alias.Directory, 'replacing the contents of a host directory');
   if (caller.stack === '') return;
   const [all, names, nodeIDs] = [wholeView(view), volumeNamesOf(change), [change.FromNodeID, change.ToNodeID]];
   const mounting = nodeIDs.flatMap((id) => (id === '' ? [] : tasksOfGroup(all, id, { names, uses: [] })));

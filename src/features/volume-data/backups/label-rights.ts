@@ -2,14 +2,11 @@ import type { Caller } from '../../../api/access/caller.js';
 import { requireRole } from '../../../api/access/permissions.js';
 import { authorizeMounts, limitedError } from '../../../api/access/volume-rules.js';
 import { matchesStack } from '../../../model/access/roles.js';
-import type { LabelRow } from '../../../model/labels/label-row.js';
 import { secretNamesFor, stackLabel } from '../../../model/service/stack-label.js';
-import type { OperationInit, Service, ServiceSpec } from '../../../model/types.js';
+import type { OperationInit, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { clusterSecretNames } from './cluster-labels.js';
 import { backupLabels, backupSecretNames } from './labels.js';
-import { backupLabelsOf, usesClusterSettings } from './settings.js';
-import { verificationLabels } from './verification/labels.js';
 
 /**
  * For a caller who is limited to stacks: whoever says where backups go gets the service's volumes and the secrets that the labels name, so all of them must
@@ -24,10 +21,6 @@ export function authorizeBackupLabels(
 ): void {
   authorizeClusterSecrets(caller, view, before, after);
   if (caller.stack === '') return;
-  const verifies = (spec: typeof before, { name }: LabelRow) => usesClusterSettings(spec) && spec?.Labels[name];
-  for (const row of [verificationLabels.schedule, verificationLabels.command])
-    if (verifies(after, row) && verifies(after, row) !== verifies(before, row))
-      throw limitedError(caller, `the label ${row} would read the cluster's backup repository; ask an admin`);
   const { repository, password, credentials } = backupLabels;
   const isKept = (name: string) => before?.Labels[name] === after.Labels[name];
   if (
@@ -49,12 +42,6 @@ export function authorizeBackupLabels(
       `the label ${row} must have the full name of a secret in one of these stacks, not ${name}`,
     );
   }
-}
-
-/** Throws `forbidden` for a caller who is limited to stacks, if the service is backed up by the cluster's setting. */
-export function authorizeRepositoryOf(caller: Caller, view: View, service: Service | undefined): void {
-  if (caller.stack !== '' && usesClusterSettings(service?.Spec) && backupLabelsOf(view, service?.Spec))
-    throw limitedError(caller, "it has no access to the cluster's backup repository; ask an admin");
 }
 
 /** The cluster's repository has the data of all stacks, and the cluster's keys: only admins mount its secrets, or send them elsewhere. */

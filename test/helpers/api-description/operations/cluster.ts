@@ -57,7 +57,7 @@ export const clusterOperations: OperationGroups = {
       details: 'Only this response contains the token itself.',
       body: json(input('AccessTokenSpec')),
       required: ['body'],
-      responses: { 201: response('Created', json(object({ ID: text(), Token: text() }))) },
+      responses: { 201: response('Created', json(object({ ID: text(), Token: text() }, { Warnings: list(text()) }))) },
       errors: { 409: 'The name is taken' },
     },
     'GET /shoal/tokens': {

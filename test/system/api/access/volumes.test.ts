@@ -114,7 +114,7 @@ describe('the volumes that a token for the stack shop may mount', () => {
       await refused(reader(Source, { VolumeOptions: { Labels: stackLabels(stack) } }), /a volume's label/);
   });
 
-  it('include what an admin has added, but no more of it, and not again by a rollback', async () => {
+  it('include what an admin has added, but no more of it, and not again once the admin has removed it', async () => {
     api.addVolume('node1', 'bank_data', { Labels: stackLabels('bank') });
     const lent = { ReadOnly: true, VolumeOptions: { Subpath: 'reports' } };
     await allowed(reader('bank_data', lent), {});
@@ -122,6 +122,9 @@ describe('the volumes that a token for the stack shop may mount', () => {
     await refused(reader('bank_data', { ...lent, ReadOnly: false }), notCreated);
     await refused(reader('bank_data', { ReadOnly: true }), notCreated);
     await refused(mounting('shop_second', 'shop', { Source: 'bank_data', ...lent }), notCreated);
+    await allowed(reader('shop_data'));
+    await refused(reader('bank_data'), notCreated);
+    await allowed(reader('bank_data', lent));
     await allowed(reader('shop_data'), {});
     await refused(reader('shop_data'), notCreated, 'rollback=previous');
   });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { cli } from '../../../helpers/cli.js';
 import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
@@ -79,28 +80,33 @@ describe("the cluster's backup setting", () => {
     assert.equal((await api.deploy(Spec)).status, 200);
   });
 
-  it("gives a stack's token no access to the repository, and leaves it its own", async () => {
-    const token = await api.tokenOf('ci', 'operate', 'shop');
-    const post = async (path: string) => (await api.call('POST', `/shoal/${path}`, {}, token)).status;
-    const label = async (name: string, text: string, caller: object = token) =>
-      (await api.label({ 'shoal.volume.backup': 'cluster', [`shoal.volume.backup.${name}`]: text }, 'shop_db', caller))
-        .status;
-    const ofVolume = ['backup', 'restore', 'verify'].map((action) => `volumes/shop_data/${action}`);
-    for (const path of [
-      ...ofVolume,
-      'volume-snapshots',
-      'backup-checks',
-      'volume-backups',
-      'volume-backups/shop_db.1/cancel',
-      'recovery',
-    ])
-      assert.equal(await post(path), 403, path);
-    assert.deepEqual([await label('verify', '@daily'), await label('verify.command', 'ls')], [403, 403]);
-    assert.deepEqual([await label('verify', '@daily', {}), await label('verify', '@daily')], [200, 200]);
-    assert.equal(await label('command', 'dump'), 200);
-    assert.deepEqual(api.listings, []);
-    await api.label();
-    assert.deepEqual([await post('volume-snapshots'), await post(ofVolume[0]!)], [200, 201]);
+  it("lets a stack's token back up, list and restore its own data, and no other", async () => {
+    const token = await api.tokenOf('ci', 'operate', 'sho?');
+    const post = (path: string, body = {}) => api.call('POST', `/shoal/${path}`, body, token);
+    api.addVolume('node2', 'lent', {}, { Owner: { Stack: 'shop' } });
+    const notOwn = ['lent', 'once-lent', directoryVolumeName('/srv/once-lent')];
+    api.setSnapshots(
+      { Volumes: ['shop_data', ...notOwn] },
+      { Stack: 'blog' },
+      { Stack: '' },
+      { Series: 'shop_db.1:shop_data@another' },
+      { Volumes: ['shop_removed'] },
+    );
+    const { Snapshots } = (await post('volume-snapshots')).body;
+    assert.equal(Snapshots.map(({ ID }: { ID: string }) => ID[0]).join(), '1,5');
+    const copy = async (name: string, Snapshot = '') =>
+      (await post(`volumes/${name}/restore?dryRun=true`, { As: 'shop_copy', Snapshot })).status;
+    for (const id of ['2', '3', '4']) assert.equal(await copy('shop_data', id), 404, id);
+    for (const name of notOwn) assert.equal(await copy(name), 403, name);
+    assert.equal(await copy('shop_removed'), 200);
+    for (const path of ['backup-checks', 'volume-backups', 'recovery'])
+      assert.equal((await post(path)).status, 403, path);
+    assert.equal((await post('volumes/shop_data/backup')).status, 201);
+    assert.equal((await post('volume-backups/shop_db.1/cancel')).status, 200);
+    assert.match((await post('volumes/shop_data/restore', { Replace: true })).text, /"lent is not restored/);
+    assert.deepEqual(api.change.Restore?.Sources, ['shop_data']);
+    const verified = { 'shoal.volume.backup': 'cluster', 'shoal.volume.backup.verify': '@daily' };
+    assert.equal((await api.label(verified, 'shop_db', token)).status, 200);
   });
 
   it('shows in status which services rely on it in vain', async () => {

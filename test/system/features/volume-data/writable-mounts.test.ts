@@ -207,26 +207,40 @@ describe('writable mounts without a plain named volume', () => {
     assert.equal(api.change.Volumes[0]!.Alias?.Directory, '/srv/app');
   });
 
-  itInFull('are replaced only by admins, in their own stack, and are not read once their service is gone', async () => {
-    await runApp([bind], managed);
-    const token = await api.tokenOf('ci', 'operate', 'shop');
-    api.setSnapshots({ Volumes: [directory, 'shop_data'] });
-    for (const caller of [token, await api.tokenOf('all', 'operate')]) {
-      for (const As of ['', directory]) {
-        const body = { Repository: bucket, PasswordSecret: 'shop_key', Replace: true, As };
-        const { text } = await api.call('POST', '/shoal/volumes/shop_data/restore', body, caller);
-        assert.match(text, /replacing the contents of a host directory/);
-      }
-    }
-    const repository = `--repository ${bucket} --password-secret shop_key`;
-    api.addVolume('node2', 'blog_data', {}, { Owner: { Stack: 'blog' } });
-    api.setSnapshots({ Volumes: ['blog_data', directory], Stack: 'blog' });
-    assert.match((await api.shoal(`volume restore -df ${repository} blog_data`)).err, /no service of the stack blog/);
-    await api.shoal('service rm shop_app');
-    lead();
-    for (const command of [`backup -d ${repository}`, 'move -d'])
-      assert.match((await api.shoal(`volume ${command} ${directory}`)).err, /no service has in its label/);
-  });
+  itInFull(
+    'are replaced only by those who write them, in their own stack, and are not read once their service is gone',
+    async () => {
+      await runApp([bind], managed);
+      const token = await api.tokenOf('ci', 'operate', 'shop');
+      api.setSnapshots({ Volumes: [directory] });
+      const body = { Repository: bucket, PasswordSecret: 'shop_key' };
+      const restore = async () =>
+        (await api.call('POST', `/shoal/volumes/${directory}/restore?dryRun=true`, body, token)).text;
+      assert.match(await restore(), /"Move"/);
+      await api.deploy(mounting('blog_app', 'blog', { ...bind, Source: '/srv/app/blog' }));
+      assert.match(await restore(), /a service outside your stacks uses needs the role admin/);
+      await api.shoal('service rm blog_app');
+      await deployApp([bind, { ...bind, Source: '/srv', Target: '/parent' }], managed);
+      assert.match(await restore(), /whose parent one of your services mounts writable/);
+      await deployApp(
+        [
+          { ...bind, ReadOnly: true },
+          { Type: 'volume', Source: 'shop_other', Target: '/other' },
+        ],
+        managed,
+      );
+      assert.match(await restore(), /none of your services mounts writable needs the role admin/);
+      await deployApp([bind], managed);
+      const repository = `--repository ${bucket} --password-secret shop_key`;
+      api.addVolume('node2', 'blog_data', {}, { Owner: { Stack: 'blog' } });
+      api.setSnapshots({ Volumes: ['blog_data', directory], Stack: 'blog' });
+      assert.match((await api.shoal(`volume restore -df ${repository} blog_data`)).err, /no service of the stack blog/);
+      await api.shoal('service rm shop_app');
+      lead();
+      for (const command of [`backup -d ${repository}`, 'move -d'])
+        assert.match((await api.shoal(`volume ${command} ${directory}`)).err, /no service has in its label/);
+    },
+  );
 
   itInFull("do not get a directory back by an operator's rollback, or by a volume of its name", async () => {
     api.backend.useDefaults('0.4');

@@ -1,4 +1,5 @@
 import { requireRole } from '../../../../api/access/permissions.js';
+import { authorizeNestedMounts } from '../../../../api/access/project-rules.js';
 import { limitedError } from '../../../../api/access/volume-rules.js';
 import { JSONBody, readJSON } from '../../../../api/http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../../../../api/http/request-context.js';
@@ -14,7 +15,6 @@ import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { clusterBackupSettings } from '../cluster-labels.js';
-import { authorizeRepositoryOf } from '../label-rights.js';
 import { backupLabels } from '../labels.js';
 import { requestBackup } from '../request.js';
 import { dumpVolume, Subjects } from '../subjects.js';
@@ -43,8 +43,7 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
     const repository = givenRepository(caller, view, body)?.repository;
     if (caller.stack !== '') {
       const subjects = new Subjects(all);
-      const { subject, labelled } = subjects.ofVolume(volume);
-      if (!repository) authorizeRepositoryOf(caller, view, labelled?.service);
+      const { subject } = subjects.ofVolume(volume);
       const { uses } = subjects.groupWith(volume.NodeID, nameOfVolume(volume));
       if (uses.some(({ ServiceName }) => all.byName('Service', ServiceName) && !view.byName('Service', ServiceName)))
         throw limitedError(caller, 'the backup would pause a service outside these stacks; ask an admin');
@@ -60,6 +59,8 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
       api.clock.now(),
       api.random,
     );
+    const template = all.byName('Service', record.ServiceName)?.Spec?.TaskTemplate ?? null;
+    if (given) authorizeNestedMounts(caller, view, template, 'running a backup command with them');
     if (keep && record.Run?.Repository?.Location === clusterBackupSettings(all.cluster()?.Spec?.Labels).repository)
       requireRole(caller, 'admin', "removing snapshots from the cluster's repository");
     if (operations.length > 0) await propose(api, manager, operations);
@@ -83,7 +84,6 @@ export async function cancelBackup(api: Api, context: RequestContext): Promise<v
   await retryOnConflict(async () => {
     const view = await manager.read();
     const record = recordByID(view, context.params.id!);
-    if (record.Location) authorizeRepositoryOf(context.caller, view, view.byName('Service', record.ServiceName));
     const cancelled = record.Run && { ...record, Run: { ...record.Run, IsCancelled: true } };
     if (cancelled) await propose(api, manager, [updateIfUnchanged('VolumeBackup', cancelled)]);
     sendBackup(api, context, view, cancelled ?? record);

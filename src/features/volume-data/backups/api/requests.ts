@@ -18,8 +18,7 @@ import { volumeNamesOf } from '../../../../model/volume/copies.js';
 import { type View, wholeView } from '../../../../store/view.js';
 import { resolveTarget } from '../../api/resolve-nodes.js';
 import { hasImplicitName } from '../../mounts/resolve-names.js';
-import { clusterSecretNames } from '../cluster-labels.js';
-import { authorizeRepositoryOf } from '../label-rights.js';
+import { clusterBackupSettings, clusterSecretNames } from '../cluster-labels.js';
 import { backupLabels, isFolder } from '../labels.js';
 import { noRepositoryError } from '../request.js';
 import { backupLabelsOf, clusterRepository, settingsOf, usableSecretID, usesClusterSettings } from '../settings.js';
@@ -66,8 +65,11 @@ export function givenRepository(caller: Caller, view: View, body: JSONBody): Ope
   const secret = resolveReference(view, 'Secret', password);
   const CredentialsSecretID = credentials && usableSecretID(resolveReference(view, 'Secret', credentials));
   const reserved = clusterSecretNames(view.cluster()?.Spec?.Labels);
-  if ([secret, view.get('Secret', CredentialsSecretID)].some((one) => reserved.includes(one?.Spec?.Name ?? '')))
+  const secrets = [secret, view.get('Secret', CredentialsSecretID) ?? secret];
+  if (secrets.some((one) => reserved.includes(one.Spec?.Name ?? '')))
     requireRole(caller, 'admin', "using a secret of the cluster's backups");
+  if (caller.stack !== '' && !secrets.every((one) => matchesStack(caller.stack, stackOf(one))))
+    throw limitedError(caller, 'the secrets of a repository must belong to one of them');
   return {
     repository: { Location, PasswordSecretID: usableSecretID(secret), CredentialsSecretID },
     stack: stackOf(secret),
@@ -91,11 +93,11 @@ export function labelledRepository(
       mountedNamesOf(all, Spec).some((names) => names.includes(name))
     );
   });
-  const services = found.filter(({ Spec }) => caller.stack === '' || !usesClusterSettings(Spec));
-  if (services.length === 0) authorizeRepositoryOf(caller, view, found[0]);
+  const withOwnRepository = found.filter(({ Spec }) => !usesClusterSettings(Spec));
+  const services = caller.stack !== '' && withOwnRepository.length > 0 ? withOwnRepository : found;
   const locations = new Set(services.map(({ Spec }) => backupLabels.repository.read(backupLabelsOf(view, Spec))));
-  if (services[0] === undefined && caller.stack === '' && clusterSecretNames(view.cluster()?.Spec?.Labels).length > 0)
-    return { repository: clusterRepository(all), stack: '' };
+  if (services[0] === undefined && clusterSecretNames(view.cluster()?.Spec?.Labels).length > 0)
+    return { repository: clusterRepository(all), stack: caller.stack };
   if (services[0] === undefined) throw noRepositoryError(name);
   if (locations.size === 1) return { repository: settingsOf(all, services[0]).Repository, stack: stackOf(services[0]) };
   const choices = `${name === '' ? 'a volume, or ' : ''}--repository and --password-secret`;
@@ -121,8 +123,15 @@ export function currentVolumes(view: View, name: string): Volume[] {
   return [...view.volumesNamed(name)].filter(({ NodeID, IsGivenUp }) => !IsGivenUp && !targets.includes(NodeID));
 }
 
+/** Whether a token that is limited to stacks reads the cluster's repository, of which only a part is its own. */
+export const isSharedRepository = ({ stack }: Caller, view: View, { Location }: BackupRepository): boolean =>
+  stack !== '' && Location === clusterBackupSettings(view.cluster()?.Spec?.Labels).repository;
+
+export const isOwnVolume = ({ stack }: Caller, volume: Volume): boolean =>
+  stack === '' || matchesStack(stack, stackOfVolume(volume, []));
+
 /** Throws `forbidden` for volumes that an admin has only lent to the caller's stacks, and for those of others. */
 export function requireOwnVolumes(caller: Caller, volumes: readonly Volume[]): void {
-  if (caller.stack === '' || volumes.every((volume) => matchesStack(caller.stack, stackOfVolume(volume, [])))) return;
+  if (volumes.every((volume) => isOwnVolume(caller, volume))) return;
   throw limitedError(caller, 'this concerns a volume outside these stacks; ask an admin');
 }

@@ -18,6 +18,7 @@ import { joinedNames } from '../../../../model/text.js';
 import type { BackupRepository, BackupSnapshot, Node, Volume, VolumeChange } from '../../../../model/types.js';
 import { quotedValue } from '../../../../model/validate/check.js';
 import { volumeNameProblem } from '../../../../model/validate/mounts.js';
+import { isDirectoryName } from '../../../../model/volume/aliases.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
@@ -38,16 +39,20 @@ import {
   currentVolume,
   currentVolumes,
   givenRepository,
+  isSharedRepository,
   labelledRepository,
   nodeOf,
   requireBackups,
   requireOwnVolumes,
 } from './requests.js';
+import { restorableVolumes } from './restorable-volumes.js';
 import { readerOf, readSnapshots } from './snapshots.js';
 
 interface Restore {
   repository: BackupRepository;
   snapshot: BackupSnapshot;
+  /** The snapshot's volumes that are restored. */
+  sources: string[];
   warnings: string[];
   /** Of the volume that was asked for, in the snapshot. */
   name: string;
@@ -112,7 +117,29 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
   const warnings = snapshotWarnings(candidates, snapshot);
   const tooOld = whyTooOld(all, reader.ID);
   if (tooOld && id === '') warnings.push(`this is the newest snapshot; to skip those that look wrong, ${tooOld}`);
-  return { repository, snapshot, warnings, name, as, from, to: isFolder(repository.Location) ? reader : to };
+  const wanted = as === '' ? [...new Set(snapshot.Volumes)].sort() : [name];
+  const allowed = isSharedRepository(context.caller, view, repository)
+    ? restorableVolumes(context.caller, view, snapshot.Stack, wanted)
+    : wanted;
+  if (!allowed.includes(name))
+    throw limitedError(
+      context.caller,
+      `${name} belongs to none of them, or is a host directory that they no longer mount; ask an admin`,
+    );
+  for (const one of wanted.filter((one) => !allowed.includes(one)))
+    warnings.push(
+      `${one} is not restored, because it does not belong to the stack; an admin can restore the whole snapshot`,
+    );
+  return {
+    repository,
+    snapshot,
+    sources: allowed,
+    warnings,
+    name,
+    as,
+    from,
+    to: isFolder(repository.Location) ? reader : to,
+  };
 }
 
 function checkVolumeName(name: string): void {
@@ -122,9 +149,8 @@ function checkVolumeName(name: string): void {
 
 /** `replaced`: the volumes that have the names now. */
 function planned(api: Api, caller: Caller, view: View, restore: Restore): { change: VolumeChange; replaced: Volume[] } {
-  const { snapshot, name, as, to } = restore;
+  const { snapshot, sources: Sources, name, as, to } = restore;
   const all = wholeView(view);
-  const Sources = as === '' ? [...new Set(snapshot.Volumes)].sort() : [name];
   const names = as === '' ? Sources : [as];
   for (const one of names) checkVolumeName(one);
   // A copy beside the volume replaces nothing: --from has only said whose snapshots are meant.
@@ -184,6 +210,7 @@ function requireFreeName(caller: Caller, view: View, stack: string, name: string
     ...stacksThatMount(all, name),
     ...[...all.volumesNamed(name)].map(({ Owner }) => Owner?.Stack ?? ''),
   ];
+  if (owners.every(isOwn) && isDirectoryName(name)) return; // the plan checks its path
   const reason = owners.every(isOwn) ? whyNotOwnName(caller, all, stack, name) : 'others use its name';
   if (reason !== undefined) throw limitedError(caller, `the volume ${name} would be outside these stacks: ${reason}`);
 }

@@ -15,10 +15,12 @@ import { projectHostPaths } from '../../mounts/project-directories.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { listing_ms_max } from '../controller.js';
+import { isOfCluster } from '../series.js';
 import { snapshotTitle } from '../suspect-snapshots.js';
 import {
   currentVolumes,
   givenRepository,
+  isSharedRepository,
   labelledRepository,
   nodeOf,
   type OpenedRepository,
@@ -91,8 +93,13 @@ export async function readSnapshots(
   await propose(api, manager, [{ Action: 'remove', Kind: 'VolumeWork', ID }]).catch(() => {});
   if (typeof status === 'string') throw refusal(status);
   if (status.State === 'failed') throw refusal(status.Err);
+  // Another cluster may use the repository too, and have a stack of the same name.
+  const isShared = isSharedRepository(context.caller, manager.view, Repository);
   const Snapshots = status.Snapshots.filter(
-    (one) => (name === '' || one.Volumes.includes(name)) && (stack === '' || matchesStack(stack, one.Stack)),
+    (one) =>
+      (name === '' || one.Volumes.includes(name)) &&
+      (stack === '' || matchesStack(stack, one.Stack)) &&
+      (!isShared || isOfCluster(manager.view, one.Series)),
   ).sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
   const Warnings =
     status.OlderSnapshots > 0

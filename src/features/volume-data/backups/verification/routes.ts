@@ -18,7 +18,6 @@ import { withPathsInErrors } from '../../api/path-errors.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { percentOf } from '../../move-words.js';
 import { fieldLike } from '../api/requests.js';
-import { authorizeRepositoryOf } from '../label-rights.js';
 import { shortSnapshotID } from '../labels.js';
 import { stateName } from '../state-snapshots.js';
 import { testRestoreID } from './checks.js';
@@ -111,7 +110,6 @@ function testRestores(view: View, { caller, params }: RequestContext, body: JSON
       `with --snapshot, name one of these replicas: ${records.map(({ ID }) => ID).join(', ')}`,
     );
   const requests = records.flatMap((record): Request[] => {
-    authorizeRepositoryOf(caller, view, view.byName('Service', record.ServiceName));
     const check = view.get('BackupCheck', testRestoreID(record));
     const usual = verificationLabels.command.read(view.byName('Service', record.ServiceName)?.Spec?.Labels) ?? Command;
     const IsTrial =

@@ -1,0 +1,82 @@
+import { matchesStack } from '../../model/access/roles.js';
+import { ShoalError } from '../../model/errors.js';
+import { buildLabel } from '../../model/service/image-name.js';
+import { tryParseJSON } from '../../model/text.js';
+import type { Caller } from '../access/caller.js';
+import { buildStepOf, requireRole } from '../access/permissions.js';
+import { limitedError } from '../access/volume-rules.js';
+import { getJSON } from '../engine/engine-request.js';
+import type { Api, RequestContext } from '../http/request-context.js';
+import { authorizeImageNames } from './image-names.js';
+
+/** What an admin is told who grants builds. Docker Engine has one builder, and no request can limit what a Dockerfile reads. */
+export const buildGrantWarning =
+  "Docker Engine does not isolate builds. This token's Dockerfiles run on a manager, without CPU or memory limits. They can read every image there, " +
+  'including the code of other stacks, read and change the shared build cache, and download from any address that the manager can reach, including localhost. Grant builds only to people whom all stacks trust';
+
+const anyValue = /^/;
+/** The parameters of a build that a token may set, with their allowed values. */
+const allowedParameters: ReadonlyMap<string, RegExp> = new Map([
+  ...'t dockerfile target platform buildargs labels cachefrom nocache pull q rm forcerm shmsize extrahosts version session'
+    .split(' ')
+    .map((name) => [name, anyValue] as const),
+  ['networkmode', /^(?:default|none)$/],
+  ['remote', /^https:\/\//], // for other Git URLs, the engine would use the node's SSH keys
+]);
+/** Docker's client sends all parameters. */
+const unsetValues = ['', '0', 'null', '[]'];
+
+/** Keeps a token's builds to its stacks, and rewrites the request so that the engine reads only what was checked. Throws `forbidden` or `not-found`. */
+export async function restrictBuildRequest(api: Api, context: RequestContext): Promise<void> {
+  const { caller, request, path, query } = context;
+  const step = caller.allowsBuilds && buildStepOf(request.method ?? '', path);
+  if (!step || step === 'session') return;
+  // The engine prefers the fields of a form to those of the query.
+  if (
+    request.headersDistinct['content-type']?.some((type) => !/^(?:application\/(?:x-tar|json)|text\/plain)$/.test(type))
+  )
+    requireRole(caller, 'admin', 'a build request with this Content-Type');
+  if (step === 'build') {
+    context.query = buildQuery(caller, query);
+    await authorizeImageNames(api, caller, stackOfBuild(caller, query), query.getAll('t'));
+  } else {
+    const stack = await stackOfImage(api, context);
+    if (step === 'tag') await authorizeImageNames(api, caller, stack, [`${query.get('repo')}:${query.get('tag')}`]);
+  }
+  request.url = `${request.url!.split('?')[0]}?${context.query}`;
+}
+
+function buildQuery(caller: Caller, given: URLSearchParams): URLSearchParams {
+  const query = new URLSearchParams();
+  for (const [name, value] of given) {
+    if (allowedParameters.get(name)?.test(value)) query.append(name, value);
+    else if (!unsetValues.includes(value)) requireRole(caller, 'admin', `a build with ${name}=${value}`);
+  }
+  const stack = stackOfBuild(caller, given);
+  const setEntry = (name: string, key: string) =>
+    query.set(name, JSON.stringify({ ...objectIn(given, name), [key]: stack }));
+  setEntry('labels', buildLabel);
+  // Otherwise all Dockerfiles with the same `RUN --mount=type=cache` share its files.
+  if (query.get('version') === '2') setEntry('buildargs', 'BUILDKIT_CACHE_MOUNT_NS');
+  query.set('forcerm', '1'); // a token cannot remove the containers of a failed build
+  return query;
+}
+
+const objectIn = (query: URLSearchParams, name: string): Record<string, unknown> =>
+  Object(tryParseJSON(query.get(name) ?? ''));
+
+function stackOfBuild(caller: Caller, query: URLSearchParams): string {
+  const stack = objectIn(query, 'labels')[buildLabel] ?? caller.stack;
+  if (typeof stack === 'string' && !/[*?]/.test(stack) && matchesStack(caller.stack, stack)) return stack;
+  throw limitedError(caller, `a build needs the label ${buildLabel} with one of them`);
+}
+
+/** For the caller, only the images that were built for its stacks exist. */
+async function stackOfImage(api: Api, { caller, path }: RequestContext): Promise<string> {
+  const name = path.split('/').slice(2, -1).join('/');
+  const { keepAlive, watch } = api.engines.local;
+  const { body } = await watch.waitFor(getJSON(keepAlive, `/images/${name}/json`));
+  const stack = (body as { Config?: { Labels?: Record<string, string> } })?.Config?.Labels?.[buildLabel] ?? '';
+  if (matchesStack(caller.stack, stack)) return stack;
+  throw new ShoalError('not-found', `No such image: ${name}`);
+}
