@@ -41,7 +41,7 @@ export interface BodyTypes {
   ReplicaCounts: ReturnType<ReplicaHistory['read']>;
   Rollout: Rollout;
   ServiceHistory: ServiceHistory;
-  Session: Omit<Caller, 'tokenID' | 'claims'>;
+  Session: Omit<Caller, 'tokenID' | 'allowsBuilds' | 'givenIDs' | 'claims'>;
   SettingsPlan: SettingsPlan;
   StatusReport: StatusReport;
   UpgradeOverview: UpgradeOverview;

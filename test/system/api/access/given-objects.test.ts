@@ -55,6 +55,8 @@ describe('the secrets, configs and networks that an admin gave a stack', () => {
     assert.equal(api.backend.view.count('Service'), 1);
     assert.match(await deploy(using('shop_site', 'other')), /secret not found: other/);
     assert.match(await update({ Labels: stackLabels('shop') }, '', '/secrets/key'), /limited to the stacks/);
+    const repository = { Repository: 's3:https://s3.example.test/shop', PasswordSecret: 'key' };
+    assert.match(await post('/shoal/volume-snapshots', repository), /secrets of a repository must belong/);
     const blog = await tokenOf('blog');
     for (const path of paths) {
       assert.equal((await api.call('GET', path, undefined, team)).status, 200, path);

@@ -198,6 +198,16 @@ describe('writable mounts without a plain named volume', () => {
     assert.ok(!api.records[0]!.Volumes.includes(directory));
   });
 
+  it("get no backup command from a token while a project's paths are nested", async () => {
+    const Sources = { './a': '/srv/shoal/shop/project/a', './a/b': '/srv/shoal/shop/project/a/b' };
+    api.backend.commit({ Operations: [{ Action: 'create', StackProject: { ID: 'shop', Sources } }] });
+    const mounts = Object.values(Sources).map((Source) => ({ ...bind, Source, Target: Source }));
+    await runApp(mounts, {});
+    const body = { Repository: bucket, PasswordSecret: 'shop_key', Command: 'ls' };
+    const token = await api.tokenOf('ci', 'operate', 'shop');
+    assert.match((await api.call('POST', '/shoal/volumes/shop_app/backup', body, token)).text, /are nested/);
+  });
+
   it('are restored to a directory only if a label names it', async () => {
     api.setSnapshots({ Volumes: [directory] });
     const restore = () => api.shoal(`volume restore -d --repository ${bucket} --password-secret shop_key ${directory}`);
