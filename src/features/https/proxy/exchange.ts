@@ -5,7 +5,9 @@ import type { Reply, ReplySource, ResponseSink } from './reply.js';
 import { responseLimit_ms } from './stream-draining.js';
 import type { CallFailure, CallListener, TaskCall, TaskRequest } from './tasks/call.js';
 import { ConnectPatience } from './tasks/connect-patience.js';
-import { type TaskEndpoint, usesHttp2 } from './tasks/task-endpoint.js';
+import { usesHttp2 } from './tasks/connection-pool.js';
+import type { PoolClaim } from './tasks/private-pools.js';
+import type { TaskEndpoint } from './tasks/task-endpoint.js';
 import { hostHeaderOf } from './url-backends.js';
 
 /** A task that has said nothing for this long, while a request waits, is probed. */
@@ -23,6 +25,7 @@ export class Exchange implements CallListener, ReplySource {
   /** Of the task's response; 0 until it begins. */
   private status = 0;
   #responseHeaders: HeaderList | undefined;
+  #claim: PoolClaim | undefined;
   private calledAt_ms = 0;
   private tried = none;
   private attempts = 0;
@@ -60,7 +63,10 @@ export class Exchange implements CallListener, ReplySource {
       this.backend = routes.get(reply.entry!.route.ID)?.Backend ?? this.backend;
     const { backend } = this;
     const balancer = backends.get(backend.RouteID);
-    const endpoint = this.attempts < limits.attempts ? balancer?.select(now_ms, this.tried, this.cookie) : undefined;
+    const { privatePools } = reply.connection;
+    this.#claim = privatePools.claimOf(backend.RouteID, reply.request, request);
+    const cookie = (this.#claim && privatePools.endpointOf(this.#claim)?.cookie) ?? this.cookie;
+    const endpoint = this.attempts < limits.attempts ? balancer?.select(now_ms, this.tried, cookie) : undefined;
     this.isWaiting = false;
     if (endpoint) {
       this.endpoint = endpoint;
@@ -71,7 +77,8 @@ export class Exchange implements CallListener, ReplySource {
       reply.taskID = endpoint.taskID;
       if (backend.ReplacesHost) request.authority = hostHeaderOf(backend, endpoint);
       if (this.isRetrying && this.patience) request.connect_ms = this.patience.nextTimeout_ms(now_ms);
-      this.call = endpoint.call(backend.Protocol, request, this, now_ms);
+      const pool = this.#claim ? privatePools.poolAt(endpoint, this.#claim) : endpoint.sharedPool;
+      this.call = pool.call(backend.Protocol, request, this, now_ms);
     } else if (balancer?.backend.StartsOnDemand && balancer.endpoints.length === 0) {
       awaited.add(balancer.backend.ServiceID);
       this.waitedAt_ms = now_ms;
@@ -97,6 +104,7 @@ export class Exchange implements CallListener, ReplySource {
       const { Name, Attributes } = backend.Sticky;
       headers.push('Set-Cookie', headerValueOf(`${Name}=${endpoint.cookie}${Attributes && `; ${Attributes}`}`));
     }
+    if (this.#claim) reply.connection.privatePools.recordResponse(this.#claim, status);
     endpoint.heardAt_ms = endpoint.clock.monotonic();
     endpoint.refusingSince_ms = undefined;
     // A task may begin a successful response before it reads the body.
@@ -127,7 +135,7 @@ export class Exchange implements CallListener, ReplySource {
     // A kept connection that the task has just closed says nothing against the task.
     if (failure === 'stale' && isRepeated) {
       endpoint.requests = Math.max(0, endpoint.requests - 1);
-      endpoint.closeIdle();
+      endpoint.sharedPool.closeIdle();
     } else {
       if (isUnsent && this.isRetrying) endpoint.requests = Math.max(0, endpoint.requests - 1);
       else if (this.status < 500 && this.status !== 101) endpoint.failed += 1;

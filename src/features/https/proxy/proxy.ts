@@ -142,6 +142,7 @@ class HttpProxy implements ConnectionServer {
     socket.setKeepAlive(true, clientKeepAlive_ms).on('error', () => socket.destroy());
     socket.once('close', () => {
       for (const request of [...connection.requests]) request.close();
+      connection.privatePools.closeAll();
       share.connections -= 1;
       state.total.connections -= 1;
       if (share.connections === 0) this.shares.delete(key);

@@ -1,6 +1,7 @@
 import type { ServerHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { ProxyLimits } from '../limits.js';
+import { PrivatePools } from '../tasks/private-pools.js';
 import type { ProxyShare } from './shares.js';
 
 export interface OpenRequest {
@@ -15,6 +16,7 @@ export interface OpenRequest {
 /** A client's connection, from before its handshake, and its time limits. */
 export class ClientConnection {
   readonly requests: OpenRequest[] = [];
+  readonly privatePools: PrivatePools = new PrivatePools(this);
   session: ServerHttp2Session | undefined;
   isTrusted = false;
   /** A request was refused whose end is not certain, so what follows it is not served. */

@@ -1,7 +1,7 @@
 import type { OnReadOpts, Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../../../model/async/clock.js';
-import { headerLines } from '../header-lists.js';
+import { headerIn, headerLines } from '../header-lists.js';
 import type { ProxyLimits } from '../limits.js';
 import { writeInBatch } from '../write-batch.js';
 import { AnswerParser, readBuffer } from './answer-parser.js';
@@ -11,12 +11,19 @@ import { readAfterReset } from './read-after-reset.js';
 /** The kernel asks after this long whether the task's machine is still there. */
 export const taskKeepAlive_ms = 15_000;
 const methodsWithBody = new Set(['POST', 'PUT', 'PATCH']);
+/** An NTLM handshake may begin with one of these, and then needs its connection again. */
+const webdavMethodsWithBody = new Set(['PROPFIND', 'PROPPATCH', 'REPORT', 'SEARCH', 'LOCK']);
 
-export interface Http1Pool {
+export interface TaskDialer {
   readonly clock: Clock;
   readonly limits: ProxyLimits;
   /** `tlsName`: undefined without TLS. */
   connect(tlsName?: string, more?: { onread?: OnReadOpts; ALPNProtocols?: string[] }): Socket;
+}
+
+export interface Http1Pool {
+  readonly endpoint: TaskDialer;
+  readonly isPrivate: boolean;
   keep(connection: Http1Connection): void;
   forget(connection: Http1Connection): void;
 }
@@ -46,9 +53,11 @@ export class Http1Connection implements TaskCall {
     readonly tlsName: string | undefined,
     connect_ms: number,
   ) {
-    const { clock, limits } = pool;
+    const { clock, limits } = pool.endpoint;
     this.parser = new AnswerParser(limits.answerHead_bytes);
-    this.socket = pool.connect(tlsName, { onread: { buffer: readBuffer, callback: (bytes) => this.onRead(bytes) } });
+    this.socket = pool.endpoint.connect(tlsName, {
+      onread: { buffer: readBuffer, callback: (bytes) => this.onRead(bytes) },
+    });
     this.cancelTimeout = clock.after(connect_ms, () =>
       // After the next poll: a busy process may not have seen yet that it is connected.
       setImmediate(() => this.isConnecting && this.fail('the connection timed out', 'busy')),
@@ -185,10 +194,15 @@ export class Http1Connection implements TaskCall {
 
   private release(): void {
     const { request } = this;
+    const { isPrivate } = this.pool;
+    const method = request?.method ?? '';
+    const isBodyUsual = methodsWithBody.has(method) || (isPrivate && webdavMethodsWithBody.has(method));
     const isUninvited = request?.expectsContinue && !this.parser.hasContinued;
     // A task that ignores the body of a GET would read it as the next request, and its answer would go to another client.
-    const mayHaveUnread = request?.body && (this.stopSending || isUninvited || !methodsWithBody.has(request.method));
-    if (!this.parser.keepsConnection || mayHaveUnread || this.writeError) {
+    const mayHaveUnread = request?.body && (this.stopSending || isUninvited || !isBodyUsual);
+    // The task has authenticated the connection by a scheme that `PrivatePools` does not know.
+    const wouldShareUser = !isPrivate && headerIn(this.parser.headers, 'persistent-auth')?.toLowerCase() === 'true';
+    if (!this.parser.keepsConnection || mayHaveUnread || wouldShareUser || this.writeError) {
       this.abort();
       return;
     }

@@ -1,7 +1,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { type HeaderList, headerFields, headerListOf } from '../header-lists.js';
 import type { CallFailure, CallListener, TaskCall, TaskRequest } from './call.js';
-import { type Http1Pool, taskKeepAlive_ms } from './http1-connection.js';
+import { type TaskDialer, taskKeepAlive_ms } from './http1-connection.js';
 
 /** What servers allow at least, by the standard's advice. */
 const streams_max = 100;
@@ -17,11 +17,11 @@ export class Http2Connection {
 
   /** `tlsName`: undefined without TLS. */
   constructor(
-    pool: Pick<Http1Pool, 'connect' | 'clock'>,
+    endpoint: TaskDialer,
     readonly tlsName: string | undefined,
     connect_ms: number,
   ) {
-    const socket = pool
+    const socket = endpoint
       .connect(tlsName, { ALPNProtocols: ['h2'] })
       .setNoDelay(true)
       .setKeepAlive(true, taskKeepAlive_ms);
@@ -34,7 +34,7 @@ export class Http2Connection {
       for (const call of this.waiting) call.fail(failure, reason);
       this.waiting.clear();
     };
-    const cancelTimeout = pool.clock.after(connect_ms, () => setImmediate(() => this.isReady || giveUp('busy')));
+    const cancelTimeout = endpoint.clock.after(connect_ms, () => setImmediate(() => this.isReady || giveUp('busy')));
     this.session = session
       .on('error', (error: NodeJS.ErrnoException) => {
         reason = error.code ?? error.message;

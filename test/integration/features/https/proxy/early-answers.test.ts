@@ -43,7 +43,7 @@ describe('a task that closes while the proxy sends it a body', () => {
         told += chunk ?? '';
         if (isEnd) resolve(told);
       };
-      endpoint.call(
+      endpoint.sharedPool.call(
         protocol,
         request,
         { onContinue() {}, onHead, onBody, onFailure: (failure) => resolve(`${told}[${failure}]`) },
