@@ -13,6 +13,7 @@ import type { Cluster, HttpRoute, Service } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
 import type { View } from '../../store/view.js';
 import { labelledHttpPorts } from '../https/publishing/labelled-ports.js';
+import { routesWithWideLists } from '../https/routes/cluster-sources.js';
 import { httpRoutesOf } from '../https/routes/http-routes.js';
 import { backupLabels } from '../volume-data/backups/labels.js';
 import { backupLabelsOf } from '../volume-data/backups/settings.js';
@@ -124,6 +125,13 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
     dependency: ({ routes }, value, { ID }) =>
       value === 'on' && routes.get(ID)?.some(({ Steps }) => Steps.some((step) => step.Allowed || step.AllowedSources))
         ? 'Containers would reach its routes from other addresses. Check that its IP allow lists admit the containers that need them.'
+        : undefined,
+  },
+  'http-allow-lists': {
+    concerns: ({ view, routes }, { ID }) => routesWithWideLists(view, routes.get(ID) ?? []).length > 0,
+    preparation: ({ view, routes }, value) =>
+      value === 'strict' && routesWithWideLists(view, [...routes.values()].flat()).length > 0
+        ? "If containers, nodes or a VPN on a node must pass an IP allow list, add their overlay subnet or their node's address to it."
         : undefined,
   },
   'http-default-port': { dependency: movingPort },

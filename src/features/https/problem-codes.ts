@@ -24,6 +24,11 @@ declare module '../../model/status/problem-codes.js' {
      */
     'route-unguarded': 'problem';
     /**
+     * With defaults before 0.5, a subnet in an IP allow list [also admits containers](http-middlewares.md#allow-lists-and-containers).
+     * @fix Narrow the list, or adopt the 0.5 defaults.
+     */
+    'route-admits-containers': 'problem';
+    /**
      * No ready node is an HTTP proxy, so no route is served.
      * @fix Run `shoal node update --label-add shoal.http=proxy NODE`. That node receives the private keys of all certificates.
      */

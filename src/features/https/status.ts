@@ -15,6 +15,7 @@ import { replayableHeaderProblems } from './status/replayable-headers.js';
 import { rootRotationProblems } from './status/root-rotation.js';
 import { bypassProblems, refusedRouteProblems, unreachableTaskProblems } from './status/route-problems.js';
 import { traefikFileProblems } from './status/traefik-problems.js';
+import { wideAllowListProblems } from './status/wide-allow-lists.js';
 
 export const httpsStatus: FeatureStatus = {
   judge(found, { view, service }) {
@@ -33,6 +34,7 @@ export const httpsStatus: FeatureStatus = {
       ...networkProblems(view, all),
       ...rootRotationProblems(view),
       ...refusedRouteProblems(routes),
+      ...wideAllowListProblems(wholeView(view), routes),
       ...bypassProblems(routes),
       ...new BackendFailures(view).problems(routes),
       ...traefikFileProblems(view),

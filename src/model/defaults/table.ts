@@ -187,6 +187,11 @@ const rows = {
     effect: 'Containers reach the hostnames of HTTP routes without leaving the cluster',
     label: 'shoal.http.internal-dns',
   },
+  'http-allow-lists': {
+    values: { '0.1': 'literal', '0.5': 'strict' },
+    effect:
+      'An IP allow list admits containers only if it names their overlay subnet or their node, not by a wider subnet',
+  },
   'http-default-port': {
     values: { '0.1': 'fixed', '0.4': 'exposed' },
     effect: 'An HTTP route without a port label uses the port that the image exposes',

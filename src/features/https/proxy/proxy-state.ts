@@ -1,5 +1,6 @@
 import type { Clock } from '../../../model/async/clock.js';
 import { getOrAdd } from '../../../model/collections.js';
+import type { AddressBlock } from '../../../model/network/ip.js';
 import { ProxyBackends } from './backends.js';
 import { ProxyShare } from './clients/shares.js';
 import type { HostTraffic, ProxyConfiguration } from './configuration.js';
@@ -29,6 +30,8 @@ export class ProxyState {
   /** Services for which a request has found no task. */
   readonly awaited = new Set<string>();
   isTrusted: (address: string) => boolean = () => false;
+  /** As in `HttpSettings`. */
+  clusterSources: readonly AddressBlock[] = [];
   /** Key authorizations by token. */
   challenges = new Map<string, string>();
   logsAccess = false;

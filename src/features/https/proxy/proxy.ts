@@ -20,7 +20,7 @@ import { type ProxyOptions, ProxyState } from './proxy-state.js';
 import { Reply } from './reply.js';
 import { hashingFailures } from './routing/hashing-thread.js';
 import { HostRouter } from './routing/router.js';
-import { subnetTest } from './routing/subnets.js';
+import { blocksOf, subnetTest } from './routing/subnets.js';
 import { failRequest, isGreedy, serveRequest } from './serve-request.js';
 
 /** Time limits are checked this often, for all connections at once: a timer for each request would cost more. */
@@ -64,6 +64,7 @@ class HttpProxy implements ConnectionServer {
     this.router.update(routes);
     state.backends.configure(backends, routes);
     state.isTrusted = subnetTest(settings.TrustedProxies);
+    state.clusterSources = blocksOf(settings.ClusterSources?.Subnets ?? []);
     state.challenges = new Map(settings.Challenges.map(({ Token, KeyAuthorization }) => [Token, KeyAuthorization]));
     state.logsAccess = settings.LogsAccess || settings.ArchivesAccess === true;
     state.streamDraining = settings.StreamDraining;

@@ -8,6 +8,7 @@ import type { HttpSettings, HttpUpdateInit, InternalHost, RoutesInit } from '../
 import type { DesiredHttp } from '../../../network/http-entrance.js';
 import type { Commit } from '../../../store/view.js';
 import { affectsServedCertificates, servedCertificates } from '../certificates/served.js';
+import { allowedSubnetsOf } from '../routes/cluster-sources.js';
 import { affectsHttpRoutes, httpRoutesOf } from '../routes/http-routes.js';
 import { httpRoleOf } from '../routes/node-roles.js';
 import type { TraefikMemory } from '../traefik/translate.js';
@@ -83,9 +84,9 @@ export class HttpPublisher implements DispatcherFeature {
       const certificates =
         known && !stale.certificates ? known : byID(servedCertificates(view, [...routes.values()]), known);
       const settings =
-        before && !stale.settings
+        before && !stale.settings && routes === before.proxy.routes
           ? { proxy: before.proxy.settings, forward: before.forward.settings }
-          : settingsByRole(view);
+          : settingsByRole(view, hasAllowLists(routes));
       if (!before || stale.certificates) {
         const hosts = internalHostsOf(view, routes.values());
         if (!isDeepStrictEqual(hosts, this.#hosts)) this.#hosts = hosts;
@@ -104,6 +105,9 @@ export class HttpPublisher implements DispatcherFeature {
     this.#mayHaveChanged ||= before !== undefined || this.#desired !== undefined;
   }
 }
+
+const hasAllowLists = (routes: DesiredHttp['routes']) =>
+  [...routes.values()].some((route) => allowedSubnetsOf(route).length > 0);
 
 const switchedOff: RoutesInit = { Http: { Full: true, Settings: { Role: 'off' } } };
 

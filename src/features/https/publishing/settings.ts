@@ -9,16 +9,18 @@ import type { Cluster, HttpCertificate, HttpSettings, Node, ProxyNode, Service, 
 import type { Change, Commit, View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import { httpClusterLabels } from '../labels.js';
+import { clusterSourcesOf, sourcesOfNetwork, sourcesOfNode } from '../routes/cluster-sources.js';
 import { httpRoleOf } from '../routes/node-roles.js';
 
 const [plainPort, securePort] = [80, 443];
 
 /** The settings of the entrances. Those of a node that forwards have nothing with which it could read or answer a request. */
-export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSettings> {
+export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy' | 'forward', HttpSettings> {
   const labels = view.cluster()?.Spec?.Labels ?? {};
   const keys = httpKeysOf(view);
   const taken = new Set([...view.list('Service')].flatMap(entrancePortsPublishedBy));
   const senders = httpClusterLabels.proxyProtocol.read(labels);
+  const isStrict = hasAllowLists && settingOf('http-allow-lists', view.cluster()) === 'strict';
   const shared = {
     ...(senders && { ProxyProtocol: { Subnets: senders } }),
     PlainPort: taken.has(plainPort) ? 0 : plainPort,
@@ -33,6 +35,7 @@ export function settingsByRole(view: View): Record<'proxy' | 'forward', HttpSett
       Role: 'proxy',
       LogsAccess: httpClusterLabels.accessLog.read(labels) === 'on',
       ...(archivesAccessLog(view.cluster()) && { ArchivesAccess: true }),
+      ...(isStrict && { ClusterSources: { Subnets: clusterSourcesOf(view) } }),
       TicketKey: keys?.TicketKey,
       Challenges: [...view.list('HttpCertificate')].flatMap(({ Challenge }) => Challenge ?? []),
       ...(hasDrainLimits(view.cluster()) && { StreamDraining: { MovedTaskIDs: movedTaskIDs(view) } }),
@@ -54,8 +57,10 @@ export function affectsHttpSettings({ changes }: Commit): boolean {
         httpRoleOf(node),
         listens(node),
         proxyNode(node),
+        sourcesOfNode(node),
         forwardsWithoutNonce(node),
       ]);
+    if (change.kind === 'Network') return differIn(change, sourcesOfNetwork);
     if (change.kind === 'HttpCertificate') return differIn(change, ({ Challenge }: HttpCertificate) => Challenge);
     return change.kind === 'Cluster' || change.kind === 'HttpKeys';
   });

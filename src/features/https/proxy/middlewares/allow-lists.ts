@@ -1,15 +1,29 @@
 import { STATUS_CODES } from 'node:http';
+import { type AddressBlock, formatBlock, parseIP, unmappedIPv4 } from '../../../../model/network/ip.js';
 import type { HttpAllowedHosts, HttpAllowedSources } from '../../../../model/types.js';
 import { headerIn } from '../header-lists.js';
-import { subnetTest } from '../routing/subnets.js';
+import type { Reply } from '../reply.js';
+import { blocksOf, isIncludedByAccident, subnetTest } from '../routing/subnets.js';
 import { sourceReaderOf } from './request-source.js';
 import { answered, currentHeaders, type RouteStep } from './step.js';
 
 export function allowedSourcesStep({ Subnets, Source, Status }: HttpAllowedSources): RouteStep {
   const isAllowed = subnetTest(Subnets);
   const sourceOf = sourceReaderOf(Source);
-  return (request, before, context) =>
-    isAllowed(sourceOf(request, before, context)) ? before : answered(before, Status, STATUS_CODES[Status] ?? '');
+  const entries = blocksOf(Subnets);
+  return (request, before, context) => {
+    const source = sourceOf(request, before, context);
+    const passes = isAllowed(source) && !(context && refuseUnnamedContainer(entries, source, context.reply));
+    return passes ? before : answered(before, Status, STATUS_CODES[Status] ?? '');
+  };
+}
+
+/** Whether the client may be any container of the cluster. If so, the access log gets the reason. */
+function refuseUnnamedContainer(entries: readonly AddressBlock[], client: string, reply: Reply): boolean {
+  const address = parseIP(unmappedIPv4(client));
+  const source = reply.state.clusterSources.find((one) => address && isIncludedByAccident(entries, one, address));
+  if (source) reply.error = `the IP allow list must name ${formatBlock(source)} to admit the cluster's containers`;
+  return source !== undefined;
 }
 
 /** The refusal is Traefik's. */

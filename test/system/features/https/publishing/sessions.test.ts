@@ -136,6 +136,18 @@ describe('what managers send to the entrance of a node', () => {
     }
   });
 
+  it('has the subnets of overlay networks only while a route has an IP allow list', async () => {
+    const sources = () => httpOf(proxy)?.settings.ClusterSources?.Subnets;
+    await create('a');
+    await create('b', { Labels: { ...routeOf('b'), 'shoal.http.allow': '10.0.0.0/8' } });
+    await cluster.until(() => sources() !== undefined);
+    const IPAMOptions = { Configs: [{ Subnet: '10.7.0.0/24', Gateway: '10.7.0.1' }] };
+    await cluster.commit([{ Action: 'create', Network: { ID: 'net', Spec: { Name: 'net' }, IPAMOptions } }]);
+    await cluster.until(() => sources()!.includes('10.7.0.0/24'));
+    await remove('b');
+    await cluster.until(() => sources() === undefined);
+  });
+
   it('rests on a report that is checked', () => {
     const checked = (Http: object) => validateDescription(complete('NodeDescription', { Http }), 'Description').Http;
     assert.equal(checked({ Role: 'king', Ports: [80] }), null);
