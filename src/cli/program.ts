@@ -16,6 +16,7 @@ import {
 import { booleanFlag, FlagValues, listFlag } from './base/command-line/flag.js';
 import { type CommandContext, configFlag } from './base/context.js';
 import { CliError } from './base/errors.js';
+import { escapeControlsOn } from './base/output/escape-controls.js';
 import {
   configCommands,
   networkCommands,
@@ -125,6 +126,7 @@ export async function runCommandLine(args: readonly string[], contextFor: Contex
     return context;
   };
   const fallback = contextFor(undefined, new FlagValues());
+  for (const stream of [fallback.out, fallback.err]) escapeControlsOn(stream, args); // all contexts share them
   try {
     const program = createProgram(rememberingFactory);
     await program.parseAsync([...args], { from: 'user' });

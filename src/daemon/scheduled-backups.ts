@@ -9,6 +9,7 @@ import type { Logger } from 'winston';
 import type { ManagerBackend } from '../api/backend.js';
 import { createBackup } from '../manager/backup/create-backup.js';
 import { openBackup } from '../manager/backup/open-backup.js';
+import { maskOutput, secretsInEnvironment } from '../model/access/mask-output.js';
 import type { Clock } from '../model/async/clock.js';
 import { notTextMessage, weakLineMessage } from '../model/backup-passphrase.js';
 import { messageOf, ShoalError } from '../model/errors.js';
@@ -111,7 +112,9 @@ export class ScheduledBackups {
   async #runCommand(): Promise<void> {
     const { command } = this.#options.settings;
     if (command !== '' && this.#uncopied !== '')
-      await promisify(execFile)(command, [this.#uncopied], { timeout: command_ms_max });
+      await promisify(execFile)(command, [this.#uncopied], { timeout: command_ms_max }).catch((error) => {
+        throw new ShoalError('unavailable', maskOutput(messageOf(error), secretsInEnvironment(process.env)));
+      });
     this.#uncopied = '';
     this.failure = '';
   }

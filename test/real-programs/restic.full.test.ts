@@ -98,7 +98,7 @@ describe('restic in a container of the engine', function () {
   const containers = () => run('ps', '--all', '--quiet', '--filter=name=shoal-copier-restic');
   const filesIn = (part: string) => readdirSync(join(servers.at('folder'), part));
   const folder = () => useOf(servers.at('folder'));
-  const dump = (script: string) => ({ taskID: 'task', command: ['sh', '-c', script] });
+  const dump = (script: string) => ({ taskID: 'task', secrets: [], command: ['sh', '-c', script] });
 
   before(async () => {
     await loadImage(lab().hosts, image);
@@ -152,7 +152,10 @@ describe('restic in a container of the engine', function () {
       /exited with code 3: no such table/,
     );
     await assert.rejects(save(folder(), dump('true')), /printed nothing/);
-    await assert.rejects(save(folder(), { taskID: 'task', command: ['pg_dunp'] }), /exited with code 12.: .*pg_dunp/);
+    await assert.rejects(
+      save(folder(), { taskID: 'task', secrets: [], command: ['pg_dunp'] }),
+      /exited with code 12.: .*pg_dunp/,
+    );
     const cancel = new AbortController();
     const use = { ...folder(), signal: cancel.signal, onProgress: () => cancel.abort() };
     await assert.rejects(save(use, dump('head -c 9000000 /dev/zero; sleep 999')), /cancelled/);
@@ -293,7 +296,7 @@ describe('restic in a container of the engine', function () {
       dump('echo ERR wrong number, of arguments'),
       dump('printf "dump: err" >&2; seq 1000; echo or: no table >&2; seq 1000 >&2'),
       dump('echo writing app.error to archive >&2; echo error; seq 1000'),
-      { taskID: 'task', command: ['echo', 'saving', '&&', 'cat', 'rows'] },
+      { taskID: 'task', secrets: [], command: ['echo', 'saving', '&&', 'cat', 'rows'] },
     ])
       saved.push(
         await backups.save(use, {

@@ -73,7 +73,7 @@ export async function printLogs(context: CommandContext, values: FlagValues, ref
       requested.add(line.taskID);
       names = await fetchNames(context, source.serviceID);
     }
-    out.write(formatLogLine(line, names, style));
+    out.write(Buffer.from(formatLogLine(line, names, style)));
   }
 }
 

@@ -41,6 +41,7 @@ export class VolumeWorker implements NodeFeature {
   readonly #ordered = new Map<string, RunningWork>();
   /** Also what was withdrawn, and has not ended yet. */
   readonly #running = new Set<RunningWork>();
+  readonly #tasks = new Map<string, Task>();
   #isStopped = false;
 
   constructor(
@@ -48,6 +49,14 @@ export class VolumeWorker implements NodeFeature {
     private readonly machine: VolumeMachine,
     private readonly protection?: VolumeProtection,
   ) {}
+
+  add(task: Task): void {
+    this.#tasks.set(task.ID, task);
+  }
+
+  remove(taskID: string): void {
+    this.#tasks.delete(taskID);
+  }
 
   admitsCreation(task: Task, signal: AbortSignal, onWait: (why: Explanation) => void): Promise<boolean> {
     return hasItsData(this.node, this.machine, task, signal, onWait);
@@ -106,6 +115,7 @@ export class VolumeWorker implements NodeFeature {
         send,
         clock,
         isCopiedByOthers,
+        secretsOf: (taskID: string) => (this.#tasks.has(taskID) ? this.node.secretsOf(this.#tasks.get(taskID)!) : []),
         volumes: engine.volumes,
         host: this.node.host,
         images: this.node.images,

@@ -28,11 +28,12 @@ export function concealMountOptions(options: Readonly<Record<string, string>>): 
 }
 
 function concealContainer(container: ContainerSpec): ContainerSpec {
+  const words = concealArguments([...container.Command, ...container.Args]);
   return {
     ...container,
     Env: container.Env.map(concealPair),
-    Command: concealArguments(container.Command),
-    Args: concealArguments(container.Args),
+    Command: words.slice(0, container.Command.length),
+    Args: words.slice(container.Command.length),
     Labels: concealMap(container.Labels),
     OptionLabels: concealMap(container.OptionLabels),
     Healthcheck: container.Healthcheck && {

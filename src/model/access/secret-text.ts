@@ -1,21 +1,22 @@
 // Finds what looks like a secret in the environment, arguments and labels: by its name, or by its form. The API covers it for those who may only look, the
 // dashboard until the user wants to see it. In doubt it is covered.
 
-const cover = '********';
+import { concealForms, cover, passwordFlagsOf } from './secret-forms.js';
+
 const secretNames = [
   /password|passwd|passphrase|passcode|pass(?![a-z])|pwd|secret|token|credential|signature|auth(?!ors?(?![a-z]))/i,
   /(?:api|private|access|account|signing|encryption|master)[-_.]?key/i,
-  /(?:^|[-_.])(?:keys?|pw|dsn|salt|jwt|sig|cert)(?:$|[-_.])/i,
+  /(?:^|[-_.])(?:keys?|pw|dsn|salt|pepper|creds|mnemonic|jwt|sig|cert)(?:$|[-_.])/i,
+  /(?:^|_|set-)cookie$/i,
   /[a-z](?:Key|Pw)(?![a-z])/,
 ];
 /** Such a variable names a file that has the secret. */
 const fileName = /[-_](?:file|path|dir)$/i;
 /** A private key, or the hash of a password. */
 const secretBlock = /-----BEGIN [A-Z ]*PRIVATE KEY|\$(?:apr1|2[aby]|5|6|argon2\w*)\$/;
-/** Tokens of well-known services, and JSON web tokens. */
-const knownToken =
-  /(?<![\w-])(?:gh[pousr]_|github_pat_|glpat-|xox[a-z]-|sk[-_](?:live|test|proj)|AKIA|eyJ)[\w.-]{10,}/g;
-const passwordInURL = /((?<![a-z0-9+.-])[a-z][a-z0-9+.-]*:\/\/[^\s/:@]*:)[^\s/]+(?=@)/gi;
+/** Whoever knows the URL of such a variable can use it. */
+const secretURLName =
+  /hook|slack|discord|notif|apprise|shoutrrr|ntfy|heartbeat|healthchecks|(?<![a-z])(?:ping|push)(?![a-z])/i;
 
 /** `NAME=`, `"name": `, `name: ` and `--name `, each before a value. */
 const nameBeforeValue =
@@ -36,9 +37,15 @@ export function isSecretName(name: string): boolean {
   return secretNames.some((one) => one.test(name)) && !fileName.test(name);
 }
 
+function isSecretValue(name: string, value: unknown): boolean {
+  return (
+    isSecretName(name) || (secretURLName.test(name) && typeof value === 'string' && /^["']?[\w+]+:\/\//.test(value))
+  );
+}
+
 /** The value of a variable or label, with its secrets covered. */
 export function concealValue(name: string, value: string): string {
-  return value !== '' && isSecretName(name) ? cover : concealText(value);
+  return value !== '' && isSecretValue(name, value) ? cover : concealText(value);
 }
 
 /** The same for `NAME=value`, or text without a name. */
@@ -50,23 +57,14 @@ export function concealPair(pair: string): string {
 
 /** The same for arguments, where a value may follow its flag. */
 export function concealArguments(words: readonly string[]): string[] {
+  const flags = passwordFlagsOf(words.join(' '));
   return words.map((word, at) => {
     const flag = words[at - 1] ?? '';
     const isValue = /^--?[\w.-]+$/.test(flag) && !word.startsWith('-');
-    return isValue && isSecretName(flag) ? cover : concealPair(word);
+    if (isValue && (isSecretValue(flag, word) || flags.separate.includes(flag))) return cover;
+    const attached = flags.attached.find((one) => word.startsWith(one) && word !== one);
+    return attached ? attached + cover : concealPair(word);
   });
-}
-
-/** Shorter values, such as `true`, occur in any text. */
-const knownLength_min = 6;
-
-/** Covers every line of the given secrets, the longest first: one may contain another. */
-export function concealKnown(text: string, secrets: readonly string[]): string {
-  return secrets
-    .flatMap((secret) => secret.split('\n').map((line) => line.trim()))
-    .filter((line) => line.length >= knownLength_min)
-    .sort((a, b) => b.length - a.length)
-    .reduce((rest, line) => rest.replaceAll(line, cover), text);
 }
 
 /** A command line, a connection string, JSON, or other text with secrets in it. */
@@ -75,7 +73,7 @@ function concealText(text: string): string {
   const json = /^\s*[[{]/.test(text) ? concealJSON(text) : undefined;
   if (json !== undefined) return json;
   if (text.length > textMax) return cover;
-  return concealNamedValues(text.replace(passwordInURL, `$1${cover}`)).replace(knownToken, cover);
+  return concealNamedValues(concealForms(text));
 }
 
 function concealNamedValues(text: string): string {
@@ -83,8 +81,8 @@ function concealNamedValues(text: string): string {
   const names = new RegExp(nameBeforeValue);
   let [concealed, end] = ['', 0];
   for (let match = names.exec(text); match !== null; match = names.exec(text)) {
-    if (!isSecretName(match[1] ?? match[2] ?? match[3] ?? '')) continue;
     const start = names.lastIndex;
+    if (!isSecretValue(match[1] ?? match[2] ?? match[3] ?? '', text.slice(start))) continue;
     const isInList = match[1] !== undefined && isList && /(?:^|;)\s*$/.test(text.slice(0, match.index));
     const form = isInList ? valueInList : match[2] === undefined ? plainValue : jsonValue;
     form.lastIndex = start;
@@ -123,7 +121,7 @@ function concealItem(item: unknown, isSecret: boolean): unknown {
   return Object.fromEntries(
     Object.entries(item).map(([key, value]) => [
       key,
-      concealItem(value, isSecret || isSecretName(key) || (isVariable && key === 'value')),
+      concealItem(value, isSecret || isSecretValue(key, value) || (isVariable && key === 'value')),
     ]),
   );
 }

@@ -32,11 +32,15 @@ export async function readContainerEvidence(
   const check = State.Health?.Log?.at(-1);
   return {
     wasOutOfMemory: State.OOMKilled,
-    failedCheck: check?.ExitCode ? { exitCode: check.ExitCode, output: check.Output } : undefined,
+    failedCheck: check?.ExitCode ? { exitCode: check.ExitCode, output: withoutCutWord(check.Output) } : undefined,
     log: (Config.Tty ? log : withoutFrames(log)).toString('utf8'),
     imagePlatform: image && { OS: image.Os, Architecture: image.Architecture },
   };
 }
+
+/** The engine cuts a check's output after 4096 bytes, perhaps within a secret. */
+const withoutCutWord = (output: string) =>
+  Buffer.byteLength(output) > 4096 ? output.replace(/(?<!\S)\S*$/, '…') : output;
 
 /** As a stream, because dockerode would parse a log that looks like JSON. An engine splits lines at 16 KiB, which limits the size. */
 async function readLogTail(modem: Docker['modem'], id: string, abortSignal: AbortSignal): Promise<Buffer> {

@@ -1,4 +1,5 @@
 import type Docker from 'dockerode';
+import { OutputTail } from '../../model/access/mask-output.js';
 import { LogFrameDecoder } from '../../model/encoding/log-frames.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { ContainerHook } from '../../model/service/container-options/hooks.js';
@@ -6,11 +7,10 @@ import type { ContainerHook } from '../../model/service/container-options/hooks.
 /** The result of a command that ran in a container. */
 export interface HookResult {
   exitCode: number;
-  /** The end of what it wrote. */
+  /** The end of what it wrote, not yet masked. */
   output: string;
 }
 
-const output_bytes_max = 1000;
 const frame_bytes_max = 16 * 1024 * 1024;
 
 /** Runs a command in a running container and waits for its end. */
@@ -32,15 +32,13 @@ export async function runCommand(
   const stream = await exec.start({ Detach: false, Tty: false, abortSignal });
   const malformed = () => new ShoalError('unavailable', 'the engine sent the output of a command in an unknown format');
   const decoder = new LogFrameDecoder(frame_bytes_max, malformed);
-  let end = Buffer.alloc(0);
+  const tail = new OutputTail();
   for await (const chunk of stream) {
-    for (const { payload } of decoder.push(chunk as Buffer)) {
-      end = Buffer.concat([end, payload]).subarray(-output_bytes_max);
-    }
+    for (const { payload } of decoder.push(chunk as Buffer)) tail.add(payload);
   }
   const { ExitCode, Running } = await exec.inspect({ abortSignal });
   if (Running || ExitCode === null) throw new ShoalError('unavailable', 'the engine lost the connection to a command');
-  return { exitCode: ExitCode, output: end.toString('utf8').trim() };
+  return { exitCode: ExitCode, output: tail.unmasked.trim() };
 }
 
 /** Whether the engine has not started a command because its container is paused. */

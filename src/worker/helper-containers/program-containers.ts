@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Logger } from 'winston';
+import { maskOutput, OutputTail } from '../../model/access/mask-output.js';
 import { stdoutStream } from '../../model/encoding/log-frames.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
@@ -141,7 +142,8 @@ export class ProgramContainers {
 
   #follow(id: string, socket: Socket): RunningProgram {
     let hasExited = false;
-    let complaint = '';
+    const errorOutput = new OutputTail();
+    let socketError = '';
     const channel = new ByteChannel({
       write: (pieces, done) => {
         socket.cork();
@@ -162,7 +164,7 @@ export class ProgramContainers {
       try {
         for (const { stream, payload } of decoder.push(chunk)) {
           if (stream === stdoutStream) channel.deliver(payload);
-          else complaint = (complaint + payload.toString()).slice(0, complaint_max);
+          else errorOutput.add(payload);
         }
       } catch (error) {
         socket.destroy(error as Error);
@@ -172,9 +174,10 @@ export class ProgramContainers {
       hasExited = true;
     });
     socket.on('error', (error) => {
-      complaint ||= messageOf(error);
+      socketError ||= messageOf(error);
     });
     socket.on('close', () => {
+      const complaint = maskOutput(errorOutput.unmasked, []).slice(0, complaint_max) || socketError;
       const failure = new ShoalError('unavailable', `the copier's container has exited: ${complaint.trim()}`);
       channel.conclude(complaint === '' ? undefined : failure);
     });

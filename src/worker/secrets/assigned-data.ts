@@ -1,3 +1,4 @@
+import { secretsInSpec } from '../../model/access/mask-output.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { Config, ConfigReference, Driver, FileTarget, Secret, SecretReference, Task } from '../../model/types.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
@@ -50,10 +51,11 @@ export class AssignedData {
     ];
   }
 
-  /** The contents of the task's secrets, as far as the node has them. */
+  /** The contents of the task's secrets, as far as the node has them, and what looks like a secret in its spec. */
   secretTextsOf({ Spec }: Task): string[] {
     const references = Spec?.ContainerSpec?.Secrets ?? [];
-    return references.map(({ SecretID }) => new TextDecoder().decode(this.secrets.get(SecretID)?.Spec?.Data));
+    const contents = references.map(({ SecretID }) => new TextDecoder().decode(this.secrets.get(SecretID)?.Spec?.Data));
+    return [...contents, ...secretsInSpec(Spec?.ContainerSpec)];
   }
 
   private secretFile(reference: SecretReference, render: Render): TaskFile {

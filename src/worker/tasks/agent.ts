@@ -76,7 +76,7 @@ export interface Agent {
   stop(): Promise<void>;
 }
 
-export interface AgentOptions extends Omit<NodeContext, 'nodeID'> {
+export interface AgentOptions extends Omit<NodeContext, 'secretsOf' | 'nodeID'> {
   /** Replace the entries of these names in src/features/node.ts: for simulations. */
   features?: Partial<Record<keyof typeof features, StartNodeFeature>> | undefined;
   /** `address`: where other nodes reach this one. Ingress ports of tasks are bound to it. */
@@ -162,6 +162,7 @@ class NodeAgent implements Agent {
       limitations: options.limitations,
       onConflict: (id) => this.controllers.get(id)?.reviewPorts(),
     });
+    const secretsOf = (task: Task) => this.context.files.assigned.secretTextsOf(task);
     this.context = {
       engine,
       node,
@@ -182,7 +183,7 @@ class NodeAgent implements Agent {
       networks: options.networks,
       volumes: options.volumes,
       features: Object.values({ ...features, ...options.features }).flatMap(
-        (start) => start({ ...options, nodeID: node.id, engine }) ?? [],
+        (start) => start({ ...options, nodeID: node.id, engine, secretsOf }) ?? [],
       ),
       ports: this.ports,
       observation: new PortObservation(options.portProbe, options.limitations),

@@ -16,6 +16,8 @@ export interface NodeContext extends Runtime {
   nodeID: string;
   engine: Engine;
   images?: ClusterImages | undefined;
+  /** What `maskOutput` must hide of the output of a command in the task's container. */
+  secretsOf(task: Task): string[];
   /** To the `DispatcherFeature`s of the node's manager. Dropped while there is no session. */
   send(message: FromNodeInit): void;
   /** Undefined on a simulated node. */

@@ -1,4 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { maskOutput } from '../../model/access/mask-output.js';
+import { concealArguments } from '../../model/access/secret-text.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
@@ -22,6 +24,7 @@ import { TaskImage } from './task-image.js';
 
 /** A post-start hook may prepare a lot of data. */
 const hookTimeout_ms = 3_600_000;
+const quotedLength_max = 1_000;
 /** Pre-stop hooks and the stop share the grace period, but the program always gets this long to end by itself. */
 const stopGraceAfterHooks_ms = 2_000;
 
@@ -31,6 +34,8 @@ export class TaskContainer {
   id: string;
   readonly imagePorts: ImagePorts;
   private readonly specHash: string;
+  /** Kept here, because the node loses the secrets of a removed task before its pre-stop hook runs. */
+  readonly #hookSecrets: readonly string[];
   /** The node's name of the image of the last `create`. */
   private imageName: string | undefined;
   /** What the engine said of options that it ignores. */
@@ -49,6 +54,8 @@ export class TaskContainer {
     this.id = task.Status?.ContainerStatus?.ContainerID ?? '';
     this.imagePorts = new ImagePorts(task, context);
     this.specHash = specHash(task.Spec);
+    const hasHooks = this.hasPostStartHooks || this.option('pre_stop') !== undefined;
+    this.#hookSecrets = hasHooks ? context.files.assigned.secretTextsOf(task) : [];
   }
 
   /** Takes the ports of HTTP routes, which change while a task runs. Returns whether they have. */
@@ -185,9 +192,16 @@ export class TaskContainer {
         signal,
       });
       if (exitCode === 0) continue;
-      const command = hook.command.join(' ');
-      throw new ShoalError('failed-precondition', `post-start hook failed (${exitCode}): ${command}: ${output}`);
+      const command = this.#quote(commandLineOf(hook));
+      throw new ShoalError(
+        'failed-precondition',
+        `post-start hook failed (${exitCode}): ${command}: ${this.#quote(output)}`,
+      );
     }
+  }
+
+  #quote(output: string): string {
+    return maskOutput(output, this.#hookSecrets).slice(-quotedLength_max);
   }
 
   get hasPostStartHooks(): boolean {
@@ -236,17 +250,18 @@ export class TaskContainer {
   private async runPreStopHooks(container: Container, hooks: readonly ContainerHook[], end_ms: number): Promise<void> {
     const { clock, engine, log } = this.context;
     for (const hook of hooks) {
-      const what = { task: this.task.ID, command: hook.command.join(' ') };
+      const command = this.#quote(commandLineOf(hook));
+      const what = { task: this.task.ID, command };
       let failure: string;
       try {
         const timeout_ms = Math.max(1, end_ms - clock.monotonic());
         const { exitCode, output } = await engine.run(container.id, hook, { timeout_ms, resumes: true });
         if (exitCode === 0) continue;
-        log.warn('pre-stop hook failed', { ...what, exitCode, output });
-        failure = `pre-stop hook failed (${exitCode}): ${what.command}: ${output}`;
+        log.warn('pre-stop hook failed', { ...what, exitCode, output: this.#quote(output) });
+        failure = `pre-stop hook failed (${exitCode}): ${command}: ${this.#quote(output)}`;
       } catch (error) {
-        log.warn('pre-stop hook failed', { ...what, reason: messageOf(error) });
-        failure = `pre-stop hook failed: ${what.command}: ${messageOf(error)}`;
+        log.warn('pre-stop hook failed', { ...what, reason: this.#quote(messageOf(error)) });
+        failure = `pre-stop hook failed: ${command}: ${this.#quote(messageOf(error))}`;
       }
       // A hook that shuts the program down is killed with the container.
       const after = await engine.inspect(container.id).catch(() => container);
@@ -294,6 +309,8 @@ export class TaskContainer {
 
 const withMountsOf = ({ HostConfig: { Mounts } }: ContainerConfig, config: ContainerConfig): ContainerConfig =>
   Mounts ? { ...config, HostConfig: { ...config.HostConfig, Mounts } } : config;
+
+const commandLineOf = ({ command }: ContainerHook) => concealArguments(command).join(' ');
 
 const isUnavailable = (error: unknown) => error instanceof ShoalError && error.code === 'unavailable';
 

@@ -1,12 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { concealKnown, concealPair, isSecretName } from '../../model/access/secret-text.js';
+import { maskKnown, maskOutput } from '../../model/access/mask-output.js';
 import { exponentialDelay } from '../../model/async/backoff.js';
 import { pause } from '../../model/async/pause.js';
 import { withTimeLimit } from '../../model/async/time-limit.js';
 import { messageOf } from '../../model/errors.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { lastLinesOf } from '../../model/task/task-output.js';
-import { splitPair } from '../../model/text.js';
 import type { Task, TaskOutput, TaskState, TaskStatus } from '../../model/types.js';
 import type { ContainerEvidence } from '../engine/container-evidence.js';
 import { findCause } from './failure-causes.js';
@@ -50,9 +49,11 @@ export class TaskEvidence {
     // Checks also fail because a program has crashed.
     const failedCheck = hasReason(status, 'unhealthy') ? evidence?.failedCheck : undefined;
     const Output = this.#outputOf(evidence?.log ?? '', failedCheck);
+    // The engine quotes a command that it cannot start.
+    const error = hasReason(status, 'start-failed') ? maskKnown(status.Err, this.#secrets) : status.Err;
     return {
       ...status,
-      Err: cause?.text ? `${status.Err}: ${cause.text}` : status.Err,
+      Err: cause?.text ? `${error}: ${cause.text}` : error,
       Reasons: [...status.Reasons, ...(cause?.reasons ?? [])],
       ...(Output && { Output }),
     };
@@ -72,6 +73,10 @@ export class TaskEvidence {
     }
   }
 
+  get #secrets(): string[] {
+    return this.context.files.assigned.secretTextsOf(this.task);
+  }
+
   async #read(): Promise<ContainerEvidence | undefined> {
     const { engine, inspectLimiter, clock, log } = this.context;
     if (this.container.id === '') return undefined;
@@ -89,13 +94,8 @@ export class TaskEvidence {
 
   #outputOf(log: string, check: ContainerEvidence['failedCheck']): TaskOutput | undefined {
     if (log === '' && check === undefined) return undefined;
-    const variables = (this.task.Spec?.ContainerSpec?.Env ?? []).map(splitPair);
-    const secrets = [
-      ...this.context.files.assigned.secretTextsOf(this.task),
-      ...variables.flatMap(([name, value]) => (isSecretName(name) ? value : [])),
-    ];
     // These lines reach backups, and the CI logs of commands that wait.
-    const linesOf = (text: string) => lastLinesOf(concealKnown(text, secrets)).map(concealPair);
+    const linesOf = (text: string) => lastLinesOf(maskOutput(text, this.#secrets));
     const checkOutput = check && (check.output.trim() || `(no output, exit code ${check.exitCode})`);
     return { Log: linesOf(log), HealthCheck: linesOf(checkOutput ?? '') };
   }

@@ -51,8 +51,10 @@ export async function inspectObjects<T>(
     const parts: string[] = [];
     for (const object of found) parts.push(await options.pretty(object));
     context.out.write(parts.join('\n\n'));
-  } else if (render !== undefined) context.out.write(found.map((object) => `${render(object)}\n`).join(''));
-  else if (format === 'json')
+  } else if (render !== undefined) {
+    const text = found.map((object) => `${render(object)}\n`).join('');
+    context.out.write(context.out.isTTY ? text : Buffer.from(text)); // scripts get values exactly, such as a config's data
+  } else if (format === 'json')
     context.out.write(found.map((object) => `${stringifyJSON(withExactIntegers(object))}\n`).join(''));
   else context.out.write(`${stringifyJSON(withExactIntegers(found), 4)}\n`);
   if (missing.length > 0) throw new CliError(missing.join('\n'));

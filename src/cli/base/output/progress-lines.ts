@@ -53,7 +53,7 @@ function createTerminalLines(out: OutputStream): ProgressLines {
       if (renderLine(lines[at]!, columns()) === renderLine(line, columns())) return;
       lines[at] = line;
       const up = lines.length - at;
-      out.write(`\x1b[${up}A\r\x1b[2K${renderLine(line, columns())}\r\x1b[${up}B`);
+      out.write(Buffer.from(`\x1b[${up}A\r\x1b[2K${renderLine(line, columns())}\r\x1b[${up}B`));
     },
     restart: () => void lines.splice(0),
     message: (text) => void out.write(`${text}\n`),

@@ -1,5 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { maskOutput } from '../../../model/access/mask-output.js';
 import { tryReadFile } from '../../../model/optional-file.js';
 import type { PackageInstall, UpgradePackage } from '../../../model/types.js';
 import { readPackageRecord } from './held-package.js';
@@ -45,11 +46,11 @@ export async function readLastInstall(directory: string, unit: InstallUnit): Pro
   return { Package, State: 'failed', Cause };
 }
 
-/** Without dpkg's progress, and without what a terminal would act on. */
+/** Without dpkg's progress. */
 function endOf(output: string): string {
-  return output
-    .split(/[\r\n]+/)
-    .map((line) => line.replace(/\p{Cc}/gu, ' ').trimEnd())
+  return maskOutput(output, [])
+    .split('\n')
+    .map((line) => line.trimEnd())
     .filter((line) => line !== '' && !routineLine.test(line))
     .slice(-causeLines_max)
     .join('\n')

@@ -1,7 +1,9 @@
 // A report has only what is listed here. It never has specifications, labels, flags, the environment, or the fields of log lines.
+
 import { writeFile } from 'node:fs/promises';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
+import { cover } from '../../../model/access/secret-forms.js';
 import { concealValue } from '../../../model/access/secret-text.js';
 import { timestamp } from '../../../model/async/clock.js';
 import { installedBuild } from '../../../model/build.js';
@@ -12,7 +14,6 @@ import type { Diagnosis } from '../../../model/types.js';
 import { readDaemonJournal } from './journal.js';
 
 const logLines_max = 300;
-const cover = '********';
 
 export async function writeBugReport(
   context: CommandContext,

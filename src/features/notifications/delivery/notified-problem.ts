@@ -1,4 +1,4 @@
-import { concealPair } from '../../../model/access/secret-text.js';
+import { maskOutput } from '../../../model/access/mask-output.js';
 import { logCommandOf, type Problem } from '../../../model/status/report.js';
 import type { NotifiedProblem } from '../../../model/types.js';
 import { cutToBytes } from '../formats/plain-text.js';
@@ -29,7 +29,7 @@ export function notifiedProblem(problem: Problem, Since: string, includesLogs = 
     Since,
     Until: '',
     Excerpts: includesLogs
-      ? Excerpts.map(({ Title, Lines }) => ({ Title: line(Title), Lines: Lines.map(concealPair) }))
+      ? Excerpts.map(({ Title, Lines }) => ({ Title: line(Title), Lines: Lines.map((one) => maskOutput(one, [])) }))
       : [],
   };
 }

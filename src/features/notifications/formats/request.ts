@@ -4,6 +4,7 @@ import type { MessageContent } from './content.js';
 import { ntfyContent } from './ntfy.js';
 import { slackContent } from './slack.js';
 import { webhookContent } from './webhook.js';
+import { withoutLogs } from './without-logs.js';
 
 /** Standard Webhooks recommends 15 to 30 s. */
 export const attempt_ms_max = 15_000;
@@ -31,8 +32,7 @@ function contentOf(spec: ReceiverSpec, notification: Notification | undefined, n
   // A cache on the way must not answer for the monitor.
   if (!notification || spec.Format === 'heartbeat') return { method: 'GET', headers: { 'cache-control': 'no-cache' } };
   // Logs may have been switched off while the message waited.
-  const Begun = notification.Begun.map((one) => (spec.IncludesLogs ? one : { ...one, Excerpts: [] }));
-  const message = { ...notification, Begun };
+  const message = spec.IncludesLogs ? notification : withoutLogs(notification);
   if (spec.Format === 'slack') return slackContent(message);
   if (spec.Format === 'ntfy') return ntfyContent(message);
   return webhookContent(message, spec.SigningKey, now_ms);

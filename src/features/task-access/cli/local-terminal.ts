@@ -16,7 +16,7 @@ export function enterRawMode({ input, out }: CommandContext): (isAbrupt: boolean
   const terminal = input as ReadStream;
   const restore = (isAbrupt: boolean) => {
     for (const signal of signals) process.off(signal, endBy);
-    if (isAbrupt) out.write(resetModes);
+    if (isAbrupt) out.write(Buffer.from(resetModes));
     terminal.setRawMode(false);
   };
   const endBy = (signal: NodeJS.Signals) => {

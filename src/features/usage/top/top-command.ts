@@ -9,6 +9,7 @@ import { formatList, listFormatFlag } from '../../../cli/base/output/list-format
 import { compareNames } from '../../../cli/base/output/name-order.js';
 import { ellipsis, oneLine } from '../../../cli/base/output/table.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
+import { plainText } from '../../../model/access/mask-output.js';
 import { tryParseJSON } from '../../../model/text.js';
 import { explainMissingCommand } from '../../task-access/cli/old-daemon.js';
 import { topListings } from './columns.js';
@@ -119,5 +120,6 @@ function redraw(out: OutputStream & { rows?: number }, table: string, notes: rea
   const lines = table.trimEnd().split('\n');
   const hidden = lines.length > room ? lines.splice(room - 1) : [];
   if (hidden.length > 0) lines.push(`… ${hidden.length} more; --no-stream prints all`);
-  out.write(`\x1b[H\x1b[J${[...lines.map((line) => ellipsis(line, width)), ...footer].join('\n')}\n`);
+  const screen = plainText([...lines.map((line) => ellipsis(line, width)), ...footer].join('\n'));
+  out.write(Buffer.from(`\x1b[H\x1b[J${screen}\n`));
 }

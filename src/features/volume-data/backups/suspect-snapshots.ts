@@ -1,4 +1,5 @@
 // A snapshot is judged once, when it is saved, and its tags have the verdict: after a disaster only the repository is left. Lists have the oldest first.
+import { maskOutput } from '../../../model/access/mask-output.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 import { formatBytes } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
@@ -47,8 +48,10 @@ export function findSuspicion(snapshot: BackupSnapshot, { snapshots, formerNode,
   // A move by 0.3.0 has begun a history too, so its snapshots only tell by their size.
   const isUntagged = (one: BackupSnapshot) => one.Series === snapshot.Series && Object.keys(one.Histories).length === 0;
   const previous = snapshots.findLast((one) => sharesHistory(one, snapshot) || isUntagged(one));
-  // Messages that were accepted come again with other times and counts.
-  const [errors, accepted] = [snapshot, previous].map((one) => one?.DumpErrors.replace(/\d+/g, ''));
+  // Messages that were accepted come again with other times and counts. Before 0.5.0 they were not masked.
+  const [errors, accepted] = [snapshot, previous].map((one) =>
+    maskOutput(one?.DumpErrors ?? '', []).replace(/\d+/g, ''),
+  );
   if (errors && errors !== accepted) return `the backup command had errors: ${snapshot.DumpErrors}`;
   if (snapshot.Size === 0 && previous?.Size !== 0 && !mayBeEmpty) return 'it is empty';
   if (formerNode && snapshots.length === 0)

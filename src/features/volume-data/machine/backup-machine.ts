@@ -71,7 +71,7 @@ export interface SaveRequest {
   /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
   source:
     | { copyID: string }
-    | { taskID: string; command: readonly string[]; stopsOnAbort?: boolean }
+    | { taskID: string; command: readonly string[]; stopsOnAbort?: boolean; secrets: readonly string[] }
     | { data: Buffer }
     | { stream: AsyncIterable<Buffer> };
 }

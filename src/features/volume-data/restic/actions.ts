@@ -30,7 +30,7 @@ export async function backUp(context: WorkContext): Promise<void> {
   const time_ms = isDump ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
   const source = isDump
-    ? { taskID: TaskID, command: Command, stopsOnAbort: order.StopsCommand }
+    ? { taskID: TaskID, command: Command, stopsOnAbort: order.StopsCommand, secrets: context.secretsOf(TaskID) }
     : { copyID: work.CopyID };
   const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump, Stack: work.Stack };
   const restored = earlier.find(({ ID, IsDump }) => ID === order.RestoredSnapshotID && IsDump === isDump);

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
+import { maskOutput, OutputTail, secretsWithin } from '../../../model/access/mask-output.js';
 import type { Clock } from '../../../model/async/clock.js';
 import { pause } from '../../../model/async/pause.js';
 import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
@@ -12,6 +13,8 @@ import { stopExec } from './stop-exec.js';
 
 const frame_bytes_max = 16 * 1024 * 1024;
 const complaint_bytes_max = 500;
+/** More than `maskOutput` keeps of a line. */
+const lineLength_max = 16_384;
 const errorLines_max = 10;
 const pausedRetry_ms = 100;
 /** Not within names, such as that of a table in a progress message. */
@@ -28,6 +31,8 @@ const stall = { ms: 1_500, followedBy_bytes: { min: 900_000, max: 6_000_000 }, l
 export interface CommandRun {
   taskID: string;
   command: readonly string[];
+  /** Of the task. */
+  secrets: readonly string[];
   stopsOnAbort?: boolean;
   signal: AbortSignal;
   /** Returns a promise if no more should be written before that resolves. */
@@ -51,18 +56,20 @@ export async function readCommandOutput(engine: EngineAccess, clock: Clock, run:
   });
   const { Running, ExitCode } = await inspect();
 
-  const failure = (what: string, said = output.complaint) =>
+  const mask = (text: string) => maskOutput(text, [...run.secrets, ...secretsWithin(run.command.join(' '))]);
+  const failure = (what: string, said = mask(output.complaint).trim().slice(-complaint_bytes_max)) =>
     new ShoalError('unavailable', `the backup command ${what}${said === '' ? '' : `: ${said}`}`);
   if (Running || ExitCode === null) throw failure('lost its connection to the engine');
   // The engine says in the place of the output why a command did not start.
   const unstarted = /^OCI runtime exec failed.*/.exec(output.beginning)?.[0];
-  if (ExitCode !== 0) throw failure(`exited with code ${ExitCode}`, unstarted);
+  if (ExitCode !== 0)
+    throw failure(`exited with code ${ExitCode}`, unstarted && mask(unstarted).slice(0, complaint_bytes_max));
   if (output.bytes === 0) throw failure('printed nothing; it must write the data to its standard output');
   if (output.mayBeCut) throw failure('ended while this node stalled, so the end of its output may be lost', '');
   // Some programs, such as redis-cli, print an error in the place of the data, and succeed.
   const misuse = run.command.some((word) => /^(?:&&|\d?>>?(?:[/&]\S+)?)$/.test(word)) ? [noShellText] : [];
   const inOutput = output.bytes <= complaint_bytes_max ? [...misuse, ...errorLines(output.beginning)] : [];
-  return [...output.errors, ...inOutput].join('; ').slice(0, complaint_bytes_max);
+  return [...output.errors, ...inOutput].map(mask).join('; ').slice(0, complaint_bytes_max);
 }
 
 /** Waits while the container is paused, as it is for a moment in each round of a standby copy. */
@@ -88,7 +95,7 @@ async function startCommand(engine: EngineAccess, clock: Clock, containerID: str
 async function copyOutput(socket: Socket, clock: Clock, { signal, write }: CommandRun) {
   const malformed = () => new ShoalError('unavailable', 'the engine sent the output of a command in an unknown format');
   const decoder = new LogFrameDecoder(frame_bytes_max, malformed);
-  let [bytes, beginning, complaint] = [0, '', Buffer.alloc(0)];
+  let [bytes, beginning, complaint] = [0, '', new OutputTail()];
   let [errors, openLine] = [[] as string[], ''];
   /** How much had arrived before each. */
   const stalls: number[] = [];
@@ -108,14 +115,14 @@ async function copyOutput(socket: Socket, clock: Clock, { signal, write }: Comma
       noteReading();
       for (const { stream, payload } of decoder.push(chunk)) {
         if (stream !== stdoutStream) {
-          complaint = Buffer.concat([complaint, payload]).subarray(-complaint_bytes_max);
+          complaint.add(payload);
           const text = openLine + payload.toString();
           const end = text.lastIndexOf('\n') + 1;
           errors = [...errors, ...errorLines(text.slice(0, end))].slice(0, errorLines_max);
-          openLine = text.slice(end, end + complaint_bytes_max);
+          openLine = text.slice(end, end + lineLength_max);
           continue;
         }
-        if (bytes === 0) beginning = payload.toString('utf8', 0, complaint_bytes_max);
+        if (bytes === 0) beginning = payload.toString('utf8', 0, lineLength_max);
         bytes += payload.length;
         isReading = false;
         await write(payload);
@@ -128,5 +135,5 @@ async function copyOutput(socket: Socket, clock: Clock, { signal, write }: Comma
   const { min, max } = stall.followedBy_bytes;
   const mayBeCut = stalls.some((before) => bytes - before >= min && bytes - before <= max);
   errors.push(...errorLines(openLine));
-  return { bytes, beginning, errors, complaint: complaint.toString().trim(), mayBeCut };
+  return { bytes, beginning, errors, complaint: complaint.unmasked, mayBeCut };
 }

@@ -9,7 +9,10 @@ import type { WorkContext } from './work-context.js';
 /** Each report is an entry in Raft's log. */
 const report_ms = 1_000;
 
-type Surroundings = Pick<WorkContext, 'machine' | 'host' | 'images' | 'volumes' | 'clock' | 'isCopiedByOthers'> & {
+type Surroundings = Pick<
+  WorkContext,
+  'machine' | 'host' | 'images' | 'volumes' | 'clock' | 'isCopiedByOthers' | 'secretsOf'
+> & {
   send(report: VolumeWorkReport): void;
 };
 

@@ -21,5 +21,7 @@ export interface WorkContext {
   untilChange(limit_ms: number): Promise<void>;
   /** Whether work that copies the volumes while they are in use has not ended yet, this one aside. */
   isCopiedByOthers(): boolean;
+  /** As in `NodeContext`. */
+  secretsOf(taskID: string): string[];
   report(status: Partial<VolumeWorkStatus>): void;
 }

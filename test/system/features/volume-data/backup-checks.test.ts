@@ -197,7 +197,7 @@ describe('verification of backups', () => {
       assert.equal((await api.shoalWithSteps(`volume verify ${trial} shop_data`, [() => report(restored)])).code, 0);
     assert.deepEqual([await codes(), await metric('verified')], [['error volume-verify-failed'], 0]);
     const { out: stdout } = await api.shoalWithSteps(await advice(), [
-      () => report({ ...restored, Output: '7\x1b rows\n' }),
+      () => report({ ...restored, Output: '7\x1b[0m rows\n' }),
     ]);
     assert.equal(stdout, '7 rows\nVerified shop_data: snapshot a1a1a1a1 was restored, and the command succeeded.\n');
     assert.deepEqual([await codes(), await metric('verified')], [[], api.now / 1000]);

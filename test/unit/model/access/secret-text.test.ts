@@ -33,11 +33,40 @@ describe('text with secrets in it', () => {
     it(`is shown as ${JSON.stringify(shown)}`, () => assert.equal(concealPair(text), shown));
   }
 
+  it('is covered in webhook URLs, connection strings and the flags of well-known programs', () => {
+    for (const text of [
+      'SLACK_WEBHOOK_URL=https://chat.test/hunter',
+      'notify --webhook https://chat.test/hunter',
+      'TARGET=https://hooks.slack.com/services/T0/B0/hunter',
+      'TARGET=https://chat.test/api/webhooks/123/hunter',
+      'ERRORS=https://hunter0123456789abc@errors.test/1',
+      'DB=app:a/hunter@tcp(db:3306)/app',
+      'DB=app:hunter@db:5432/app',
+      'DB=postgres://app:a/hunter@db/app',
+      'DB=jdbc:oracle:thin:app/hunter@db:1521/app',
+      'MAIL=smtp://ann@shop.test:hunter@mail:587',
+      'RABBITMQ_ERLANG_COOKIE=hunter',
+      'mysqladmin ping -phunter',
+      '-h db -phunter2',
+      'redis-cli -a hunter ping',
+      'sqlcmd -U sa -P hunter',
+      'curl -u ann:hunter http://web',
+    ])
+      assert.doesNotMatch(`${concealPair(text)} ${concealArguments(text.split(' '))}`, /hunter/);
+  });
+
   it('stays as it is without any', () => {
     const plain = [
       'MODE=fast',
       'DB_PASSWORD_FILE=/run/secrets/db',
       'AUTHOR=ann',
+      'IMAGE=web:1@sha256:0123',
+      'REPOSITORY=sftp:ann@host:/backups',
+      'SITE=http://web:8080/@ann',
+      'WEBHOOK_RETRIES=3',
+      'mkdir -p /data && serve -port 80 -p8080:80',
+      'redis-cli -p 6379 ping',
+      'Basic authentication failed',
       'CONFIG={ "port": 5,  "host": "db" }',
       'UPSTREAM=http://auth:8080/x',
       'DSN_HOSTS=',

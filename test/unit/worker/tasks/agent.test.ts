@@ -4,6 +4,7 @@ import { ShoalError } from '../../../../src/model/errors.js';
 import { containerName } from '../../../../src/model/task/task-names.js';
 import type { ContainerSpecInit, TaskInit } from '../../../../src/model/types.js';
 import { containerConfig } from '../../../../src/worker/container/container-config.js';
+import { alertWithoutLogs } from '../../../helpers/alert-without-logs.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedEngine } from '../../../helpers/worker/simulated-engine.js';
 import { assignedTask, WorkerNode } from '../../../helpers/worker/worker-node.js';
@@ -76,6 +77,21 @@ describe('agent', () => {
       await clock.advanceUntil(() => node.state(failing) === 'failed');
       assert.match(node.status(failing).Err, /^post-start hook failed \(3\): sh -c exit 3/);
       assert.equal(engine.running().length, 0);
+    });
+
+    it('quotes its failed hooks without secrets and escapes, and not at all in an alert without logs', async () => {
+      engine.run = async () => ({ exitCode: 1, output: '\x1b[31mdenied: hunter22 hunter33' });
+      const [starting = '', stopping = ''] = ['shoal.post-start', 'shoal.pre-stop'].map((label, at) =>
+        assign(at + 1, { Env: ['DB=db://app:hunter22@db'], OptionLabels: { [label]: 'mysql -phunter33' } }),
+      );
+      await clock.advanceUntil(() => node.state(starting) === 'failed' && node.state(stopping) === 'running');
+      node.setDesiredState(stopping, 'shutdown');
+      await clock.advanceUntil(() => node.state(stopping) === 'shutdown');
+      for (const error of [node.status(starting).Err, node.status(stopping).Warning!]) {
+        assert.match(error, /hook failed \(1\): mysql -p\*{8}: denied: \*{8} \*{8}$/);
+        assert.match(alertWithoutLogs(error), /hook failed \(1\)/);
+        assert.doesNotMatch(alertWithoutLogs(error), /denied/);
+      }
     });
 
     it('ends as its program does, not as the hook that this interrupts', async () => {

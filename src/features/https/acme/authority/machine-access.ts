@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import type { Logger } from 'winston';
+import { maskOutput, OutputTail, secretsInEnvironment } from '../../../../model/access/mask-output.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { WebAnswer } from '../../../../model/web-request.js';
 import { askWeb } from '../../../../security/ask-web.js';
@@ -56,12 +57,11 @@ function runCommand(command: string, args: readonly string[], logOutput: (output
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, { stdio: ['ignore', 'ignore', 'pipe'] });
     const timer = setTimeout(() => child.kill('SIGKILL'), command_ms_max).unref();
-    let output = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      output = (output + text).slice(-loggedOutput_max);
-    });
+    const tail = new OutputTail();
+    child.stderr.on('data', (chunk: Buffer) => tail.add(chunk));
     const fail = (what: string) => {
       clearTimeout(timer);
+      const output = maskOutput(tail.unmasked, secretsInEnvironment(process.env)).slice(-loggedOutput_max);
       logOutput(`--acme-dns-command ${args[0]} ${what}: ${output.trim()}`);
       reject(new ShoalError('unavailable', `the leader's --acme-dns-command ${what}; its log has the output`));
     };

@@ -1,13 +1,13 @@
 // What lego prints. Providers quote their requests and responses there, so users get only what is recognized, and the log the redacted rest.
+
+import { maskOutput } from '../../../../model/access/mask-output.js';
+import { cover } from '../../../../model/access/secret-forms.js';
 import type { DNSProvider } from '../../../../model/certificates/acme-steps.js';
 import { retryAfter_ms } from '../../../../model/web-request.js';
 import { AuthorityRefusal } from '../authority/client.js';
 import { secretNameIn } from '../dns-credentials.js';
 
-/** Shorter values, such as `on`, are part of every line. */
-const secret_min = 4;
-
-/** Hides the values of all variables and files: as they are, in URLs, in JSON and in base64. */
+/** Hides the values of all variables and files, and of all query parameters. */
 export function redactorOf({ variables, files }: Pick<DNSProvider, 'variables' | 'files'>, others: readonly string[]) {
   const values = [
     ...Object.values(variables).filter((value) => secretNameIn(value) === undefined),
@@ -16,19 +16,8 @@ export function redactorOf({ variables, files }: Pick<DNSProvider, 'variables' |
   ];
   // A value may be a list, a URL or a whole file of settings, of which lego prints one part.
   const parts = values.flatMap((value) => [value.trim(), ...(value.match(/[^\s"',:;=@]{8,}/g) ?? [])]);
-  const forms = parts
-    .filter((part) => part.length >= secret_min)
-    .flatMap((part) => [
-      part,
-      encodeURIComponent(part),
-      JSON.stringify(part).slice(1, -1),
-      Buffer.from(part).toString('base64'),
-    ])
-    .sort((a, b) => b.length - a.length);
   return (output: string) =>
-    forms
-      .reduce((text, form) => text.replaceAll(form, '***'), output)
-      .replace(/([?&](?!jwt=)[\w.-]{1,64}=|\b(?:Basic|Bearer) )[^\s&"]+/g, '$1***');
+    maskOutput(output, parts).replace(/([?&](?!jwt=)[\w.-]{1,64}=|\b(?:Basic|Bearer) )[^\s&"]+/g, `$1${cover}`);
 }
 
 const causes: readonly (readonly [RegExp, string])[] = [

@@ -9,6 +9,7 @@ import { readLogFrames } from '../../../../cli/service/output/log-frames.js';
 import { ProblemPrinter } from '../../../../cli/service/output/problem-printer.js';
 import { outcomeLines, watchLine } from '../../../../cli/service/output/release-lines.js';
 import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
+import { maskOutput } from '../../../../model/access/mask-output.js';
 import { failures_max, type Rollout } from '../../../../model/status/rollout.js';
 
 /** Less often after a while: a long wait needs no quick answer. */
@@ -217,7 +218,7 @@ class StackWatcher {
     const stream = await this.context.client.stream(objectPath('tasks', id, 'logs'), { query });
     const lines: string[] = [];
     for await (const { payload } of readLogFrames(stream)) lines.push(payload.toString('utf8'));
-    return lines.join('').replace(/^(?=.)/gm, '  ');
+    return maskOutput(lines.join(''), []).replace(/^(?=.)/gm, '  ');
   }
 
   #leave(reason: string): void {

@@ -8,6 +8,7 @@ import { variableOf } from '../../../../compose/interpolate.js';
 import { builtImageName } from '../../../../compose/names.js';
 import type { Project } from '../../../../compose/project.js';
 import { type ComposeBuild, isRemoteContext } from '../../../../compose/schema-build.js';
+import { maskOutput } from '../../../../model/access/mask-output.js';
 import { requiredPlatform } from '../../../../model/node/platforms.js';
 import { buildLabel, copyName, normaliseImageName } from '../../../../model/service/image-name.js';
 import { packBuildContext } from './build-context.js';
@@ -151,7 +152,7 @@ class Build {
     const hidden: string[] = [];
     const output = new BuildOutput((text) => {
       if (isQuiet) hidden.push(text);
-      else this.context.out.write(text);
+      else this.context.out.write(Buffer.from(text));
     });
     response.setEncoding('utf8');
     let rest = '';
@@ -169,7 +170,7 @@ class Build {
     throw errorAt(
       this.project.documents,
       ['services', name, 'build'],
-      `${hidden.join('')}services.${name}.build: the build failed: ${output.error}`,
+      `${maskOutput(hidden.join(''), [])}services.${name}.build: the build failed: ${output.error}`,
     );
   }
 

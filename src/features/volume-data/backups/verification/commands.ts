@@ -7,6 +7,7 @@ import { CliError } from '../../../../cli/base/errors.js';
 import { interruptible } from '../../../../cli/base/interrupt.js';
 import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
 import { withPathOperands } from '../../../../cli/volume/path-operands.js';
+import { plainText } from '../../../../model/access/mask-output.js';
 import type { BackupCheckInfo } from '../../../../model/types.js';
 import { lacksMoves } from '../../cli/move-client.js';
 
@@ -43,9 +44,6 @@ export const volumeVerify = withPathOperands({
     runChecks(context, objectPath('shoal/volumes', volume, 'verify'), fieldsOf(verifyFlags, values)),
 });
 
-/** Output and file names come from containers, which must not control the terminal. */
-const printable = (text: string) => text.replace(/(?![\n\t])\p{Cc}/gu, '').trimEnd();
-
 async function runChecks(context: CommandContext, path: string, body: Record<string, unknown>): Promise<void> {
   const { client } = context;
   const { Runs } = await client.post<{ Runs: BackupCheckInfo[] }>(path, { body }).catch((thrown) => {
@@ -60,9 +58,9 @@ async function runChecks(context: CommandContext, path: string, body: Record<str
       await client.post(path, { body: { ...body, Cancel: true } });
       throw new CliError('The check was cancelled.', { exitCode: 130 });
     }
-    if (run.Output) context.out.write(`${printable(run.Output)}\n`);
+    if (run.Output) context.out.write(`${plainText(run.Output).trimEnd()}\n`);
     if (run.State === 'done') context.out.write(`${run.Message}\n`);
-    else failures.push(printable(run.Message));
+    else failures.push(run.Message.trimEnd());
   }
   if (failures.length > 0) throw new CliError(failures.join('\n'));
 }

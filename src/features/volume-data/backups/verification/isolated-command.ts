@@ -1,4 +1,5 @@
 import { addAbortSignal } from 'node:stream';
+import { maskOutput, OutputTail, secretsInSpec } from '../../../../model/access/mask-output.js';
 import type { Clock } from '../../../../model/async/clock.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { VerifyCommand } from '../../../../model/types.js';
@@ -22,7 +23,8 @@ export async function runIsolated(
   const helpers = new HelperContainers(engine, nodeID);
   const id = await createContainer(helpers, `verify-${use.workID}`, command, mounts);
   const [pieces, timeout] = [new OutputPieces(), new AbortController()];
-  let [output, cancelTimeout] = [Buffer.alloc(0), () => {}];
+  const output = new OutputTail();
+  let cancelTimeout = () => {};
   try {
     const socket = await helpers.attach(id);
     await helpers.start(id).catch((error) => {
@@ -31,7 +33,7 @@ export async function runIsolated(
     });
     cancelTimeout = clock.after(command.TimeoutMilliseconds, () => timeout.abort());
     for await (const chunk of addAbortSignal(timeout.signal, addAbortSignal(use.signal, socket)))
-      for (const { payload } of pieces.push(chunk)) output = Buffer.concat([output, payload]).subarray(-output_max);
+      for (const { payload } of pieces.push(chunk)) output.add(payload);
     const exitCode = await helpers.wait(id);
     if (exitCode !== 0) throw new ShoalError('failed-precondition', `the command exited with code ${exitCode}`);
   } catch (error) {
@@ -42,7 +44,7 @@ export async function runIsolated(
     );
   } finally {
     cancelTimeout();
-    use.onFinding?.({ Output: output.toString() });
+    use.onFinding?.({ Output: maskOutput(output.unmasked, secretsInSpec(command.Container)).slice(-output_max) });
     await helpers.remove(id);
   }
 }

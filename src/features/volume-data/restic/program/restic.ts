@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { maskOutput } from '../../../../model/access/mask-output.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { type JobReport, places, type RepositoryAccess } from '../job.js';
 import { secretFile } from './secret-file.js';
@@ -176,11 +177,10 @@ export class Restic {
   describe(said: unknown): string {
     const { message, error, item } = said as ResticMessage;
     const text = typeof said === 'string' ? said : (message ?? [item, error?.message].filter(Boolean).join(': '));
-    const safe = this.#secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
-    return safe
+    return maskOutput(text, this.#secrets)
       .replace(/^Fatal: /, '')
       .replace(chmodFailure, chmodAdvice)
-      .replace(/[\s\p{Cc}]+/gu, ' ')
+      .replace(/\s+/g, ' ')
       .trim()
       .slice(0, complaint_max);
   }
