@@ -161,6 +161,15 @@ describe('shoal doctor on three hosts, the third behind NAT', function () {
     await expectFindings(manager, 'tunnel-broken node2');
   });
 
+  it("names a NAT that replaces the source of a node's tunnel packets", async () => {
+    await breakHost(
+      worker,
+      `nft 'table ip own { chain rules { type filter hook postrouting priority 300; udp dport 4789 ip saddr set 10.99.0.77; }; }'`,
+      'nft delete table ip own',
+    );
+    await expectFindings(manager, 'tunnel-source-unknown node2');
+  });
+
   it('opens a firewall that drops forwarded packets', async () => {
     await dropOn(worker, 'forward', '');
     await runCommands(await expectFindings(manager, 'firewall-drops node2'));

@@ -3,7 +3,7 @@ import { isTaskWanted } from '../../manager/status/service-slots.js';
 import { dataDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { groupBy } from '../../model/collections.js';
 import type { SettingName } from '../../model/defaults/table.js';
-import { abbreviatedList } from '../../model/node/node-names.js';
+import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { canaryPolicyOf } from '../../model/service/canary-policy.js';
 import { containerPortOf } from '../../model/service/http-backends.js';
@@ -11,6 +11,7 @@ import { listenLabels } from '../../model/service/listen-labels.js';
 import { ingressPortKeys } from '../../model/service/published-ports.js';
 import type { Cluster, HttpRoute, Service } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
+import { peerOf } from '../../network/routes/network-table.js';
 import type { View } from '../../store/view.js';
 import { labelledHttpPorts } from '../https/publishing/labelled-ports.js';
 import { routesWithWideLists } from '../https/routes/cluster-sources.js';
@@ -101,6 +102,7 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
         ? `If you have added firewall rules to DOCKER-USER on any node ("iptables -S DOCKER-USER"), make them match the ${value === 'task-port' ? "container's port" : "published port, not a container's port or address"}.`
         : undefined,
   },
+  'tunnel-sources': { preparation: natPreparation },
   'outbound-proxy': { preparation: proxyPreparation },
   'http-proxy-subnet': {
     concerns: hasRoutes,
@@ -163,6 +165,15 @@ function slowBackup({ view, now_ms }: ImpactContext, value: string, { Spec }: Se
     .find((ms) => ms > limit_ms);
   if (slow_ms === undefined) return undefined;
   return `Its backup has taken ${formatSpan(slow_ms)}. Give the service its own --volume-backup-timeout.`;
+}
+
+function natPreparation({ view, wanted }: ImpactContext, value: string): string | undefined {
+  const behindNAT = [...view.list('Node')].filter((node) => {
+    const [advertised, own] = [peerOf(node, wanted)?.Address, node.Description?.HostNetwork?.Addresses];
+    return advertised && own?.length && !own.includes(advertised);
+  });
+  if (value !== 'nodes' || behindNAT.length === 0 || view.count('Node') === 1) return undefined;
+  return `Check that "shoal doctor" does not report tunnel-source-unknown for the nodes behind NAT: ${abbreviatedList(behindNAT.map(nodeDisplayName))}.`;
 }
 
 function proxyPreparation({ view, routes }: ImpactContext, value: string): string | undefined {

@@ -169,6 +169,10 @@ const rows = {
     effect: 'Firewall rules in DOCKER-USER match the published port, and traffic between nodes skips that chain',
     label: 'shoal.firewall.match',
   },
+  'tunnel-sources': {
+    values: { '0.1': 'any', '0.5': 'nodes' },
+    effect: 'The VXLAN tunnel accepts packets only from the addresses of other nodes, and none from containers',
+  },
   'outbound-proxy': {
     values: { '0.1': 'off', '0.4': 'environment' },
     effect: "ACME, notifications and backups use the daemon's HTTP_PROXY and HTTPS_PROXY",

@@ -9,7 +9,7 @@ import { canForwardTo } from '../ingress/dnat-targets.js';
 import { tunnelDevice } from '../kernel/identifiers.js';
 import type { ObservedState } from '../kernel/observed-state.js';
 import type { NetworkTopology } from '../routes/network-table.js';
-import type { RuleSet, Ruleset } from '../tools/nft-ruleset.js';
+import { type Ruleset, setOf } from '../tools/nft-ruleset.js';
 
 // The proxy's node replaces the source of its connections to tasks by an address of the proxy subnet, which no interface has. The task's node treats it like
 // that of any client: replies go back by the connection's mark (ingress/reply-routing.ts). So that node may be of any version.
@@ -88,10 +88,6 @@ export function withProxySourceRules(rules: Ruleset, { userID }: LocalProxy, inp
   ];
   const { hook, rules: others } = rules.chains.get('postrouting')!;
   return { ...rules, sets, chains: new Map(rules.chains).set('postrouting', { hook, rules: [...own, ...others] }) };
-}
-
-function setOf(type: string, elements: readonly string[]): RuleSet {
-  return { kind: 'set', type: `type ${type}`, elements: new Map(elements.map((element) => [element, ''])) };
 }
 
 function localTasks({ routes, nodeID }: SourceInputs) {

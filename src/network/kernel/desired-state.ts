@@ -8,6 +8,7 @@ import { withoutAddressConflicts } from '../ingress/direct-routing/layer2-peers.
 import { type IngressConfig, targetBridges } from '../ingress/ingress-rules.js';
 import { type DesiredTunnel, desiredTunnel, findLocalNetworks } from '../overlay/desired-tunnels.js';
 import { tunnelDeviceMTU, underlayMTU } from '../overlay/mtu.js';
+import { withTunnelFilter } from '../overlay/tunnel-filter.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { Rulesets } from '../tools/nft-tables.js';
 import { isEngineBridge, plainTunnel, tunnelAddresses } from './identifiers.js';
@@ -75,6 +76,7 @@ export function computeDesiredState(
   const unrouted = [...sources].filter((one) => !observed.subnets.some((block) => contains(block, parseIP(one)!)));
   const { httpProxy, externalAddresses = new Map() } = known;
   let ipv4 = ipv4Ruleset(topology, nodeID, localNetworks, config, usesEncryption);
+  ipv4 = withTunnelFilter(ipv4, topology, nodeID, observed);
   if (httpProxy !== undefined && config !== undefined) {
     const { foreignBridgeOf } = observed;
     const hosts = topology.internalHosts ?? [];

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { settingOf, settingSourcesOf } from '../../model/defaults/settings.js';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
@@ -133,11 +134,10 @@ export class NetworkTable implements NetworkTopology {
     this.nonPeerAddresses = [...this.nonPeers.values()].flat();
   }
 
-  /** The tunnel subnets, the proxy subnet and the firewall setting change every peer. */
+  /** The tunnel subnets and some settings change every peer. */
   private clusterChanged(before: Cluster | undefined, after: Cluster | undefined, changes: NetworkChanges): void {
-    const settings = (one: Cluster | undefined) =>
-      `${knownTunnelSubnets(one)} ${clusterSetting(firewallMatchLabel, one)} ${clusterSetting(proxySubnetLabel, one)}`;
-    if (settings(before) === settings(after)) return;
+    const settings = (one: Cluster | undefined) => [knownTunnelSubnets(one), settingSourcesOf(one)];
+    if (isDeepStrictEqual(settings(before), settings(after))) return;
     for (const node of this.view.list('Node')) this.setPeer(node.ID, node, changes);
   }
 
@@ -246,6 +246,7 @@ export function peerOf(
     TunnelSubnets,
     OtherAddresses,
     ...(clusterSetting(firewallMatchLabel, cluster) === 'published-port' && { FirewallMatchesPublishedPort: true }),
+    ...(settingOf('tunnel-sources', cluster) === 'nodes' && { AcceptsOnlyNodes: true }),
     ...(ProxySubnet !== 'off' && { ProxySubnet }),
     ...(Status?.ClusterAddr && { ClusterAddress: Status.ClusterAddr }),
     ...(supportedLevelOf({ Description }) < levelOf('answered-probes') && { MayDropProbes: true }),

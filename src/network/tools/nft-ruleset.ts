@@ -22,6 +22,10 @@ export interface RuleChain {
   rules: readonly string[];
 }
 
+export function setOf(type: string, elements: readonly string[]): RuleSet {
+  return { kind: 'set', type: `type ${type}`, elements: new Map(elements.map((element) => [element, ''])) };
+}
+
 const noCounters: ReadonlySet<string> = new Set();
 
 /** Formats a mark as nft does. */

@@ -124,6 +124,7 @@ export class KernelCluster {
         OtherAddresses: [],
         TunnelSubnets: [tunnelSubnet],
         FirewallMatchesPublishedPort: true,
+        AcceptsOnlyNodes: true,
         ProxySubnet: '10.253.83.0/24',
         ...fields,
       })),

@@ -8,6 +8,7 @@ import { KernelCluster } from './kernel-cluster.js';
 import type { Machine } from './machine.js';
 import { clientAddress, nodeAddress, webAddress } from './namespace-network.js';
 import { route, service, tunnelSubnet, virtualIPs } from './topology.js';
+import { tunnelFilterContract } from './tunnel-filter.js';
 
 const entry = nodeAddress(1);
 
@@ -151,6 +152,7 @@ export function kernelContract(boot: () => Promise<Machine>, version?: string): 
 
   httpRulesContract(() => cluster);
   httpProxyContract(() => cluster);
+  tunnelFilterContract(() => cluster);
 
   it('bypasses the tunnel once a probe has passed', async () => {
     await cluster.publish(route(8087, [2]), route(8088, [2], { UsesSourceNat: true }));

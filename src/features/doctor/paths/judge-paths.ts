@@ -5,7 +5,7 @@ import { quoteShellWord } from '../../../model/shell-words.js';
 import { encryptedPort } from '../../../network/encryption/encrypting-peers.js';
 import { type DoctorResults, type NewFinding, pathChecks } from '../results.js';
 import type { NodePair, ProbedNode } from './measure-paths.js';
-import { probeKey, probeKinds, probeSizes } from './probe-packets.js';
+import { probeKey, probeKinds, probeSizes, unknownSource } from './probe-packets.js';
 
 /** Linux removes all IPv6 addresses from an interface with a smaller MTU. */
 const ipv6MTU_min = 1280;
@@ -17,6 +17,8 @@ interface Fault extends Omit<NewFinding, 'Message'> {
   at?: ProbedNode;
   /** What to look for in the receiver's firewall. */
   port?: string;
+  /** Of a note: why the check does not fail. */
+  detail?: string;
 }
 type Outcome = Fault | { state: 'ok' | 'unknown' | 'skipped'; reason?: string };
 
@@ -35,7 +37,7 @@ export function judgePaths(results: DoctorResults, pairs: readonly NodePair[], u
       if ('state' in outcome) results.addCheck(name, outcome.state, to.name, outcome.reason, from.name);
       else {
         faults.push({ from, to, fault: outcome });
-        const detail = outcome.Severity === 'note' ? 'ESP is blocked, but no network is encrypted' : '';
+        const { detail = '' } = outcome;
         results.addCheck(name, detail ? 'skipped' : 'failed', to.name, detail, from.name);
       }
     }
@@ -46,7 +48,7 @@ export function judgePaths(results: DoctorResults, pairs: readonly NodePair[], u
       [endOf(one).name, endOf(one) === one.to, one.fault.traffic, one.fault.Cause].join(),
     );
     for (const group of groups.values()) {
-      const { traffic, at: _, port: Port, ...finding } = group[0]!.fault;
+      const { traffic, at: _, detail: _detail, port: Port, ...finding } = group[0]!.fault;
       const node = endOf(group[0]!);
       const names = (end: 'from' | 'to') => abbreviatedList([...new Set(group.map((one) => one[end].name))]);
       const Sources = group.map(({ from }) =>
@@ -122,6 +124,7 @@ function locateLoss(pair: NodePair, kind: number, port: string, label = port) {
 function judgeTunnel(pair: NodePair): Outcome {
   const gap = gapOf(pair);
   if (gap) return gap;
+  if (wasCounted(pair, 'Arrived', unknownSource)) return unknownSourceFault(pair);
   if (wasCounted(pair, 'Arrived', probeKinds.tunnel)) return { state: 'ok' };
   const port = `${pair[1].peer!.DataPathPort}/udp`;
   const loss = locateLoss(pair, probeKinds.port, port);
@@ -132,6 +135,21 @@ function judgeTunnel(pair: NodePair): Outcome {
     traffic: 'Packets inside the VXLAN tunnel',
     Cause: `${port} is open, but encapsulated packets are dropped or damaged`,
     Fix: "Allow outgoing traffic on shv0 in the sender's firewall. On virtual machines, especially VMware, turn off transmit checksum offloading with ethtool.",
+  };
+}
+
+function unknownSourceFault([from, to]: NodePair): Fault {
+  const { Address } = from.peer!;
+  return {
+    Code: 'tunnel-source-unknown',
+    traffic: `VXLAN packets with the source ${Address}`,
+    at: from,
+    Cause: `NAT gives them a source address that ${from.name} neither has nor advertises. With the 0.5 defaults, nodes drop such packets`,
+    Fix: `Make the NAT send the packets of ${from.name} from ${Address}, or restart its daemon with their source address as --advertise-addr.`,
+    ...(!to.peer!.AcceptsOnlyNodes && {
+      Severity: 'note',
+      detail: 'they come from an unknown address, which the tunnel still accepts',
+    }),
   };
 }
 
@@ -149,7 +167,8 @@ function judgeEncryptedTunnel(pair: NodePair, usesEncryption: boolean): Outcome 
       reason: `${pair[0].name} could not send ESP probes: ${ESPError}`,
     };
   const Severity = usesEncryption ? 'error' : 'note';
-  if (loss) return { Code: 'esp-blocked', Severity, traffic: 'Packets of encrypted networks (ESP)', ...loss };
+  const detail = usesEncryption ? '' : 'ESP is blocked, but no network is encrypted';
+  if (loss) return { Code: 'esp-blocked', Severity, detail, traffic: 'Packets of encrypted networks (ESP)', ...loss };
   if (!shareTunnel(pair, probeKinds.encrypted)) return { state: 'ok', reason: 'ESP is open; no tunnel is in use yet' };
   const port = `${encryptedPort(pair[1].peer!)}/udp`;
   return {

@@ -3,6 +3,7 @@ import { withTimeLimit } from '../../../model/async/time-limit.js';
 import { codeOf, messageOf } from '../../../model/errors.js';
 import type { CountedProbes, NetworkPeer, Node, ProbeRun, SentProbes } from '../../../model/types.js';
 import { encryptedTunnel, tunnelAddress } from '../../../network/kernel/identifiers.js';
+import { tunnelSourcesOf } from '../../../network/overlay/tunnel-filter.js';
 import type { DoctorNode } from '../node-client.js';
 
 /** A node in a run, and what was measured of it. */
@@ -46,6 +47,7 @@ export async function measurePaths(
         ClusterAddress: clusterAddress,
         Address: peer && !gap && !one.gap ? peer.Address : '',
         TunnelAddress: peer ? tunnelAddress(peer) : '',
+        TunnelSources: peer ? tunnelSourcesOf(peer) : [],
         EncryptedAddress:
           peer?.EncryptionEpoch && one.peer?.EncryptionEpoch ? tunnelAddress(peer, encryptedTunnel) : '',
       })),

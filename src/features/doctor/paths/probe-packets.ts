@@ -5,6 +5,8 @@ import { ourIDs } from '../../../network/encryption/xfrm-config.js';
 
 /** `port`, `esp` and `fullSize` go to the peer's own address, the others through a tunnel. Each of `probeSizes` is a kind too. */
 export const probeKinds = { port: 1, esp: 2, tunnel: 3, encrypted: 4, fullSize: 5 } as const;
+/** Counted like a kind: a `port` probe whose source is no address of its sender. */
+export const unknownSource = 6;
 /** Common MTUs in bytes, of Ethernet, PPPoE, clouds and VPNs. They tell how much passes when the full size does not. */
 export const probeSizes = [1500, 1492, 1476, 1460, 1450, 1420, 1400, 1380, 1350, 1280, 1200, 1000];
 
@@ -61,9 +63,15 @@ export function probeTable({ ID, Number: self, Peers }: ProbeRun): string {
       (peer) =>
         `@th,0,32 ${probeSPI(ID, peer.Number)} counter ${verdict} comment "${chain} ${probeKey(peer.Number, esp)}"`,
     ).join('\n');
+  const countUnknown = Peers.filter(({ TunnelSources }) => TunnelSources.length > 0).map(
+    (peer) =>
+      `@th,160,32 ${probeKey(peer.Number, port)} ip saddr != { ${peer.TunnelSources} } counter comment "arrived ${probeKey(peer.Number, unknownSource)}"`,
+  );
   const dispatch = (chain: string) => `ip protocol 17 ${isOfRun} jump ${chain}; ip protocol 50 jump ${chain}_esp`;
   const chains = {
-    arrived: `${count('arrived', [port], 'accept')}\n${count('arrived', [tunnel, encrypted], 'drop')}`,
+    arrived: [...countUnknown, count('arrived', [port], 'accept'), count('arrived', [tunnel, encrypted], 'drop')].join(
+      '\n',
+    ),
     arrived_esp: countESP('arrived', 'accept'),
     accepted: count('accepted', [port, fullSize, ...probeSizes], 'drop'),
     accepted_esp: countESP('accepted', 'drop'),

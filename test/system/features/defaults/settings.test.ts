@@ -8,6 +8,7 @@ import { defaultsFields, newestDefaults } from '../../../../src/model/defaults/v
 import { levelLabel } from '../../../../src/model/feature-level.js';
 import { packageRoot } from '../../../../src/model/package-root.js';
 import { httpTargetsOf } from '../../../../src/model/service/http-backends.js';
+import { NetworkTable } from '../../../../src/network/routes/network-table.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';
 import { UpgradedCluster } from '../../../helpers/deployments/upgraded-cluster.js';
@@ -80,6 +81,22 @@ describe('the settings of a cluster of 0.3', () => {
     assert.deepEqual(await outdated(), ['log-rotation', 'image-expiry']);
     await cluster.follow(out, 'swarm update --log-rotation');
     assert.deepEqual(await outdated(), ['image-expiry']);
+  });
+
+  it('restrict the tunnel to nodes only once the owner has checked those behind NAT', async () => {
+    const { backend } = cluster.api;
+    const Description = { Hostname: 'rented', HostNetwork: { Addresses: ['192.168.0.5'] } };
+    backend.addNode(
+      { ID: 'rented', Number: 9, Description, Status: { Addr: '203.0.113.5' }, Spec: { Role: 'worker' } },
+      '',
+    );
+    const table = new NetworkTable(cluster.store);
+    cluster.store.watch((commit) => void table.applyCommit(commit));
+    const { out } = await cluster.adopt('--yes', { input: '' });
+    assert.match(out, /behind NAT: rented/);
+    assert.equal(table.peers.get('rented')!.AcceptsOnlyNodes, undefined);
+    await cluster.follow(out, 'swarm update --defaults');
+    assert.equal(table.peers.get('rented')!.AcceptsOnlyNodes, true);
   });
 
   it('that need preparation are left out until the printed command confirms them', async () => {
