@@ -41,7 +41,8 @@ export async function restrictBuildRequest(api: Api, context: RequestContext): P
     await authorizeImageNames(api, caller, stackOfBuild(caller, query), query.getAll('t'));
   } else {
     const stack = await stackOfImage(api, context);
-    if (step === 'tag') await authorizeImageNames(api, caller, stack, [`${query.get('repo')}:${query.get('tag')}`]);
+    if (step === 'tag')
+      await authorizeImageNames(api, caller, stack, [`${query.get('repo')}:${query.get('tag')}`], path.split('/')[2]);
   }
   request.url = `${request.url!.split('?')[0]}?${context.query}`;
 }

@@ -1,7 +1,7 @@
 import { builtImageName } from '../../compose/names.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
-import { buildLabel, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
+import { buildLabel, copyName, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { restorableSpecs } from '../../store/restorable-specs.js';
@@ -17,22 +17,32 @@ import { existingStacks, isKeptApart } from '../volumes/volume-stacks.js';
 /** Without a comma, which the builder takes for a list of names. */
 const plainName = /^[a-z\d][\w.:/-]*$/;
 
-/** Throws `forbidden` unless each name is in a repository that has builds of the caller's stacks, or in an unused one with the stack's prefix. */
+/** Throws `forbidden` unless each name is of a build of the caller's stacks, or is one that nobody else uses. `imageID`: if it is known yet. */
 export async function authorizeImageNames(
   api: Api,
   caller: Caller,
   stack: string,
   names: readonly string[],
+  imageID = '',
 ): Promise<void> {
   if (names.length === 0) throw limitedError(caller, 'a build needs an image name');
   const [view, tags] = await Promise.all([requireManager(api).read(), listTags(api)]);
   const isOwn = (tag: { stack: string }) => matchesStack(caller.stack, tag.stack);
   for (const name of names.map(normaliseImageName)) {
-    const known = tags.filter((tag) => repositoryOf(tag.name) === repositoryOf(name));
+    const repository = repositoryOf(name);
+    const known = tags.filter((tag) => repositoryOf(tag.name) === repository);
+    const same = known.find((tag) => tag.name === name);
+    // An admin may have named a stack's build `postgres:shop`, which must not open `postgres:17`.
+    const takesNewTag = () =>
+      name === copyName(`${name}@${imageID}`) ||
+      ((repository.includes('/') || repository.startsWith(prefixOf(stack))) &&
+        !isUsedByOthers(caller, view, repository));
     const isAllowed =
       known.length === 0
-        ? isFreeFor(caller, view, stack, repositoryOf(name))
-        : known.some(isOwn) && known.filter((tag) => tag.name === name).every(isOwn);
+        ? isFreeFor(caller, view, stack, repository)
+        : same
+          ? isOwn(same)
+          : known.some(isOwn) && takesNewTag();
     if (isAllowed && plainName.test(name)) continue;
     throw limitedError(
       caller,
@@ -51,11 +61,13 @@ function isFreeFor(caller: Caller, view: View, stack: string, repository: string
   const possible = Array.from(repository.matchAll(/-/g), ({ index }) => repository.slice(0, index));
   const rivals = [...existingStacks(view), ...possible.filter((other) => isKeptApart(view, other, stack))];
   const isCloser = (other: string) => repository.startsWith(other) && other.length >= prefix.length;
-  if (rivals.filter(isOthers).map(prefixOf).some(isCloser)) return false;
-  return ![...restorableSpecs(view)].some(
-    (spec) => isOthers(spec.Labels[stackLabel]) && repositoryOf(imageNameOf(spec)) === repository,
-  );
+  return !rivals.filter(isOthers).map(prefixOf).some(isCloser) && !isUsedByOthers(caller, view, repository);
 }
+
+const isUsedByOthers = ({ stack }: Caller, view: View, repository: string) =>
+  [...restorableSpecs(view)].some(
+    (spec) => !matchesStack(stack, spec.Labels[stackLabel] ?? '') && repositoryOf(imageNameOf(spec)) === repository,
+  );
 
 /** The names of this node's images, each with the stack that it was built for, or ''. */
 async function listTags(api: Api): Promise<{ name: string; stack: string }[]> {

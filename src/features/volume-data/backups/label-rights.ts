@@ -23,12 +23,11 @@ export function authorizeBackupLabels(
   if (caller.stack === '') return;
   const { repository, password, credentials } = backupLabels;
   const isKept = (name: string) => before?.Labels[name] === after.Labels[name];
-  if (
-    !(repository.name in after.Labels) ||
-    [repository.name, password.name, credentials.name, stackLabel].every(isKept)
-  )
-    return;
-  authorizeMounts(caller, view, undefined, after);
+  if (!(repository.name in after.Labels)) return;
+  const isSameTarget = [repository.name, password.name, credentials.name, stackLabel].every(isKept);
+  // A lent volume that the token has removed must not return after the token has chosen a repository.
+  authorizeMounts(caller, view, isSameTarget ? before : undefined, after);
+  if (isSameTarget) return;
   const specOf = (name: string) =>
     operations.findLast(({ Secret }) => Secret?.Spec?.Name === name)?.Secret?.Spec ?? view.byName('Secret', name)?.Spec;
   for (const row of [password, credentials]) {

@@ -7,6 +7,8 @@ describe("builds with a stack's access token", () => {
     ['bank-web:latest', 'bank'],
     ['acme/site:pulled', ''],
     ['shop-loaded:1', ''],
+    ['postgres:shop', 'shop'],
+    ['acme/apps:shop', 'shop'],
   ].map(([name, stack], at) => ({
     Id: `sha256:${String(at).repeat(64)}`,
     RepoTags: [name],
@@ -77,8 +79,16 @@ describe("builds with a stack's access token", () => {
     await expectStatus(403, `/images/${images[0]!.Id}/tag?repo=nginx&tag=1`);
   });
 
+  it('get no further tag in a repository that the stack shares with others', async () => {
+    const TaskTemplate = { ContainerSpec: { Image: 'acme/apps:bank' } };
+    await api.call('POST', '/services/create', smallSpec('b', { TaskTemplate }));
+    await expectStatus(200, '/build?t=postgres:shop&t=acme/apps:shop');
+    await expectStatus(200, `/images/${images[4]!.Id}/tag?repo=postgres&tag=shoal-444444444444`);
+    for (const name of ['postgres:17', 'acme/apps:bank']) await expectStatus(403, `/build?t=${name}`);
+  });
+
   it("open nothing of the engine but the stack's own images", async () => {
-    for (const [at, { Id }] of images.entries()) {
+    for (const [at, { Id }] of images.slice(0, 4).entries()) {
       await expectStatus(at === 0 ? 200 : 404, `/images/${Id}/json`, {}, 'GET');
       await expectStatus(at === 0 ? 200 : 404, `/images/${Id}/tag?repo=shop-web&tag=1`);
     }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { backupLabels } from '../../../../src/features/volume-data/backups/labels.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 import { stackLabels } from '../../../helpers/reported-volumes.js';
 
@@ -63,6 +64,26 @@ describe('the secrets, configs and networks that an admin gave a stack', () => {
       assert.equal((await api.call('DELETE', path, undefined, team)).status, 403, path);
       assert.notEqual((await api.call('GET', path, undefined, blog)).status, 200, path);
     }
+  });
+
+  it('do not include a lent volume once the token has chosen where backups go', async () => {
+    const Mounts = [{ Type: 'volume', Source: 'archive', Target: '/archive', ReadOnly: true }];
+    const lent = { TaskTemplate: { ContainerSpec: { Image: 'web', Mounts } } };
+    const without = { TaskTemplate: { ContainerSpec: { Image: 'web' } } };
+    await api.call('POST', '/secrets/create', { Name: 'shop_key', Data: 'eA==', Labels: stackLabels('shop') });
+    assert.deepEqual(
+      [await deploy({ ...bare, ...lent }, {}), await update(without), await update(lent)],
+      ['done', 'done', 'done'],
+    );
+    const Labels = {
+      ...stackLabels('shop'),
+      [backupLabels.repository.name]: 's3:https://s3.example.test/shop',
+      [backupLabels.password.name]: 'shop_key',
+      [backupLabels.command.name]: 'dump',
+      'shoal.volume.backup': '@daily',
+    };
+    assert.equal(await update({ ...without, Labels }), 'done');
+    assert.match(await update(lent), /the volume archive does not belong to the stack/);
   });
 
   it('come back with a rollback if the token removed them, but not if an admin did', async () => {

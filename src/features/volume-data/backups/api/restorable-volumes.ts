@@ -1,5 +1,6 @@
 import type { Caller } from '../../../../api/access/caller.js';
 import { hasPrefixOf } from '../../../../api/volumes/volume-stacks.js';
+import type { Service } from '../../../../model/types.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
 import { type View, wholeView } from '../../../../store/view.js';
 import { mountTargetsOf } from '../../mounts/mount-targets.js';
@@ -13,9 +14,15 @@ import { isOwnVolume } from './requests.js';
 export function restorableVolumes(caller: Caller, view: View, stack: string, names: readonly string[]): string[] {
   const [all, services] = [wholeView(view), [...view.list('Service')]];
   return names.filter((name) => {
-    if (isDirectoryName(name)) return services.some((service) => mountTargetsOf(all, service, name).length > 0);
+    if (isDirectoryName(name)) return services.some((service) => mountsAllOf(all, service, name));
     const volumes = [...all.volumesNamed(name)];
     if (volumes.length > 0) return volumes.every((volume) => isOwnVolume(caller, volume));
     return hasPrefixOf(stack, name) || services.some(({ Spec }) => hasImplicitName(all, Spec!, name));
   });
+}
+
+function mountsAllOf(view: View, service: Service, name: string): boolean {
+  const targets = mountTargetsOf(view, service, name);
+  const mounts = service.Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
+  return mounts.some(({ Target, VolumeOptions }) => targets.includes(Target) && !VolumeOptions?.Subpath);
 }
