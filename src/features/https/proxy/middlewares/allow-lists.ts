@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http';
-import { type AddressBlock, formatBlock, parseIP, unmappedIPv4 } from '../../../../model/network/ip.js';
+import { type AddressBlock, contains, formatBlock, parseIP, unmappedIPv4 } from '../../../../model/network/ip.js';
 import type { HttpAllowedHosts, HttpAllowedSources } from '../../../../model/types.js';
 import { headerIn } from '../header-lists.js';
 import type { Reply } from '../reply.js';
@@ -21,7 +21,12 @@ export function allowedSourcesStep({ Subnets, Source, Status }: HttpAllowedSourc
 /** Whether the client may be any container of the cluster. If so, the access log gets the reason. */
 function refuseUnnamedContainer(entries: readonly AddressBlock[], client: string, reply: Reply): boolean {
   const address = parseIP(unmappedIPv4(client));
-  const source = reply.state.clusterSources.find((one) => address && isIncludedByAccident(entries, one, address));
+  const [{ clusterSources }, peer] = [reply.state, parseIP(unmappedIPv4(reply.connection.address))];
+  // A proxy outside the cluster sees containers at their nodes' addresses. Its clients may have the same subnet as an overlay network.
+  const isFromOutside = peer !== undefined && !clusterSources.some((one) => contains(one, peer));
+  const source = clusterSources
+    .filter(({ bits }) => bits === 128 || !isFromOutside)
+    .find((one) => address && isIncludedByAccident(entries, one, address));
   if (source) reply.error = `the IP allow list must name ${formatBlock(source)} to admit the cluster's containers`;
   return source !== undefined;
 }

@@ -36,6 +36,16 @@ describe('an IP allow list that contains nodes or overlay networks', () => {
     assert.deepEqual(await admittedBy('0.0.0.0/0'), [node, container, office]);
   });
 
+  it("admits a load balancer's client that has an address of an overlay subnet, but not a node", async () => {
+    const site = await start();
+    site.settings = { ...settingsByRole(cluster.view, true).proxy, TrustedProxies: ['192.0.2.9'] };
+    site.setSteps({ Allowed: { Subnets: ['10.0.0.0/8'] } });
+    await site.serve();
+    site.clientAddress = '192.0.2.9';
+    const statusOf = async (client: string) => (await site.ask('/', { headers: { 'x-forwarded-for': client } })).status;
+    assert.deepEqual([await statusOf(container), await statusOf(node)], [200, 403]);
+  });
+
   it('admits them with older defaults, and is reported until the owner confirms the new ones', async () => {
     const reported = async () =>
       (await cluster.problems()).flatMap(({ Code, Facts }) =>
