@@ -83,6 +83,12 @@ describe("a program's output", () => {
     );
   });
 
+  it('keeps the error at the end of a long line', () => {
+    const tail = new OutputTail();
+    tail.add(Buffer.from(`${'. '.repeat(20_000)}disk full`));
+    assert.match(maskOutput(tail.unmasked, []), /disk full$/);
+  });
+
   it('shows no part of a secret where it is cut', () => {
     const tail = new OutputTail();
     tail.add(Buffer.from(`${'ZZZZZZZZZZ\n'.repeat(5000)}end`));

@@ -10,7 +10,7 @@ const escapeSequence = /(?:\x1b\[|\x9b)[0-?]*[ -/]*[@-~]|\x1b[\]PX^_][^\x07\x1b\
 const privateKey = /-----BEGIN [A-Z ]*PRIVATE KEY[\s\S]*?(?:-----END [A-Z ]*-----|$)/g;
 /** Shorter values occur in any text. A guess, such as a variable that is named like a secret, may also be `true`. */
 const secretLength_min = { certain: 4, guessed: 6 };
-/** Searching takes up to the square of a line's length. A longer line is cut, and loses a margin in which a secret may have begun. */
+/** Searching takes up to the square of a line's length. Of a longer line both ends stay, without the margins in which a secret may have been cut. */
 const lineLength = { max: 4_096, margin: 512 };
 /** Of larger secrets only whole lines are looked for. */
 const searchedSecretLength_max = 16_384;
@@ -87,7 +87,9 @@ export const secretsInEnvironment = (variables: Readonly<Record<string, string |
 
 function maskLine(line: string): string {
   if (line.length <= lineLength.max) return concealPair(line);
-  return `${concealPair(line.slice(0, lineLength.max)).slice(0, -lineLength.margin)}…`;
+  const start = concealPair(line.slice(0, lineLength.max)).slice(0, -lineLength.margin);
+  const end = concealPair(line.slice(-lineLength.max)).slice(lineLength.margin).slice(-lineLength.margin);
+  return `${start}…${end.replace(/^\S*/, '')}`;
 }
 
 /** Collects the end of a program's output, far more than is ever quoted. */
@@ -98,9 +100,9 @@ export class OutputTail {
     this.#bytes = Buffer.concat([this.#bytes, chunk]).subarray(-tail_bytes_max);
   }
 
-  /** For `maskOutput`. It has only whole lines. */
+  /** For `maskOutput`. It lacks the start, where a secret may have been cut. */
   get unmasked(): string {
     const text = this.#bytes.toString();
-    return this.#bytes.length < tail_bytes_max ? text : text.replace(/^[^\r\n]*/, '…');
+    return this.#bytes.length < tail_bytes_max ? text : text.replace(/^[^\r\n]{0,16384}\S*/, '…');
   }
 }

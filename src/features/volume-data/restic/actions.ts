@@ -1,3 +1,4 @@
+import { maskOutput, secretsWithin } from '../../../model/access/mask-output.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
@@ -29,12 +30,18 @@ export async function backUp(context: WorkContext): Promise<void> {
   const isDump = Command.length > 0;
   const time_ms = isDump ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
+  const secrets = isDump ? [...context.secretsOf(TaskID), ...secretsWithin(Command.join(' '))] : [];
   const source = isDump
-    ? { taskID: TaskID, command: Command, stopsOnAbort: order.StopsCommand, secrets: context.secretsOf(TaskID) }
+    ? { taskID: TaskID, command: Command, stopsOnAbort: order.StopsCommand, secrets }
     : { copyID: work.CopyID };
   const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump, Stack: work.Stack };
   const restored = earlier.find(({ ID, IsDump }) => ID === order.RestoredSnapshotID && IsDump === isDump);
   const good = earlier.filter((one) => isGood(one) && isAlternative(one, subject)).slice(-listedSnapshots_max);
+  // Errors that were accepted before 0.5.0 are not masked, and must still equal today's.
+  const snapshots = (restored ? [restored] : good).map((one) => ({
+    ...one,
+    DumpErrors: maskOutput(one.DumpErrors, secrets),
+  }));
   const request = {
     series: Series,
     stack: work.Stack,
@@ -43,9 +50,7 @@ export async function backUp(context: WorkContext): Promise<void> {
     source,
     histories: order.Histories,
     images: order.Images.map(({ Reference }) => imageSnapshotName(Reference)),
-    baseline: order.IsAccepted
-      ? undefined
-      : { snapshots: restored ? [restored] : good, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
+    baseline: order.IsAccepted ? undefined : { snapshots, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
   };
   const snapshot = await (isClusterState(subject) ? saveState(context, use, request) : backups.save(use, request));
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });

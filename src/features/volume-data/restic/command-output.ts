@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
-import { maskOutput, OutputTail, secretsWithin } from '../../../model/access/mask-output.js';
+import { maskOutput, OutputTail } from '../../../model/access/mask-output.js';
 import type { Clock } from '../../../model/async/clock.js';
 import { pause } from '../../../model/async/pause.js';
 import { LogFrameDecoder, stdoutStream } from '../../../model/encoding/log-frames.js';
@@ -31,7 +31,7 @@ const stall = { ms: 1_500, followedBy_bytes: { min: 900_000, max: 6_000_000 }, l
 export interface CommandRun {
   taskID: string;
   command: readonly string[];
-  /** Of the task. */
+  /** Of the task and of the command. */
   secrets: readonly string[];
   stopsOnAbort?: boolean;
   signal: AbortSignal;
@@ -56,7 +56,7 @@ export async function readCommandOutput(engine: EngineAccess, clock: Clock, run:
   });
   const { Running, ExitCode } = await inspect();
 
-  const mask = (text: string) => maskOutput(text, [...run.secrets, ...secretsWithin(run.command.join(' '))]);
+  const mask = (text: string) => maskOutput(text, run.secrets);
   const failure = (what: string, said = mask(output.complaint).trim().slice(-complaint_bytes_max)) =>
     new ShoalError('unavailable', `the backup command ${what}${said === '' ? '' : `: ${said}`}`);
   if (Running || ExitCode === null) throw failure('lost its connection to the engine');

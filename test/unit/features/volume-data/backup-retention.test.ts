@@ -55,7 +55,14 @@ describe('retention of backups', () => {
       { now: () => Date.parse(timeOf(hour)) },
       (fields: object) => Object.assign(status, fields),
     ];
-    await backUp({ machine: { backups }, order, work: order.Work, clock, report } as unknown as WorkContext);
+    await backUp({
+      machine: { backups },
+      order,
+      work: order.Work,
+      clock,
+      secretsOf: () => [],
+      report,
+    } as unknown as WorkContext);
     return status.Snapshots[0]!.Suspicion || status.Warning;
   }
 
@@ -92,6 +99,12 @@ describe('retention of backups', () => {
     }
     assert.equal(await backUpAt(20, {}, { DumpErrors: '04:15 error: no privilege' }), '');
     assert.match(await backUpAt(21, {}, { DumpErrors: 'error: no table' }), /no table/);
+  });
+
+  it('goes on after the errors of a dump that were accepted before they were masked', async () => {
+    const Command = ['dump', '--password=postgres'];
+    await backUpAt(0, { Command, IsAccepted: true }, { DumpErrors: 'error: postgres has no privilege' });
+    assert.equal(await backUpAt(1, { Command }, { DumpErrors: 'error: ******** has no privilege' }), '');
   });
 
   it('goes on for a volume that may be empty, unless it has had data', async () => {
