@@ -12,6 +12,7 @@ export { createUpstreamController } from './https/upstreams/controller.js';
 export { createImageCheckController } from './image-updates/checks/controller.js';
 export { createImageUpdateController } from './image-updates/controller.js';
 export { createImageFallbackController } from './image-updates/lookups/controller.js';
+export { createReservationController } from './isolation/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createTakeoverController } from './migration/compose/controller.js';
 export { createNotificationController } from './notifications/controller.js';

@@ -10,6 +10,7 @@ export { hostPathsStatus } from './host-paths/status.js';
 export { httpsStatus } from './https/status.js';
 export { imageFallbackStatus } from './image-updates/lookups/status.js';
 export { imageUpdatesStatus } from './image-updates/status.js';
+export { isolationStatus } from './isolation/status.js';
 export { leasesStatus } from './leases/status.js';
 export { notificationsStatus } from './notifications/status.js';
 export { overlapStatus } from './overlap-guard/status.js';

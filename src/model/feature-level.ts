@@ -111,6 +111,8 @@ const features = {
   'image-backups': 6,
   /** Nodes report what anonymous volumes contain, and the store has the data that changes have dropped. */
   'data-guard': 6,
+  /** The store has the names, ports and subnets that stacks have given up lately. */
+  reservations: 6,
   /** Services record their last release, which is probed, watched and rolled back. */
   releases: 6,
 } as const;

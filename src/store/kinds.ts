@@ -81,6 +81,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   ClusterUpgrade: { word: 'upgrade', onlyByAdmins: 'changed' },
   StackProject: { word: 'project', stackOf: ({ ID }) => ID, onlyByAdmins: false },
   ComposeTakeover: { word: 'takeover', onlyByAdmins: 'seen' },
+  Reservation: { word: 'reservation', onlyByAdmins: 'seen' },
   NodePaths: { word: 'report of host paths', onlyByAdmins: 'seen' },
 };
 

@@ -1,4 +1,6 @@
 import type { Logger } from 'winston';
+import { reserveReleasedClaims } from '../../manager/access/claims.js';
+import { predatesTokenRules } from '../../manager/access/required-rights.js';
 import { noClaims } from '../../model/events/claims.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Actor, OperationInit, UserChange } from '../../model/types.js';
@@ -10,17 +12,21 @@ import { withGivenRecord } from '../services/given-objects.js';
 import { type Caller, describeCaller } from './caller.js';
 import { authorizeChange } from './change-rules.js';
 import { withLabelOrigin } from './label-origin.js';
+import { withPrivateAlias } from './name-rules.js';
 import { VisibleView } from './visible-view.js';
 
-/** The backend as a caller may use it: what they see of the cluster, and what they may change. Changes are recorded with who made them. */
-export function restrictBackend(backend: Backend, caller: Caller, log: Logger, check = checkChange): Backend {
+/**
+ * The backend as a caller may use it: what they see of the cluster, and what they may change. Changes are recorded with who made them.
+ * `isRehearsal`: they are steps of a change that is proposed as a whole later.
+ */
+export function restrictBackend(backend: Backend, caller: Caller, log: Logger, isRehearsal = false): Backend {
   let known: ManagerBackend | undefined;
   let restricted: ManagerBackend | undefined;
   const manager = () => {
     const current = backend.manager();
     if (current !== known) {
       known = current;
-      restricted = current && restrictManager(current, caller, log, backend.local().nodeID, check);
+      restricted = current && restrictManager(current, caller, log, backend.local().nodeID, isRehearsal);
     }
     return restricted;
   };
@@ -43,7 +49,7 @@ function restrictManager(
   caller: Caller,
   log: Logger,
   nodeID: string,
-  check: typeof checkChange,
+  isRehearsal: boolean,
 ): ManagerBackend {
   const isFree = caller.role === 'admin';
   const show = (view: ManagerBackend['view']) => (isFree ? view : new VisibleView(view, caller));
@@ -69,13 +75,15 @@ function restrictManager(
     async propose(transaction, term) {
       const { Operations = [] } = transaction;
       authorizeChange(caller, manager.view, Operations);
-      check(show(manager.view), Operations, Date.parse(transaction.Time ?? ''));
+      if (!isRehearsal) checkChange(show(manager.view), Operations, Date.parse(transaction.Time ?? ''));
       const change = describeChange(Operations, manager.view); // before: what is removed has its name only now
       const Actor = actor();
       const lastChange = { Kind: Actor.Kind, Name: Actor.Name, At: transaction.Time ?? '' };
-      const signed = Operations.map((operation) =>
-        withLastChange(withLabelOrigin(operation, caller, manager.view), lastChange),
-      ).map((operation) => withGivenRecord(operation, caller, manager.view));
+      const signed = Operations.map((operation) => withLabelOrigin(operation, caller, manager.view))
+        .map((operation) => withPrivateAlias(operation, caller, manager.view))
+        .map((operation) => withGivenRecord(operation, caller, manager.view))
+        .map((operation) => withLastChange(operation, caller, manager.view, lastChange));
+      if (!isRehearsal) signed.push(...reserveReleasedClaims(manager.view, signed, lastChange.At));
       const result = await manager.propose({ ...transaction, Operations: signed, Actor }, term);
       if (!Operations.some(({ Task }) => Task?.OneOff)) record(change); // a run is logged once, not with each renewal
       return result;
@@ -110,10 +118,13 @@ function restrictManager(
 }
 
 /** Events say who made a change too, but only the newest are kept. */
-function withLastChange(operation: OperationInit, LastChange: UserChange): OperationInit {
+function withLastChange(operation: OperationInit, caller: Caller, view: View, LastChange: UserChange): OperationInit {
   const { Action, Service } = operation;
-  const isWritten = Service && (Action === 'create' || Action === 'update');
-  return isWritten ? { ...operation, Service: { ...Service, LastChange } } : operation;
+  if (!Service || (Action !== 'create' && Action !== 'update')) return operation;
+  const before = view.get('Service', Service.ID ?? '');
+  const concernsTokens = caller.kind === 'token' || Service.HasLabelsOfStackToken;
+  const IsAuthorized = concernsTokens && (caller.role === 'admin' || !before || !predatesTokenRules(before));
+  return { ...operation, Service: { ...Service, LastChange, ...(IsAuthorized && { IsAuthorized }) } };
 }
 
 const namedKinds = objectKinds.filter((kind): kind is NamedKind => kind === 'Node' || !!kinds[kind].hasUniqueName);

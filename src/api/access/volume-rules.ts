@@ -51,11 +51,18 @@ export function authorizeVolumeChange(caller: Caller, view: View, { ID, Volume }
 /** Why a name that nothing has yet is not one for `stack` to give; undefined if it is. */
 export function whyNotOwnName(caller: Caller, view: View, stack: string, name: string): string | undefined {
   if (!hasPrefixOf(stack, name)) return `its name must begin with ${JSON.stringify(`${stack}_`)}`;
-  const rivals = longerStacks(stack, name).filter((other) => !matchesStack(caller.stack, other));
-  if (rivals.length === 0) return undefined;
-  const existing = existingStacks(view);
-  const isReserved = rivals.some((other) => existing.has(other) || isKeptApart(view, other, stack));
+  const isReserved = hasPrefixOfOthers(caller, view, stack, name);
   return isReserved ? 'its name has the prefix of another stack; choose another name' : undefined;
+}
+
+/** Whether a stack that is not the caller's has a better right to the name than `stack`. Case is ignored, as in the DNS. */
+export function hasPrefixOfOthers(caller: Caller, view: View, stack: string, name: string): boolean {
+  const own = hasPrefixOf(stack.toLowerCase(), name.toLowerCase()) ? stack : '';
+  const isOthers = (other: string) => !matchesStack(caller.stack, other);
+  const rivals = longerStacks(own, name).filter(isOthers);
+  if (rivals.length === 0) return false;
+  const existing = [...existingStacks(view)].filter(isOthers).map((other) => other.toLowerCase());
+  return rivals.some((other) => existing.includes(other.toLowerCase()) || isKeptApart(view, other, stack));
 }
 
 function whyNotOwn(caller: Caller, view: View, names: MountedNames): string | undefined {

@@ -36,6 +36,8 @@ export interface Api extends Runtime {
   deploymentID?: string;
   /** The whole cluster before the deployment's first step. */
   beforeDeployment?: View;
+  /** In the steps of a deployment: it is a dry run. */
+  isDryDeployment?: boolean;
   /** The deployment's client has said which bind mounts are relative to its project. */
   hasProjectPlan?: boolean;
   /** Its updates are those of a stack's rollback. `restoredImages`: the services that also lose automatic image updates, by name. */

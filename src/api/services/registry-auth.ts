@@ -1,5 +1,6 @@
 import { ShoalError } from '../../model/errors.js';
-import { registryOf } from '../../model/service/image-name.js';
+import { registryOf, repositoryOf } from '../../model/service/image-name.js';
+import { imageNameOf } from '../../model/service/image-pin.js';
 import { tryParseJSON } from '../../model/text.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { RequestContext } from '../http/request-context.js';
@@ -32,8 +33,13 @@ export function updatedRegistryAuth(context: RequestContext, current: Service, n
     from === 'previous-spec'
       ? [current.PreviousRegistryAuth, current.PreviousSpec]
       : [current.RegistryAuth, current.Spec];
-  const mayKeep = context.caller.role === 'admin' || registryOfService(next) === registryOfService(keptFor);
+  const { role, stack } = context.caller;
+  const mayKeep = role === 'admin' || sharesCredentials(stack, imageNameOf(next), imageNameOf(keptFor));
   return receivedRegistryAuth(context) || (mayKeep ? kept : '');
 }
 
-const registryOfService = (spec: ServiceSpec | null) => registryOf(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');
+/** Whether credentials that were stored for one image are used for another. They may open the repositories of all stacks. `stacks`: the caller's limit. */
+export function sharesCredentials(stacks: string | undefined, image: string, other: string): boolean {
+  const scopeOf = stacks ? repositoryOf : registryOf;
+  return scopeOf(image) === scopeOf(other);
+}

@@ -23,6 +23,7 @@ import { serviceMode } from '../../model/service/service-mode.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../model/service/spec-defaults.js';
 import type { OperationInit, Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { authorizeImage } from '../access/image-rules.js';
 import { withAllVolumes } from '../access/visible-view.js';
 import { supportedMinor } from '../http/api-version.js';
 import { parseFilters } from '../http/filters.js';
@@ -119,6 +120,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
     warnings.push(...serviceRules.flatMap((one) => one.creationWarnings?.(service, spec) ?? []));
     const operation: OperationInit = { Action: 'create', ID: id, Service: service };
     warnings.push(...checkVolumes(context.caller, view, service));
+    await authorizeImage(api, context, view, fields);
     const { operations, ...review } = reviewChange(api, context, view, [operation]);
     warnings.push(...review.warnings);
     if (isDryRun(context)) return sendDryRun(api, context, manager, operations, [], warnings);
@@ -177,6 +179,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
     const givingUp = startsEmpty ? giveUpVolumes(withAllVolumes(view), current, api.clock.now()) : [];
     warnings.push(...copyWarningsOfGivingUp(view, givingUp));
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
+    await authorizeImage(api, context, view, service);
     const { operations, ...review } = reviewChange(api, context, view, [
       updateIfUnchanged('Service', service),
       ...givingUp,

@@ -46,11 +46,12 @@ export function isKeptApart(view: View, stack: string, from: string): boolean {
   );
 }
 
-/** The stacks that have any object. */
+/** The stacks that have any object, or have had one lately. */
 export function existingStacks(view: View): ReadonlySet<string> {
   const stacks = new Set<string | undefined>();
   for (const kind of ['Service', 'Secret', 'Config', 'Network'] as const)
     for (const { Spec } of view.list(kind)) stacks.add(Spec?.Labels[stackLabel]);
   for (const { Owner } of view.list('Volume')) stacks.add(Owner?.Stack);
+  for (const { Stack } of view.list('Reservation')) stacks.add(Stack);
   return new Set([...stacks].flatMap((stack) => stack || []));
 }

@@ -1,16 +1,29 @@
 import { isEnabled } from '../../model/feature-level.js';
 import type { Service } from '../../model/types.js';
-import type { FeatureClaims } from '../../store/feature-claims.js';
+import type { FeatureClaims, HeldClaim } from '../../store/feature-claims.js';
 import { clusterOf } from '../../store/networks.js';
 import { reject } from '../../store/rejection.js';
 import type { StagedChanges } from '../../store/staged-changes.js';
 import { resolverRows } from './acme/labels.js';
 import { resolverSecrets } from './acme/resolver-secrets.js';
-import { literalHttpAddressesOf, takenAddressText, takenHttpAddress } from './routes/claims.js';
+import { hostsOf, literalHttpAddressesOf, takenAddressText, takenHttpAddress } from './routes/claims.js';
+import { declaredRoutes, namedSecrets } from './routes/declared-routes.js';
 import { certificateOfRouters, httpSecretsOf, secretFor } from './routes/route-secrets.js';
 
 export const httpClaims: FeatureClaims = {
   checkService: checkHttpAddressesFree,
+  claimsOf(spec) {
+    const routes = declaredRoutes(spec.Labels);
+    const secrets = namedSecrets(routes).concat(certificateOfRouters(spec.Labels)?.secret ?? []);
+    return [
+      ...hostsOf(spec).map((Value): HeldClaim => ({ Kind: 'host', Value })),
+      ...secrets.map((Value): HeldClaim => ({ Kind: 'Secret', Value })),
+      ...(routes.length > 0 ? ['tcp/80', 'tcp/443'] : []).map((Value): HeldClaim => ({ Kind: 'port', Value })),
+    ];
+  },
+  clusterCredentials: (view) => [
+    ...resolverSecrets(view.cluster()?.Spec?.Labels ?? {}, (name) => view.byName('Secret', name)).keys(),
+  ],
   checkSecretUnused(staged, { ID, Spec }) {
     const cluster = clusterOf(staged);
     if (cluster?.Traefik?.IsPinned && Object.values(cluster.Traefik.SecretIDs).includes(ID))

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Caller } from '../../api/access/caller.js';
+import { takenByOthers } from '../../api/access/name-rules.js';
 import { limitedError } from '../../api/access/volume-rules.js';
+import { ClaimOwners } from '../../manager/access/claims.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { OperationInit, ServiceSpec } from '../../model/types.js';
@@ -10,8 +12,9 @@ import { acmeChoiceOf } from './acme/labels.js';
 import { traefikMemoryOf } from './admission/breaking-changes.js';
 import { meansOwnSecret } from './admission/secret-fallback.js';
 import { httpClusterLabels } from './labels.js';
-import { hostAlsoOf, traefikHostsOf } from './routes/claims.js';
+import { hostAlsoOf, hostsOf, traefikHostsOf } from './routes/claims.js';
 import { declaredRoutes, hostWithPath, namedSecrets } from './routes/declared-routes.js';
+import { overlapTest } from './routes/host-names.js';
 import { httpRoutesOf } from './routes/http-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 import { certificateOfRouters } from './routes/route-secrets.js';
@@ -55,6 +58,9 @@ export function authorizeHttpLabels(
     ) ?? hostServedByPattern(view, isOthers, hosts, traefikMemoryOf(view));
   if (taken !== undefined)
     throw limitedError(caller, `a service of another stack has the host ${taken}, or one that overlaps it`);
+  const added = hostsOf(after).filter((host) => !hostsOf(before).includes(host));
+  const reserved = added.length > 0 && added.find(overlapTest(new ClaimOwners(view).reserved('host', isOthers)));
+  if (reserved) throw limitedError(caller, `the host ${reserved} ${takenByOthers}; ask an admin to add it`);
 
   const withSecrets = withPendingOperations(
     view,

@@ -1,4 +1,5 @@
 import { resolveReference } from '../../api/objects/resolve-reference.js';
+import { sharesCredentials } from '../../api/services/registry-auth.js';
 import { taskTemplateOf } from '../../manager/reconcile/service-reconciler.js';
 import { validateSpecAndTemplates } from '../../manager/services/write-service.js';
 import { hasRun } from '../../manager/volumes/replica-data.js';
@@ -9,7 +10,6 @@ import { nodeDisplayName } from '../../model/node/node-names.js';
 import { recoveryLabels } from '../../model/recovery.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { externalLinksLabel } from '../../model/service/external-links.js';
-import { registryOf } from '../../model/service/image-name.js';
 import { leaseLabelOf } from '../../model/service/lease-labels.js';
 import { volumePlacementLabel } from '../../model/service/local-volumes.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
@@ -58,7 +58,11 @@ export function planOneOffTask(
   const data = planDataAccess(view, service, replica, givenNodeID, request.volumes);
   requireAvailable(view, data.nodeID, givenNodeID ? '' : `, which has the data of ${Name},`);
   const Spec = isolatedSpec(withCommand(service, request), service, data, request.volumes);
-  const isSameRegistry = registryOf(Spec.ContainerSpec!.Image) === registryOf(TaskTemplate!.ContainerSpec!.Image);
+  const keepsCredentials = sharesCredentials(
+    view.stackLimit,
+    Spec.ContainerSpec!.Image,
+    TaskTemplate!.ContainerSpec!.Image,
+  );
   const task = complete('Task', {
     ID,
     Name: `${Name}.run`,
@@ -78,7 +82,7 @@ export function planOneOffTask(
     OneOff: {
       ServiceID: service.ID,
       IsExclusive: hasLease || data.isExclusive,
-      RegistryAuth: request.registryAuth || (isSameRegistry ? service.RegistryAuth : ''),
+      RegistryAuth: request.registryAuth || (keepsCredentials ? service.RegistryAuth : ''),
       ConsoleSize: request.size ? [request.size.rows, request.size.columns] : [],
     },
   });

@@ -1,3 +1,4 @@
+import { authorizeImage } from '../../api/access/image-rules.js';
 import { type Api, type RequestContext, requireManager } from '../../api/http/request-context.js';
 import type { Route } from '../../api/http/router.js';
 import { propose } from '../../api/objects/propose.js';
@@ -72,7 +73,9 @@ export async function createTask(
   task.Status!.Timestamp = timestamp(api.clock);
   if (request.image !== '') {
     const Spec = { ...service.Spec!, TaskTemplate: task.Spec };
-    notices.push(...(await pinServiceImage(api, context, view, { Spec, RegistryAuth: task.OneOff!.RegistryAuth })));
+    const fields = { Spec, RegistryAuth: task.OneOff!.RegistryAuth };
+    notices.push(...(await pinServiceImage(api, context, view, fields)));
+    await authorizeImage(api, context, view, fields);
   }
   await propose(api, manager, [
     { Action: 'check', Kind: 'Service', ID: service.ID, ExpectedVersion: service.Version?.Index ?? 0 },

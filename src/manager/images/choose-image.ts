@@ -16,6 +16,8 @@ export interface NamedImage {
   namedAt_ms: number;
   /** The cluster brought it under this name, and no user. */
   isCopy: boolean;
+  /** The stack that it was built for. */
+  builtFor?: string;
 }
 
 /** A digest, or why there is none. */

@@ -90,6 +90,7 @@ export class ImageOffers implements NodeImageNames {
       digest: offer.Digest,
       namedAt_ms: offer.TaggedAt,
       isCopy: offer.IsCopy,
+      ...(offer.BuiltFor && { builtFor: offer.BuiltFor }),
     }));
     return { found, silent };
   }

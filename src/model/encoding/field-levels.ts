@@ -17,7 +17,7 @@ export function newestField(type: protobuf.Type, message: object, path: string):
   };
   for (const field of type.fieldsArray) {
     const value = (message as Record<string, unknown>)[field.name];
-    if (!isSet(field, value)) continue;
+    if (!isFieldSet(field, value)) continue;
     const here = `${path}.${field.name}`;
     take({ path: here, level: requiredLevelOf(field) });
     if (field.resolvedType === null) continue;
@@ -27,7 +27,7 @@ export function newestField(type: protobuf.Type, message: object, path: string):
   return newest;
 }
 
-function isSet(field: protobuf.Field, value: unknown): boolean {
+export function isFieldSet(field: protobuf.Field, value: unknown): boolean {
   if (value === undefined || value === null) return false;
   if (field.options?.proto3_optional === true) return true;
   return field.repeated || field.map ? Object.keys(value).length > 0 : Boolean(value);

@@ -82,7 +82,9 @@ class NameTable {
   /** Undefined if there is none. */
   get(name: string, stack: string | undefined): NameRecord[] | undefined {
     const all = [...(this.holders.get(name)?.values() ?? [])];
-    const records = stack === undefined ? all : all.filter(({ service }) => service.Stack === stack);
+    const records = all.filter(({ service }) =>
+      stack === undefined ? service.PrivateAlias !== name.replace(/^tasks\./, '') : service.Stack === stack,
+    );
     return records.length > 0 ? records : undefined;
   }
 

@@ -70,6 +70,7 @@ export class DockerImages implements ImageStore {
     if (typeof inspected?.Id !== 'string') return undefined;
     const { Id, Os, Architecture, Created, Config } = inspected;
     const origin = await originOf(reference, inspected, () => this.apiVersion());
+    const builtFor = Config?.Labels?.[buildLabel];
     return {
       id: Id,
       key: imageKey(inspected),
@@ -79,7 +80,8 @@ export class DockerImages implements ImageStore {
       taggedAt_ms: taggedAt_ms(inspected),
       origin,
       digest: digestOf(reference, inspected),
-      isLocal: origin === 'local' || Config?.Labels?.[buildLabel] !== undefined,
+      isLocal: origin === 'local' || builtFor !== undefined,
+      ...(builtFor && { builtFor }),
       ...(inspected.isUnreadable && { isUnreadable: true, key: '', platform: '' }),
     };
   }

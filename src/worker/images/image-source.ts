@@ -85,6 +85,7 @@ export class ImageSource {
       Platform: found.platform,
       Origin: copy === undefined ? found.origin : copy.isLocal ? 'local' : 'pulled',
       Digest: copy === undefined ? found.digest : '',
+      ...(found.builtFor && { BuiltFor: found.builtFor }),
       Now: clock.now(),
     };
   }

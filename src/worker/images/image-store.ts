@@ -22,6 +22,8 @@ export interface StoredImage {
   digest: string;
   /** Built or loaded: as far as the engine knows, no registry has it. */
   isLocal: boolean;
+  /** The stack that it was built for. */
+  builtFor?: string;
   /** The engine lists it, but fails to inspect it. Its key and platform are '' then. */
   isUnreadable?: true;
 }

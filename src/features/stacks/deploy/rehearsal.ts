@@ -93,9 +93,10 @@ export class Rehearsal {
     this.api = {
       ...this.#real,
       beforeDeployment: this.before,
+      isDryDeployment: isDryRun(this.context),
       stackRollback: restored && { restoredImages, runsJobs },
       // Only the whole deployment is checked: what one step breaks, a later one may fix.
-      backend: restrictBackend(backend, caller, silentLog, () => {}),
+      backend: restrictBackend(backend, caller, silentLog, true),
     };
   }
 

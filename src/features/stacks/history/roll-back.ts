@@ -1,6 +1,7 @@
 import type { Api, RequestContext } from '../../../api/http/request-context.js';
-import { registryOf } from '../../../model/service/image-name.js';
-import type { DeployResult, RollbackRequest, ServiceSpec, StackContent, StackService } from '../../../model/types.js';
+import { sharesCredentials } from '../../../api/services/registry-auth.js';
+import { imageNameOf } from '../../../model/service/image-pin.js';
+import type { DeployResult, RollbackRequest, StackContent, StackService } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { WantedFile } from '../deploy/file-steps.js';
 import { transact } from '../deploy/transaction.js';
@@ -49,7 +50,7 @@ function filesOf(view: View, kind: WantedFile['kind'], content: StackContent): W
 /** The password of that time may have been changed since. */
 function withNewestLogin(view: View, service: StackService): StackService {
   const present = view.byName('Service', service.Spec!.Name);
-  const registry = (spec: ServiceSpec | null) => registryOf(spec?.TaskTemplate?.ContainerSpec?.Image ?? '');
-  const hasLogin = present?.RegistryAuth && registry(present.Spec) === registry(service.Spec);
+  const hasLogin =
+    present?.RegistryAuth && sharesCredentials(view.stackLimit, imageNameOf(present.Spec), imageNameOf(service.Spec));
   return hasLogin ? { ...service, RegistryAuth: present.RegistryAuth } : service;
 }

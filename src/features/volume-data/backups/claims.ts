@@ -3,9 +3,13 @@ import type { FeatureClaims } from '../../../store/feature-claims.js';
 import { clusterOf } from '../../../store/networks.js';
 import { reject } from '../../../store/rejection.js';
 import { clusterSecretNames } from './cluster-labels.js';
-import { backupSecretNames } from './labels.js';
+import { backupLabels, backupSecretNames } from './labels.js';
 
 export const backupClaims: FeatureClaims = {
+  claimsOf: ({ Labels }) =>
+    [backupLabels.password, backupLabels.credentials]
+      .flatMap((row) => row.read(Labels) ?? [])
+      .map((Value) => ({ Kind: 'Secret', Value })),
   checkSecretUnused(staged, { Spec }) {
     const cluster = clusterOf(staged);
     if (isEnabled('volume-recovery', cluster) && clusterSecretNames(cluster?.Spec?.Labels).includes(Spec?.Name ?? ''))

@@ -16,6 +16,17 @@ const service = (name: string, Image = 'web:1', more: object = {}) => ({
   Spec: { Name: `shop_${name}`, ...ofStack(), TaskTemplate: { ContainerSpec: { Image }, ...more } },
 });
 
+/** A limited token deploys only images that exist. */
+const loaded = {
+  nodeID: 'large',
+  key: 'sha256:1',
+  platform: 'linux/amd64',
+  origin: 'local',
+  digest: '',
+  namedAt_ms: 1,
+  isCopy: false,
+} as const;
+
 describe('the deployment of a stack', () => {
   let api: ApiFixture;
   /** Image names that the nodes were asked about. */
@@ -30,7 +41,7 @@ describe('the deployment of a stack', () => {
     const lookUp = async (image: string) => {
       lookUps.push(image);
       onLookUp();
-      return { found: [], silent: [] };
+      return { found: image === 'web:latest' ? [loaded] : [], silent: [] };
     };
     api.backend.images = { lookUp, keep: async () => {} };
   });

@@ -180,7 +180,9 @@ describe('the host of a URL in a route', () => {
     await put('auth_sso', { 'shoal.http.host': 'sso.test' });
     assert.equal(await meaningOf(serving('http://auth_sso'), token), before);
     assert.match(before, /no service that the token which set the URL may use/);
-    await put('shop_api', {}, { token, aliases: ['nas.lan', 'localhost', '192.0.2.7'] });
+    const aliases = ['nas.lan', 'localhost', '192.0.2.7'];
+    await put('shop_api', {}, { aliases }); // a token may only keep these on a shared network
+    await put('shop_api', { by: 'token' }, { token, aliases });
     for (const host of ['localhost', '192.0.2.7', '0xc0000207', '[::1]', 'host.docker.internal', 'sso.test'])
       for (const labels of [serving, guarded])
         assert.equal((await tryPut('shop_web', labels(`http://${host}`), { token })).status, 403, host);

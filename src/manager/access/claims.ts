@@ -1,0 +1,170 @@
+import * as features from '../../features/claims.js';
+import { matchesStack } from '../../model/access/roles.js';
+import { getOrAdd, groupBy, memoized } from '../../model/collections.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { formatBlock, parseBlocks } from '../../model/network/ip.js';
+import { isPerNode } from '../../model/network/per-node-networks.js';
+import { repositoryOf } from '../../model/service/image-name.js';
+import { imageNameOf } from '../../model/service/image-pin.js';
+import { isIngressPort, publishedPortKey } from '../../model/service/published-ports.js';
+import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import { stackOf, versionOfLabel } from '../../model/service/stack-label.js';
+import type { Claim, Network, OperationInit, Service, ServiceSpec } from '../../model/types.js';
+import type { ClaimKind, FeatureClaims, HeldClaim } from '../../store/feature-claims.js';
+import type { ObjectTypes } from '../../store/kinds.js';
+import { withPendingOperations } from '../../store/pending-view.js';
+import type { View } from '../../store/view.js';
+
+// Who has the names, ports and addresses that stacks compete for. What a stack gives up stays reserved for it, so that it survives `stack rm`.
+
+export const reservation_days = 7;
+
+export const claimingKinds = ['Service', 'Network', 'Secret', 'Config'] as const;
+export type ClaimingKind = (typeof claimingKinds)[number];
+
+/** In lower case. Placeholders that cannot spell a chosen name are filled with examples; other templates stay. */
+export function hostnameOfTasks({ Name, TaskTemplate }: ServiceSpec): string {
+  return (TaskTemplate?.ContainerSpec?.Hostname ?? '')
+    .replace(/\{\{\s*\.(?:Service|Task)\.Name\s*\}\}/g, Name)
+    .replace(/\{\{\s*\.Task\.Slot\s*\}\}/g, '1')
+    .replace(/\{\{\s*\.(?:(?:Service|Task|Node)\.ID|Node\.Hostname)\s*\}\}/g, `${Name}-id`)
+    .toLowerCase();
+}
+
+export function dnsClaimsOf(spec: ServiceSpec): HeldClaim[] {
+  return networkAttachmentsOf(spec).flatMap(({ Target, Aliases }) =>
+    [spec.Name, hostnameOfTasks(spec), ...Aliases]
+      .filter((name) => name !== '')
+      .map((name): HeldClaim => ({ Kind: 'dns', Value: name.toLowerCase(), networkID: Target })),
+  );
+}
+
+/** The endpoint follows the spec with a delay, so only its assigned ports count. */
+export function portClaimsOf({ Spec, Endpoint }: Pick<Service, 'Spec' | 'Endpoint'>): HeldClaim[] {
+  const requested = Spec?.EndpointSpec?.Ports ?? [];
+  const assigned = (Endpoint?.Ports ?? []).filter(({ TargetPort }) =>
+    requested.some((port) => port.PublishedPort === 0 && port.TargetPort === TargetPort),
+  );
+  return [...requested, ...assigned]
+    .filter(({ PublishedPort }) => PublishedPort > 0)
+    .map((port) => ({ Kind: 'port', Value: publishedPortKey(port), isUnique: isIngressPort(port) }));
+}
+
+/** Without those that the cluster has chosen. */
+export const requestedSubnetsOf = ({ Spec }: Network): string[] =>
+  isPerNode({ Spec })
+    ? []
+    : parseBlocks((Spec?.IPAMOptions?.Configs ?? []).map(({ Subnet }) => Subnet)).map(formatBlock);
+
+export const featureClaimsOf = (spec: ServiceSpec): HeldClaim[] =>
+  Object.values<FeatureClaims>(features).flatMap((one) => one.claimsOf?.(spec) ?? []);
+
+const claimsOfService = memoized((service: Service): HeldClaim[] => [
+  ...portClaimsOf(service),
+  ...dnsClaimsOf(service.Spec!).filter(({ Value }) => Value !== service.PrivateAlias),
+  ...featureClaimsOf(service.Spec!),
+  ...(service.RegistryAuth ? [{ Kind: 'repository' as const, Value: repositoryOf(imageNameOf(service.Spec)) }] : []),
+]);
+
+function claimsOf(kind: ClaimingKind, object: ObjectTypes[ClaimingKind] | undefined): HeldClaim[] {
+  if (!object?.Spec) return [];
+  const name: HeldClaim = { Kind: kind, Value: object.Spec.Name, isUnique: true };
+  if (kind === 'Service') return [name, ...claimsOfService(object as Service)];
+  if (kind !== 'Network') return versionOfLabel in object.Spec.Labels ? [] : [name];
+  return [name, ...requestedSubnetsOf(object as Network).map((Value): HeldClaim => ({ Kind: 'subnet', Value }))];
+}
+
+const keyOf = ({ Kind, Value }: Claim) => `${Kind} ${Value.toLowerCase()}`;
+
+/** The owners of all claims in one state of the cluster. Each index is built at its first use. */
+export class ClaimOwners {
+  #held: Map<string, { stack: string; claim: HeldClaim }[]> | undefined;
+  #reserved: Map<string, { stack: string; claim: Claim }> | undefined;
+  #usersOfNetworks: Map<string, Set<string>> | undefined;
+  readonly #view: View;
+
+  constructor(view: View) {
+    this.#view = view;
+  }
+
+  /** Whether a stack outside the pattern has the claim, or had it last. Duplicates that the store refuses are left to its message. */
+  belongsToOthers(stacks: string, wanted: HeldClaim): boolean {
+    const holders = (this.#heldClaims().get(keyOf(wanted)) ?? []).filter(({ claim }) => this.isContested(claim));
+    if (wanted.isUnique && holders.some(({ claim }) => claim.isUnique)) return false;
+    const owners = holders.length > 0 ? holders : [this.#reservedClaims().get(keyOf(wanted)) ?? []].flat();
+    return owners.some(({ stack }) => !matchesStack(stacks, stack));
+  }
+
+  /** The values that nobody has now, and whose last owner passes the test. */
+  reserved(kind: ClaimKind, isOwner: (stack: string) => boolean): string[] {
+    return [...this.#reservedClaims()]
+      .filter(([key, { stack, claim }]) => claim.Kind === kind && isOwner(stack) && !this.#heldClaims().has(key))
+      .map(([, { claim }]) => claim.Value);
+  }
+
+  /** False for a DNS name on a network that only one stack uses. */
+  isContested({ networkID }: HeldClaim): boolean {
+    if (networkID === undefined) return true;
+    const stacks = this.stacksOn(networkID);
+    return stacks.size > 1 || stacks.has('');
+  }
+
+  /** The network's own stack, and those of its services. Empty for a network of the engine, which has no names. */
+  stacksOn(networkID: string): ReadonlySet<string> {
+    if (this.#usersOfNetworks === undefined) {
+      this.#usersOfNetworks = new Map([...this.#view.list('Network')].map((one) => [one.ID, new Set([stackOf(one)])]));
+      for (const service of this.#view.list('Service'))
+        for (const { Target } of networkAttachmentsOf(service.Spec))
+          this.#usersOfNetworks.get(Target)?.add(stackOf(service));
+    }
+    return this.#usersOfNetworks.get(networkID) ?? new Set();
+  }
+
+  #heldClaims() {
+    this.#held ??= groupBy(
+      claimingKinds.flatMap((kind) =>
+        [...this.#view.list(kind)].flatMap((one) =>
+          claimsOf(kind, one).map((claim) => ({ stack: stackOf(one), claim })),
+        ),
+      ),
+      ({ claim }) => keyOf(claim),
+    );
+    return this.#held;
+  }
+
+  /** The newest reservation of a claim counts. */
+  #reservedClaims() {
+    this.#reserved ??= new Map(
+      [...this.#view.list('Reservation')].flatMap(({ Stack: stack, Claims }) =>
+        Claims.map((claim) => [keyOf(claim), { stack, claim }] as const),
+      ),
+    );
+    return this.#reserved;
+  }
+}
+
+/** Operations that reserve what a user's change gives up. `view`: the state before it. `time`: of the change. */
+export function reserveReleasedClaims(view: View, operations: readonly OperationInit[], time: string): OperationInit[] {
+  if (!isEnabled('reservations', view.cluster())) return [];
+  const owners = new ClaimOwners(view);
+  const byStack = new Map<string, { ID: string; claims: Map<string, Claim> }>();
+  let after: View | undefined;
+  for (const operation of operations) {
+    const kind = claimingKinds.find((one) => operation[one] || operation.Kind === one);
+    const before = kind && view.get(kind, operation[kind]?.ID || operation.ID || '');
+    if (!kind || !before || operation.Action === 'check') continue;
+    after ??= withPendingOperations(view, operations);
+    const kept = new Set(claimsOf(kind, after.get(kind, before.ID)).map((one) => keyOf(one) + one.networkID));
+    for (const claim of claimsOf(kind, before)) {
+      if (kept.has(keyOf(claim) + claim.networkID) || !owners.isContested(claim)) continue;
+      const ID = `${before.ID}.${view.index}.${time}`;
+      const { claims } = getOrAdd(byStack, stackOf(before), () => ({ ID, claims: new Map() }));
+      claims.set(keyOf(claim), { Kind: claim.Kind, Value: claim.Value });
+    }
+  }
+  return Array.from(byStack, ([Stack, { ID, claims }]) => ({
+    Action: 'create',
+    ID,
+    Reservation: { ID, Stack, Claims: [...claims.values()] },
+  }));
+}
