@@ -12,7 +12,15 @@ async function statusAfter(init: VolumeWorkInit, backups: Partial<BackupMachine>
   const order = complete('VolumeOrder', { Work: { Repository: { Location: '/backups' }, ...init }, Access: {} });
   const status = complete('VolumeWorkStatus', {});
   const report = (fields: object) => Object.assign(status, fields);
-  const context = { machine: { backups }, order, work: order.Work, clock: new ManualClock(), report, ...more };
+  const context = {
+    machine: { backups },
+    order,
+    work: order.Work,
+    clock: new ManualClock(),
+    report,
+    secretsOf: () => [],
+    ...more,
+  };
   await workActions[init.Action!]!(context as unknown as WorkContext);
   return status;
 }
