@@ -11,6 +11,8 @@ export interface HeldClaim {
   Value: string;
   /** The store refuses a second object that has it in the same way. */
   isUnique?: boolean;
+  /** How the object has it, such as the mode of a port. An exception that an admin has made holds only for the same use. */
+  use?: string;
   /** Of a DNS name. */
   networkID?: string;
 }
@@ -23,6 +25,6 @@ export interface FeatureClaims {
   usesSecret?(staged: StagedChanges, service: Service, secret: Secret): boolean;
   /** For the rights of access tokens, not for the store. */
   claimsOf?(spec: ServiceSpec): HeldClaim[];
-  /** Likewise: the names of secrets that only admins may change, or give to a service. */
+  /** Likewise: the secrets that the cluster's settings use, in addition to those of labels with `namesAdminSecret`. */
   clusterCredentials?(view: View): string[];
 }

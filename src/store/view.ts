@@ -94,3 +94,12 @@ export type { Operation };
 export function wholeView(view: View): View {
   return view.all ?? view;
 }
+
+/** Computes a value once for each state of a view. */
+export function memoizedByState<T>(compute: (view: View) => T): (view: View) => T {
+  const results = new WeakMap<View, { index: number; value: T }>();
+  return (view) => {
+    if (results.get(view)?.index !== view.index) results.set(view, { index: view.index, value: compute(view) });
+    return results.get(view)!.value;
+  };
+}

@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import * as featureRights from '../../features/rights.js';
 import { claimingKinds } from '../../manager/access/claims.js';
-import { credentialNameOf } from '../../manager/access/cluster-credentials.js';
+import { findCredential } from '../../manager/access/cluster-credentials.js';
 import { complete } from '../../model/encoding/codec.js';
-import { knownLabels } from '../../model/labels/label-table.js';
 import type { Network, Node, OperationInit, Secret, Service, StackProject } from '../../model/types.js';
 import { kinds, type ObjectTypes, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
@@ -75,10 +74,8 @@ function authorizeOperation(caller: Caller, view: View, operation: OperationInit
 
 /** `secret`: as it is stored, or else the new one. */
 function authorizeSecretWrite(caller: Caller, view: View, secret: Secret): void {
-  for (const { row, text } of knownLabels('cluster', view.cluster()?.Spec?.Labels ?? {}))
-    if (row.namesAdminSecret && text === secret.Spec?.Name)
-      requireRole(caller, 'admin', `changing the secret of the setting ${row}`);
-  const name = credentialNameOf(view, secret);
+  const { name, row } = findCredential(view, secret.Spec?.Name) ?? {};
+  if (row) requireRole(caller, 'admin', `changing the secret of the setting ${row}`);
   if (name) requireRole(caller, 'admin', `changing the secret ${name} of the cluster's settings`);
 }
 

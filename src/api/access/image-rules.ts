@@ -1,6 +1,7 @@
 import { ClaimOwners } from '../../manager/access/claims.js';
 import type { NamedImage, RegistryResult } from '../../manager/images/choose-image.js';
 import { matchesStack } from '../../model/access/roles.js';
+import { isOneOf } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { isVersionName, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -48,8 +49,19 @@ export async function authorizeImage(
   // A dry run comes before the stack's builds.
   if (doubtful.length === 0 && (question.found.length > 0 || api.isDryDeployment)) return;
   const { result } = await question.lookUp(image);
+  // Tasks then run the registry's image, whatever nodes have under its name.
+  if (result === Spec?.TaskTemplate?.ImagePin?.Digest) return;
+  // Copies have no digest of their own.
+  const isInRegistry = ({ key, isCopy }: NamedImage) =>
+    (isCopy && result === image.split('@')[1]) ||
+    question.found.some((one) => one.key === key && one.digest === result);
   // An image that nobody has yet would run as soon as its owner brings it to a node.
-  if (doubtful.length > 0 ? doubtful.every((one) => access.allows(one, result)) : access.mayPull(result)) return;
+  if (
+    doubtful.length > 0
+      ? doubtful.every((one) => isInRegistry(one) || access.allows(one, result))
+      : access.mayPull(result)
+  )
+    return;
   const cause =
     typeof result === 'string'
       ? 'a node has another image under that name'
@@ -80,20 +92,21 @@ class ImageAccess {
     return found.origin === 'local' && this.#mayBeShared();
   }
 
-  /** An outage of the registry does not stop a release from the stacks' own repository. */
+  /** An outage of the registry does not stop a release from the stacks' own repository. Only the registry can tell a digest from the ID of any other image. */
   mayPull(result: RegistryResult): boolean {
-    return typeof result === 'string' || (this.#hasRepository && result.kind !== 'denied');
+    if (typeof result === 'string') return true;
+    return this.#hasRepository && !this.#image.includes('@') && isOneOf(result.kind, ['unreachable', 'failed']);
   }
 
   allows({ origin, digest, builtFor, isCopy }: NamedImage, result: RegistryResult): boolean {
     // Without a digest in this repository, it was found by its ID.
     if (origin === 'local' || (digest === '' && !isCopy)) return false;
     if (origin === 'pulled') return this.mayPull(result);
-    if (builtFor) return result === digest;
+    if (builtFor) return false;
     if (typeof result === 'string' || this.mayPull(result)) return true;
     // Some engines cannot tell a loaded image from a pulled one.
     if (origin !== 'unknown' || !isUsualForLocalImage(result, this.#image) || !this.#mayBeShared()) return false;
-    return !new ClaimOwners(this.#view).belongsToOthers(this.#stacks, {
+    return !ClaimOwners.of(this.#view).belongsToOthers(this.#stacks, {
       Kind: 'repository',
       Value: repositoryOf(this.#image),
     });

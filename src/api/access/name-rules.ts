@@ -3,6 +3,7 @@ import {
   ClaimOwners,
   dnsClaimsOf,
   hostnameOfTasks,
+  publicDnsClaimsOf,
   reservation_days,
 } from '../../manager/access/claims.js';
 import { matchesStack } from '../../model/access/roles.js';
@@ -10,6 +11,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { OperationInit, ServiceSpec } from '../../model/types.js';
+import type { HeldClaim } from '../../store/feature-claims.js';
 import type { ObjectTypes } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 import { hasPrefixOf } from '../volumes/volume-stacks.js';
@@ -29,26 +31,22 @@ export function authorizeName(caller: Caller, view: View, kind: ClaimingKind, ob
   const [stack, name] = [stackOf(object), object.Spec?.Name ?? ''];
   // With an existing name it replaces an object of the caller, or the store refuses it.
   if (caller.stack === '' || view.byName(kind, name)) return;
+  const [owners, claim] = [ClaimOwners.of(view), { Kind: kind, Value: name, use: 'name' }];
   const refuse = (reason: string) =>
     limitedError(
       caller,
       `the ${kind.toLowerCase()} name ${name} ${reason}; choose another name that begins with "${stack}_"`,
     );
-  if (hasPrefixOfOthers(caller, view, stack, name)) throw refuse(ofOtherStack);
+  if (hasPrefixOfOthers(caller, view, stack, name) && !owners.isReservedFor(caller.stack, claim))
+    throw refuse(ofOtherStack);
   if (kind === 'Network' && nodeNetworks.includes(name)) throw refuse('belongs to the nodes');
   if (hasPrefixOf(stack, name)) return;
-  if (new ClaimOwners(view).belongsToOthers(caller.stack, { Kind: kind, Value: name })) throw refuse(takenByOthers);
+  if (owners.belongsToOthers(caller.stack, claim)) throw refuse(takenByOthers);
 }
 
-/** Throws `forbidden` if the service would answer to a name that other stacks look up. `earlier`: specs whose names it may keep. */
-export function authorizeDnsNames(
-  caller: Caller,
-  view: View,
-  earlier: readonly ServiceSpec[],
-  spec: ServiceSpec,
-): void {
-  for (const [name, reason] of contestedNames(caller, view, earlier, spec)) {
-    // Engines answer hostnames themselves, so those cannot be private.
+/** Throws `forbidden` if the service would answer to a name that other stacks look up. `kept`: the names that it may keep. */
+export function authorizeDnsNames(caller: Caller, view: View, kept: readonly HeldClaim[], spec: ServiceSpec): void {
+  for (const [{ Value: name }, reason] of contestedNames(caller, view, kept, spec)) {
     if (name === composeKeyOf(spec) && name !== hostnameOfTasks(spec)) continue;
     throw limitedError(
       caller,
@@ -63,8 +61,15 @@ export function withPrivateAlias(operation: OperationInit, caller: Caller, view:
   const { ID, Spec } = complete('Service', operation.Service);
   const before = view.get('Service', ID);
   const key = composeKeyOf(Spec!);
-  if (!contestedNames(caller, view, before?.Spec ? [before.Spec] : [], Spec!).has(key)) return operation;
-  return { ...operation, Service: { ...operation.Service, PrivateAlias: key } };
+  const networksOf = (claims: HeldClaim[]) =>
+    claims.flatMap(({ Value, networkID }) => (Value === key ? networkID! : []));
+  const kept = before?.Spec ? publicDnsClaimsOf(before.Spec, before.PrivateAlias) : [];
+  const attached = networksOf(dnsClaimsOf(Spec!));
+  // An automatic rollback may return to a network that the service has left.
+  const left = before?.PrivateAlias?.NetworkIDs.filter((id) => !attached.includes(id) && view.get('Network', id)) ?? [];
+  const NetworkIDs = [...left, ...networksOf([...contestedNames(caller, view, kept, Spec!).keys()])];
+  const PrivateAlias = NetworkIDs.length > 0 ? { Name: key || before!.PrivateAlias!.Name, NetworkIDs } : undefined;
+  return { ...operation, Service: { ...operation.Service, PrivateAlias } };
 }
 
 /** '' if its name has no prefix of its stack. */
@@ -77,21 +82,21 @@ function composeKeyOf({ Name, Labels }: ServiceSpec): string {
 function contestedNames(
   caller: Caller,
   view: View,
-  earlier: readonly ServiceSpec[],
+  kept: readonly HeldClaim[],
   spec: ServiceSpec,
-): Map<string, string> {
-  const owners = new ClaimOwners(view);
+): Map<HeldClaim, string> {
+  const owners = ClaimOwners.of(view);
   const stack = spec.Labels[stackLabel] ?? '';
-  const kept = earlier.flatMap(dnsClaimsOf);
-  const contested = new Map<string, string>();
+  const contested = new Map<HeldClaim, string>();
   for (const claim of dnsClaimsOf(spec)) {
     const { Value: name, networkID = '' } = claim;
     if (kept.some((one) => one.Value === name && one.networkID === networkID)) continue;
     if ([...owners.stacksOn(networkID)].every((user) => matchesStack(caller.stack, user))) continue;
-    if (name.includes('{{')) contested.set(name, 'may only have plain placeholders, such as {{.Task.Slot}}');
-    else if (name.includes('.')) contested.set(name, 'has a dot, and would hide that domain from other stacks');
-    else if (hasPrefixOfOthers(caller, view, stack, name)) contested.set(name, ofOtherStack);
-    else if (owners.belongsToOthers(caller.stack, claim)) contested.set(name, takenByOthers);
+    if (name.includes('{{')) contested.set(claim, 'may only have plain placeholders, such as {{.Task.Slot}}');
+    else if (owners.isReservedFor(caller.stack, claim)) continue;
+    else if (name.includes('.')) contested.set(claim, 'has a dot, and would hide that domain from other stacks');
+    else if (hasPrefixOfOthers(caller, view, stack, name)) contested.set(claim, ofOtherStack);
+    else if (owners.belongsToOthers(caller.stack, claim)) contested.set(claim, takenByOthers);
   }
   return contested;
 }

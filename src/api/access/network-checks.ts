@@ -24,7 +24,7 @@ export function authorizeNetwork(caller: Caller, view: View, network: Network): 
 /** No node knows what lies behind its router, not even within the address pool. A stack gets back the subnets that it has had. */
 function authorizeSubnets(caller: Caller, view: View, network: Network): void {
   const known = [
-    ...new ClaimOwners(view).reserved('subnet', (stack) => caller.stack === '' || matchesStack(caller.stack, stack)),
+    ...ClaimOwners.of(view).reserved('subnet', (stack) => caller.stack === '' || matchesStack(caller.stack, stack)),
     ...[...view.list('Network')].flatMap(requestedSubnetsOf), // the store refuses these
   ];
   for (const subnet of requestedSubnetsOf(network).filter((one) => !known.includes(one)))

@@ -83,7 +83,7 @@ function restrictManager(
         .map((operation) => withPrivateAlias(operation, caller, manager.view))
         .map((operation) => withGivenRecord(operation, caller, manager.view))
         .map((operation) => withLastChange(operation, caller, manager.view, lastChange));
-      if (!isRehearsal) signed.push(...reserveReleasedClaims(manager.view, signed, lastChange.At));
+      if (!isRehearsal) signed.push(...reserveReleasedClaims(manager.view, signed, lastChange.At, isFree));
       const result = await manager.propose({ ...transaction, Operations: signed, Actor }, term);
       if (!Operations.some(({ Task }) => Task?.OneOff)) record(change); // a run is logged once, not with each renewal
       return result;
@@ -123,7 +123,7 @@ function withLastChange(operation: OperationInit, caller: Caller, view: View, La
   if (!Service || (Action !== 'create' && Action !== 'update')) return operation;
   const before = view.get('Service', Service.ID ?? '');
   const concernsTokens = caller.kind === 'token' || Service.HasLabelsOfStackToken;
-  const IsAuthorized = concernsTokens && (caller.role === 'admin' || !before || !predatesTokenRules(before));
+  const IsAuthorized = concernsTokens && (caller.role === 'admin' || !before || !predatesTokenRules(view, before));
   return { ...operation, Service: { ...Service, LastChange, ...(IsAuthorized && { IsAuthorized }) } };
 }
 

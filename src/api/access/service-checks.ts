@@ -1,4 +1,5 @@
-import { ClaimOwners, portClaimsOf } from '../../manager/access/claims.js';
+import { ClaimOwners, portClaimsOf, publicDnsClaimsOf } from '../../manager/access/claims.js';
+import { credentialUsesOf } from '../../manager/access/cluster-credentials.js';
 import { predatesTokenRules, rightsForService } from '../../manager/access/required-rights.js';
 import type { StateCheck } from '../../manager/access/token-rules.js';
 import { matchesStack } from '../../model/access/roles.js';
@@ -35,6 +36,7 @@ export function authorizeService(
 ): void {
   if (Spec === null) return;
   const [before, earlier] = [stored?.Spec, earlierSpecsOf(view, stored)];
+  const given = stored?.Given?.Privileges ?? [];
   const beyondStack = withoutOwnMounts(view, operations, Spec);
   const withNetworks = withPendingOperations(
     view,
@@ -53,9 +55,15 @@ export function authorizeService(
       if (added !== undefined)
         requireRole(caller, 'admin', `adding ${added} to a service, which gives access to its node,`);
     },
+    credentials() {
+      const kept = [...given, ...(before ? credentialUsesOf(view, before) : [])];
+      const added = credentialUsesOf(view, Spec).find((use) => !kept.includes(use));
+      if (added) requireRole(caller, 'admin', `using ${added.split('=')[0]}`);
+    },
   });
-  const kept = earlier.flatMap((spec) => rightsFor(spec).privileges);
-  for (const added of privileges.filter((one) => !kept.includes(one)))
+  const notGiven = privileges.filter((one) => !given.includes(one));
+  const kept = notGiven.length > 0 ? earlier.flatMap((spec) => rightsFor(spec).privileges) : [];
+  for (const added of notGiven.filter((one) => !kept.includes(one)))
     requireRole(caller, 'admin', `adding ${added} to a service, which can affect other stacks or its node,`);
   if (before) authorizeCodeChange(caller, view, before, Spec);
   if (caller.stack === '') return;
@@ -63,22 +71,28 @@ export function authorizeService(
     volumes: () => authorizeMounts(caller, view, withGivenVolumes(view, before), Spec),
     namespaces: () => requireOwnNamespaces(caller, view, before, Spec),
     ports: () => authorizePorts(caller, view, stored, Spec),
-    dns: () => authorizeDnsNames(caller, view, earlier, Spec),
+    dns: () =>
+      authorizeDnsNames(
+        caller,
+        view,
+        earlier.flatMap((spec) => publicDnsClaimsOf(spec, stored?.PrivateAlias)),
+        Spec,
+      ),
   });
   if (!before) requireUnclaimedName(caller, view, Spec.Name);
 }
 
-/** A rollback must not bring back what an admin has removed. Only a service from before the rules may return to all that it had. */
+/** A service from before the rules has no record of who removed what, so it may return to all that it had. */
 function earlierSpecsOf(view: View, stored: Service | undefined): ServiceSpec[] {
   if (!stored?.Spec) return [];
-  if (!predatesTokenRules(stored)) return [stored.Spec];
+  if (!predatesTokenRules(view, stored)) return [stored.Spec];
   const isSame = (Spec: ServiceSpec) => Spec.Name === stored.Spec!.Name && stackOf({ Spec }) === stackOf(stored);
   return [...restorableSpecs(view)].filter(isSame).map((spec) => withNetworkIDs(view, spec));
 }
 
 /** A port in host mode is free whenever its task is replaced, so it counts on all nodes. */
 function authorizePorts(caller: Caller, view: View, stored: Service | undefined, Spec: ServiceSpec): void {
-  const owners = new ClaimOwners(view);
+  const owners = ClaimOwners.of(view);
   const keyOf = ({ Value, isUnique }: HeldClaim) => `${Value} ${isUnique}`;
   const kept = new Set(stored && portClaimsOf(stored).map(keyOf));
   const taken = portClaimsOf({ Spec, Endpoint: null }).find(

@@ -1,3 +1,5 @@
+import { credentialUsesOf } from '../../manager/access/cluster-credentials.js';
+import { rightsForService } from '../../manager/access/required-rights.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { complete } from '../../model/encoding/codec.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -25,17 +27,28 @@ export function withGivenVolumes(view: View, stored: ServiceSpec | null | undefi
   return spec;
 }
 
-/** Records what an admin last left in a service, so that a stack's token can undo its own removals, but not the admin's. */
+/** Records what an admin last left in a service, so that a token can undo its own removals, but not the admin's. */
 export function withGivenRecord(operation: OperationInit, caller: Caller, view: View): OperationInit {
   const { Service } = operation;
   if (!Service) return operation;
   const before = view.get('Service', operation.ID || Service.ID || '');
-  if (caller.stack === '' && !Service.Given) return operation;
-  const Given = caller.stack === '' ? undefined : (before?.Given ?? objectsOf(before?.Spec ?? null));
+  if (caller.role === 'admin')
+    return Service.Given ? { ...operation, Service: { ...Service, Given: undefined } } : operation;
+  const spec = before?.Spec ?? null;
+  const Given = {
+    ...(before?.Given ?? { ...objectsOf(spec), Privileges: spec ? privilegesOf(view, spec) : [] }),
+    // An operator of all stacks gives and takes objects as an admin does.
+    ...(caller.stack === '' && objectsOf(complete('Service', Service).Spec)),
+  };
   return { ...operation, Service: { ...Service, Given } };
 }
 
-function objectsOf(spec: ServiceSpec | null): GivenObjects {
+const privilegesOf = (view: View, Spec: ServiceSpec) => [
+  ...rightsForService(view, stackOf({ Spec }), Spec).privileges,
+  ...credentialUsesOf(view, Spec),
+];
+
+function objectsOf(spec: ServiceSpec | null): Pick<GivenObjects, 'IDs' | 'Mounts'> {
   const { Secrets = [], Configs = [], Mounts = [] } = spec?.TaskTemplate?.ContainerSpec ?? {};
   return {
     IDs: [

@@ -59,7 +59,7 @@ export function authorizeHttpLabels(
   if (taken !== undefined)
     throw limitedError(caller, `a service of another stack has the host ${taken}, or one that overlaps it`);
   const added = hostsOf(after).filter((host) => !hostsOf(before).includes(host));
-  const reserved = added.length > 0 && added.find(overlapTest(new ClaimOwners(view).reserved('host', isOthers)));
+  const reserved = added.length > 0 && added.find(overlapTest(ClaimOwners.of(view).reserved('host', isOthers)));
   if (reserved) throw limitedError(caller, `the host ${reserved} ${takenByOthers}; ask an admin to add it`);
 
   const withSecrets = withPendingOperations(

@@ -5,7 +5,7 @@ declare module '../../model/status/problem-codes.js' {
     // Access tokens: reference/stack-isolation.md
     /**
      * An access token changed a service before the upgrade to 0.5, and the service has something that now needs the role `admin`. It keeps running.
-     * @fix Remove what the note lists. To keep it, update the service as an administrator.
+     * @fix Remove what the note lists. To keep it, run `shoal service update --detach SERVICE` as an administrator.
      */
     'token-privileges': 'notice';
   }

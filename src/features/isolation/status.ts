@@ -1,6 +1,8 @@
 import { dnsClaimsOf, requestedSubnetsOf } from '../../manager/access/claims.js';
+import { credentialUsesOf } from '../../manager/access/cluster-credentials.js';
 import { predatesTokenRules, rightsForService } from '../../manager/access/required-rights.js';
 import { type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
+import { isEnabled } from '../../model/feature-level.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { stackOf } from '../../model/service/stack-label.js';
@@ -10,13 +12,16 @@ import type {} from './problem-codes.js';
 
 export const isolationStatus: FeatureStatus = {
   judge(found, { view, service }) {
-    const privileges = predatesTokenRules(service) ? privilegesOf(wholeView(view), service) : [];
+    // Until then, an admin's approval cannot be stored.
+    if (!isEnabled('reservations', wholeView(view).cluster())) return found;
+    const privileges = predatesTokenRules(view, service) ? privilegesOf(wholeView(view), service) : [];
     if (privileges.length === 0) return found;
     const notice = serviceProblem('token-privileges', service, {
       Severity: 'warning',
       Message: `${service.Spec!.Name} was changed with an access token, and has settings that can affect other stacks or its node`,
       Details: `These now need the role admin: ${privileges.join(', ')}.`,
       Remedy: 'Remove them. To keep them, update the service as an administrator, which ends this note.',
+      Command: `shoal service update --detach ${service.Spec!.Name}`,
     });
     return { ...found, notices: [...found.notices, notice] };
   },
@@ -33,7 +38,9 @@ function privilegesOf(view: View, service: Service): string[] {
     ({ Value, networkID }) => stacks !== '' && Value.includes('.') && !own.some(({ ID }) => ID === networkID),
   );
   return [
-    ...rightsForService(view, stacks, spec).privileges.map((one) => one.split('=')[0]!),
+    ...[...rightsForService(view, stacks, spec).privileges, ...credentialUsesOf(view, spec)].map(
+      (one) => one.split('=')[0]!,
+    ),
     ...own.flatMap(requestedSubnetsOf).map((subnet) => `the subnet ${subnet}`),
     ...domains.map(({ Value }) => `the DNS name ${Value}`),
     ...(stacks !== '' && runsBuildOfOthers(view, service) ? [`the image ${imageNameOf(spec)}`] : []),

@@ -13,7 +13,7 @@ import type { Claim, Network, OperationInit, Service, ServiceSpec } from '../../
 import type { ClaimKind, FeatureClaims, HeldClaim } from '../../store/feature-claims.js';
 import type { ObjectTypes } from '../../store/kinds.js';
 import { withPendingOperations } from '../../store/pending-view.js';
-import type { View } from '../../store/view.js';
+import { memoizedByState, type View } from '../../store/view.js';
 
 // Who has the names, ports and addresses that stacks compete for. What a stack gives up stays reserved for it, so that it survives `stack rm`.
 
@@ -35,7 +35,15 @@ export function dnsClaimsOf(spec: ServiceSpec): HeldClaim[] {
   return networkAttachmentsOf(spec).flatMap(({ Target, Aliases }) =>
     [spec.Name, hostnameOfTasks(spec), ...Aliases]
       .filter((name) => name !== '')
-      .map((name): HeldClaim => ({ Kind: 'dns', Value: name.toLowerCase(), networkID: Target })),
+      .map((name): HeldClaim => ({ Kind: 'dns', Value: name.toLowerCase(), networkID: Target, use: Target })),
+  );
+}
+
+/** Engines answer hostnames themselves, so those cannot be private. */
+export function publicDnsClaimsOf(spec: ServiceSpec, alias: Service['PrivateAlias']): HeldClaim[] {
+  return dnsClaimsOf(spec).filter(
+    ({ Value, networkID = '' }) =>
+      Value !== alias?.Name || !alias.NetworkIDs.includes(networkID) || Value === hostnameOfTasks(spec),
   );
 }
 
@@ -47,7 +55,12 @@ export function portClaimsOf({ Spec, Endpoint }: Pick<Service, 'Spec' | 'Endpoin
   );
   return [...requested, ...assigned]
     .filter(({ PublishedPort }) => PublishedPort > 0)
-    .map((port) => ({ Kind: 'port', Value: publishedPortKey(port), isUnique: isIngressPort(port) }));
+    .map((port) => ({
+      Kind: 'port',
+      Value: publishedPortKey(port),
+      isUnique: isIngressPort(port),
+      use: port.PublishMode || 'ingress',
+    }));
 }
 
 /** Without those that the cluster has chosen. */
@@ -61,45 +74,66 @@ export const featureClaimsOf = (spec: ServiceSpec): HeldClaim[] =>
 
 const claimsOfService = memoized((service: Service): HeldClaim[] => [
   ...portClaimsOf(service),
-  ...dnsClaimsOf(service.Spec!).filter(({ Value }) => Value !== service.PrivateAlias),
+  ...publicDnsClaimsOf(service.Spec!, service.PrivateAlias),
   ...featureClaimsOf(service.Spec!),
   ...(service.RegistryAuth ? [{ Kind: 'repository' as const, Value: repositoryOf(imageNameOf(service.Spec)) }] : []),
 ]);
 
 function claimsOf(kind: ClaimingKind, object: ObjectTypes[ClaimingKind] | undefined): HeldClaim[] {
   if (!object?.Spec) return [];
-  const name: HeldClaim = { Kind: kind, Value: object.Spec.Name, isUnique: true };
+  const name: HeldClaim = { Kind: kind, Value: object.Spec.Name, isUnique: true, use: 'name' };
   if (kind === 'Service') return [name, ...claimsOfService(object as Service)];
   if (kind !== 'Network') return versionOfLabel in object.Spec.Labels ? [] : [name];
   return [name, ...requestedSubnetsOf(object as Network).map((Value): HeldClaim => ({ Kind: 'subnet', Value }))];
 }
 
-const keyOf = ({ Kind, Value }: Claim) => `${Kind} ${Value.toLowerCase()}`;
+const keyOf = ({ Kind, Value }: Claim | HeldClaim) => `${Kind} ${Value.toLowerCase()}`;
 
 /** The owners of all claims in one state of the cluster. Each index is built at its first use. */
 export class ClaimOwners {
+  static readonly of = memoizedByState((view) => new ClaimOwners(view));
+
   #held: Map<string, { stack: string; claim: HeldClaim }[]> | undefined;
-  #reserved: Map<string, { stack: string; claim: Claim }> | undefined;
+  #reserved: Map<string, { stack: string; claim: Claim }[]> | undefined;
   #usersOfNetworks: Map<string, Set<string>> | undefined;
   readonly #view: View;
 
-  constructor(view: View) {
+  private constructor(view: View) {
     this.#view = view;
   }
 
   /** Whether a stack outside the pattern has the claim, or had it last. Duplicates that the store refuses are left to its message. */
   belongsToOthers(stacks: string, wanted: HeldClaim): boolean {
-    const holders = (this.#heldClaims().get(keyOf(wanted)) ?? []).filter(({ claim }) => this.isContested(claim));
+    const holders = this.holdersOf(wanted);
     if (wanted.isUnique && holders.some(({ claim }) => claim.isUnique)) return false;
-    const owners = holders.length > 0 ? holders : [this.#reservedClaims().get(keyOf(wanted)) ?? []].flat();
-    return owners.some(({ stack }) => !matchesStack(stacks, stack));
+    const reserved = this.#reservedClaims().get(keyOf(wanted)) ?? [];
+    const own = this.#ownReservation(stacks, wanted);
+    const hasShared = (first: string, second: string) =>
+      reserved.some(({ stack, claim }) => stack === first && claim.SharedWith.includes(second));
+    const isPartner = (stack: string) => own && (hasShared(own.stack, stack) || hasShared(stack, own.stack));
+    // Having a DNS name on one network gives no right to it where another stack has reserved it.
+    const isHeld = holders.some(({ claim }) => claim.networkID === wanted.networkID);
+    const last = isHeld
+      ? []
+      : reserved.filter(({ claim }) => holders.length === 0 || claim.Use === wanted.use).slice(-1);
+    const owners = [...holders, ...last];
+    return owners.some(({ stack }) => !matchesStack(stacks, stack) && !isPartner(stack));
+  }
+
+  /** Whether these stacks gave up the claim, and no other has got it since. */
+  isReservedFor(stacks: string, wanted: HeldClaim): boolean {
+    return this.#ownReservation(stacks, wanted) !== undefined && !this.belongsToOthers(stacks, wanted);
+  }
+
+  holdersOf(wanted: HeldClaim) {
+    return (this.#heldClaims().get(keyOf(wanted)) ?? []).filter(({ claim }) => this.isContested(claim));
   }
 
   /** The values that nobody has now, and whose last owner passes the test. */
   reserved(kind: ClaimKind, isOwner: (stack: string) => boolean): string[] {
-    return [...this.#reservedClaims()]
-      .filter(([key, { stack, claim }]) => claim.Kind === kind && isOwner(stack) && !this.#heldClaims().has(key))
-      .map(([, { claim }]) => claim.Value);
+    return Array.from(this.#reservedClaims().values(), (all) => all.at(-1)!)
+      .filter(({ stack, claim }) => claim.Kind === kind && isOwner(stack) && !this.#heldClaims().has(keyOf(claim)))
+      .map(({ claim }) => claim.Value);
   }
 
   /** False for a DNS name on a network that only one stack uses. */
@@ -132,21 +166,35 @@ export class ClaimOwners {
     return this.#held;
   }
 
-  /** The newest reservation of a claim counts. */
+  /** An admin's removal ends the earlier ones. */
+  #ownReservation(stacks: string, wanted: HeldClaim) {
+    const last = this.#reservedClaims()
+      .get(keyOf(wanted))
+      ?.findLast(({ stack, claim }) => matchesStack(stacks, stack) && ['', wanted.use].includes(claim.Use));
+    return last?.claim.Use ? last : undefined;
+  }
+
+  /** Oldest first. */
   #reservedClaims() {
-    this.#reserved ??= new Map(
+    this.#reserved ??= groupBy(
       [...this.#view.list('Reservation')].flatMap(({ Stack: stack, Claims }) =>
-        Claims.map((claim) => [keyOf(claim), { stack, claim }] as const),
+        Claims.map((claim) => ({ stack, claim })),
       ),
+      ({ claim }) => keyOf(claim),
     );
     return this.#reserved;
   }
 }
 
 /** Operations that reserve what a user's change gives up. `view`: the state before it. `time`: of the change. */
-export function reserveReleasedClaims(view: View, operations: readonly OperationInit[], time: string): OperationInit[] {
+export function reserveReleasedClaims(
+  view: View,
+  operations: readonly OperationInit[],
+  time: string,
+  isAdmin: boolean,
+): OperationInit[] {
   if (!isEnabled('reservations', view.cluster())) return [];
-  const owners = new ClaimOwners(view);
+  const owners = ClaimOwners.of(view);
   const byStack = new Map<string, { ID: string; claims: Map<string, Claim> }>();
   let after: View | undefined;
   for (const operation of operations) {
@@ -154,12 +202,15 @@ export function reserveReleasedClaims(view: View, operations: readonly Operation
     const before = kind && view.get(kind, operation[kind]?.ID || operation.ID || '');
     if (!kind || !before || operation.Action === 'check') continue;
     after ??= withPendingOperations(view, operations);
-    const kept = new Set(claimsOf(kind, after.get(kind, before.ID)).map((one) => keyOf(one) + one.networkID));
+    const kept = new Set(claimsOf(kind, after.get(kind, before.ID)).map((one) => keyOf(one) + one.use));
     for (const claim of claimsOf(kind, before)) {
-      if (kept.has(keyOf(claim) + claim.networkID) || !owners.isContested(claim)) continue;
+      if (kept.has(keyOf(claim) + claim.use) || !owners.isContested(claim)) continue;
       const ID = `${before.ID}.${view.index}.${time}`;
       const { claims } = getOrAdd(byStack, stackOf(before), () => ({ ID, claims: new Map() }));
-      claims.set(keyOf(claim), { Kind: claim.Kind, Value: claim.Value });
+      const Use = isAdmin && operation.Action !== 'remove' ? '' : (claim.use ?? 'other');
+      const holders = new Set(claim.use ? owners.holdersOf(claim).map(({ stack }) => stack) : []);
+      holders.delete(stackOf(before));
+      claims.set(keyOf(claim) + Use, { Kind: claim.Kind, Value: claim.Value, Use, SharedWith: [...holders] });
     }
   }
   return Array.from(byStack, ([Stack, { ID, claims }]) => ({

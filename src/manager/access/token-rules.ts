@@ -8,14 +8,22 @@ import { parseNetworkOptionLabel } from '../../model/service/container-options/n
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import type { Driver, ServiceSpec } from '../../model/types.js';
-import type { View } from '../../store/view.js';
+import { memoizedByState, type View } from '../../store/view.js';
 import { findNetwork } from '../services/find-network.js';
-import { credentialNameOf, credentialsInLabels } from './cluster-credentials.js';
 
 // What callers without the role admin may put into the specification of a service or a network. A field or label that has no rule here needs that role.
 
 /** Checks that compare a value with the cluster's state. src/api/access/service-checks.ts and network-checks.ts have the function of each. */
-export type StateCheck = 'role' | 'host' | 'volumes' | 'namespaces' | 'ports' | 'dns' | 'driver' | 'subnets';
+export type StateCheck =
+  | 'role'
+  | 'host'
+  | 'credentials'
+  | 'volumes'
+  | 'namespaces'
+  | 'ports'
+  | 'dns'
+  | 'driver'
+  | 'subnets';
 
 /**
  * - `own`: affects only the object's own tasks, or uses capacity, for which stacks have no quota.
@@ -88,21 +96,15 @@ function hasNeighbours(reference: string, { view, stacks }: RuleContext): boolea
   return stacks !== '' && (!network || isPerNode(network) || !matchesStack(stacks, stackOf(network)));
 }
 
-/** In addition to `visible`. */
-function mountedCredentials(id: string, { view }: RuleContext): string[] {
-  const name = credentialNameOf(view, view.get('Secret', id));
-  return name === undefined ? [] : [`the cluster's secret ${name}`];
-}
-
-/** In addition to `feature`. */
-const namedCredentials = (_: string, { view, service }: RuleContext) =>
-  credentialsInLabels(view, service!).map((name) => `a label with the cluster's secret ${name}`);
+const clusterPortsOf = memoizedByState(
+  (view) => new Set(Array.from(view.list('Node'), ({ Status }) => Status?.ClusterAddr.split(':').at(-1))),
+);
 
 /** Those of SSH, of Docker Engine and Docker Swarm, and of the nodes' daemons. Each is free for a moment while its program restarts. */
 function nodePort(port: number, { view }: RuleContext): string[] {
   const isOfNodes =
     [22, 2375, 2376, 2377, 7946, view.cluster()?.DataPathPort || 4789].includes(port) ||
-    [...view.list('Node')].some(({ Status }) => Status?.ClusterAddr.endsWith(`:${port}`));
+    clusterPortsOf(view).has(String(port));
   return isOfNodes ? [`the nodes' own port ${port}`] : [];
 }
 
@@ -166,7 +168,7 @@ export const fieldRules: { readonly [Name in keyof MessageTypes]?: FieldRules<Me
   HealthConfig: own('Test Interval Timeout StartPeriod StartInterval Retries'),
   DNSConfig: own('Nameservers Search Options'),
   Ulimit: own('Name Hard Soft'),
-  SecretReference: { SecretID: mountedCredentials, SecretName: 'own', File: 'own' },
+  SecretReference: { SecretID: ['visible', 'credentials'], SecretName: 'own', File: 'own' },
   ConfigReference: { ConfigID: 'visible', ConfigName: 'own', File: 'own', Runtime: 'own' },
   FileTarget: own('Name UID GID Mode'),
   Privileges: { ...each('host', 'SELinuxContext Seccomp AppArmor'), CredentialSpec: 'fields', NoNewPrivileges: 'own' },
@@ -218,7 +220,7 @@ export const labelRules: Readonly<Record<string, TokenRule<string>>> = {
   ...labels('admin', 'takeover takeover.placeholder import.helper'),
 
   ...labels('feature', 'host path acme-resolver acme-challenge forward-auth', 'http.'),
-  ...labels(namedCredentials, 'certificate passwords routes.NAME.KEY', 'http.'),
+  ...labels(['feature', 'credentials'], 'certificate passwords routes.NAME.KEY', 'http.'),
   ...labels('own', 'port strip-prefix repeated-slashes protocol plain allow redirect permanent-redirect', 'http.'),
   ...labels('own', 'request-headers response-headers forward-auth-headers forward-auth-cookies compress', 'http.'),
   ...labels('own', 'rate-limit rate-limit-burst rewrite-path sticky-cookie', 'http.'),
@@ -228,7 +230,7 @@ export const labelRules: Readonly<Record<string, TokenRule<string>>> = {
   ...labels('feature', 'backup backup.verify backup.verify.command', 'volume.'),
   ...labels('feature', 'copies interval max-pause failover max-loss', 'volume.'),
   ...labels(['feature', 'role'], 'repository', 'volume.backup.'),
-  ...labels(namedCredentials, 'password credentials', 'volume.backup.'),
+  ...labels(['feature', 'credentials'], 'password credentials', 'volume.backup.'),
   ...labels('own', 'keep command covers timezone timeout verify.timeout', 'volume.backup.'),
 
   ...labels('role', 'privileged devices device-cgroup-rules uts userns-mode cgroup annotations security-opt'),

@@ -283,7 +283,7 @@ function serviceWithoutEndpoints(
     ...traffic,
     ...(attachment !== undefined && attachment.Aliases.length > 0 && { Aliases: { Names: attachment.Aliases } }),
     ...(Stack && { Stack }),
-    ...(service?.PrivateAlias && { PrivateAlias: service.PrivateAlias }),
+    ...(service?.PrivateAlias?.NetworkIDs.includes(NetworkID) && { PrivateAlias: service.PrivateAlias.Name }),
     ...(Object.keys(links).length > 0 && { Links: { Names: links } }),
   };
 }

@@ -9,7 +9,11 @@ export const backupClaims: FeatureClaims = {
   claimsOf: ({ Labels }) =>
     [backupLabels.password, backupLabels.credentials]
       .flatMap((row) => row.read(Labels) ?? [])
-      .map((Value) => ({ Kind: 'Secret', Value })),
+      .map((Value) => ({
+        Kind: 'Secret',
+        Value,
+        use: `backups to ${Labels[backupLabels.times.name] && Labels[backupLabels.repository.name]}`,
+      })),
   checkSecretUnused(staged, { Spec }) {
     const cluster = clusterOf(staged);
     if (isEnabled('volume-recovery', cluster) && clusterSecretNames(cluster?.Spec?.Labels).includes(Spec?.Name ?? ''))

@@ -1,12 +1,10 @@
 import type { Caller } from '../../../api/access/caller.js';
-import { requireRole } from '../../../api/access/permissions.js';
 import { authorizeMounts, limitedError } from '../../../api/access/volume-rules.js';
 import { matchesStack } from '../../../model/access/roles.js';
 import { secretNamesFor, stackLabel } from '../../../model/service/stack-label.js';
 import type { OperationInit, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { clusterSecretNames } from './cluster-labels.js';
-import { backupLabels, backupSecretNames } from './labels.js';
+import { backupLabels } from './labels.js';
 
 /**
  * For a caller who is limited to stacks: whoever says where backups go gets the service's volumes and the secrets that the labels name, so all of them must
@@ -19,7 +17,6 @@ export function authorizeBackupLabels(
   after: ServiceSpec,
   operations: readonly OperationInit[],
 ): void {
-  authorizeClusterSecrets(caller, view, before, after);
   if (caller.stack === '') return;
   const { repository, password, credentials } = backupLabels;
   const isKept = (name: string) => before?.Labels[name] === after.Labels[name];
@@ -40,23 +37,5 @@ export function authorizeBackupLabels(
       caller,
       `the label ${row} must have the full name of a secret in one of these stacks, not ${name}`,
     );
-  }
-}
-
-/** The cluster's repository has the data of all stacks, and the cluster's keys: only admins mount its secrets, or send them elsewhere. */
-function authorizeClusterSecrets(
-  caller: Caller,
-  view: View,
-  before: ServiceSpec | null | undefined,
-  after: ServiceSpec,
-): void {
-  for (const name of clusterSecretNames(view.cluster()?.Spec?.Labels)) {
-    const id = view.byName('Secret', name)?.ID;
-    const usesOf = ({ Labels, TaskTemplate }: ServiceSpec) => [
-      ...(TaskTemplate?.ContainerSpec?.Secrets.some(({ SecretID }) => SecretID === id) ? ['mount'] : []),
-      ...(backupSecretNames(Labels, (one) => one === name).length > 0 ? [backupLabels.repository.read(Labels)] : []),
-    ];
-    if (usesOf(after).some((use) => !before || !usesOf(before).includes(use)))
-      requireRole(caller, 'admin', `using the secret ${name} of the cluster's backups`);
   }
 }

@@ -7,8 +7,10 @@ import {
   isPublishedInIngress,
   publishedPortKey,
 } from '../../../model/service/published-ports.js';
+import { stackOf } from '../../../model/service/stack-label.js';
 import type { Endpoint, EndpointSpec, EndpointVirtualIP, PortConfig, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { ClaimOwners } from '../../access/claims.js';
 import type { IPAllocator } from './ip-allocator.js';
 import { overlayAttachments } from './network-attachments.js';
 
@@ -36,14 +38,19 @@ export class PublishedPorts {
     return false;
   }
 
-  /** A free port for the protocol; 0 when all are in use. */
-  allocate(protocol: string): number {
+  /** A free port for the protocol; 0 when all are in use. Those that other stacks have reserved come last. */
+  allocate(protocol: string, stack: string): number {
+    const reserved = new Set(ClaimOwners.of(this.#view).reserved('port', (owner) => owner !== stack));
+    return this.#take(protocol, reserved) || this.#take(protocol);
+  }
+
+  #take(protocol: string, except?: ReadonlySet<string>): number {
     this.#used ??= portsInUse(this.#view);
     for (let tried = firstPort; tried <= lastPort; tried++) {
       const port = this.#next;
       this.#next = port === lastPort ? firstPort : port + 1;
       const key = `${protocol}/${port}`;
-      if (this.#used.has(key)) continue;
+      if (this.#used.has(key) || except?.has(key)) continue;
       this.#used.add(key);
       return port;
     }
@@ -70,7 +77,7 @@ function portsInUse(view: View): Set<string> {
 export function endpointFor(service: Service, { ports, addresses, view }: EndpointParts): Endpoint | undefined {
   const spec = service.Spec?.EndpointSpec ?? null;
   const before: Endpoint = service.Endpoint ?? { Spec: null, Ports: [], VirtualIPs: [] };
-  const Ports = resolvePorts(spec?.Ports ?? [], before.Ports, ports);
+  const Ports = resolvePorts(spec?.Ports ?? [], before.Ports, ports, stackOf(service));
   const VirtualIPs = allocateVirtualIPs(service, before.VirtualIPs, addresses, view);
   // A service that publishes nothing and is on no network needs no endpoint written: that would cost it a version.
   const isBare = [Ports, VirtualIPs, before.Ports, before.VirtualIPs].every((list) => list.length === 0);
@@ -101,6 +108,7 @@ function resolvePorts(
   configured: readonly PortConfig[],
   before: readonly PortConfig[],
   ports: PublishedPorts,
+  stack: string,
 ): PortConfig[] {
   const requested = new Set(configured.filter((port) => port.PublishedPort > 0).map(publishedPortKey));
   // An allocated port stays with its target port, unless its number is requested now.
@@ -110,6 +118,6 @@ function resolvePorts(
     if (!isIngressPort(full) || full.PublishedPort > 0) return full;
     const at = kept.findIndex((old) => old.Protocol === full.Protocol && old.TargetPort === full.TargetPort);
     const old = at < 0 ? undefined : kept.splice(at, 1)[0];
-    return { ...full, PublishedPort: old?.PublishedPort ?? ports.allocate(full.Protocol) };
+    return { ...full, PublishedPort: old?.PublishedPort ?? ports.allocate(full.Protocol, stack) };
   });
 }

@@ -37,6 +37,7 @@ describe("the images of a stack's access token", () => {
     (await api.addEngine()).handle = ({ url = '', headers }, response) => {
       if (!url.includes('/distribution/')) response.end('[]');
       else if (!isRegistryUp) response.writeHead(500).end('{"message":"dial tcp: timeout"}');
+      else if (/typo|cccc/.test(url)) response.writeHead(404).end('{"message":"manifest unknown"}');
       else if (url.includes('public') || headers['x-registry-auth'] === auth)
         response.end(JSON.stringify({ Descriptor: { digest } }));
       else response.writeHead(401).end('{"message":"denied"}');
@@ -113,5 +114,29 @@ describe("the images of a stack's access token", () => {
     await allowed(shop.deploy(image('bank-web:1'), { ResolveImages: true }));
     await allowed(shop.deploy(image('public:1')));
     await allowed(shop.update({}, '&rollback=previous'));
+  });
+
+  it('include no missing tag of its own repository, and no ID in place of a digest, even in an outage', async () => {
+    await allowed(shop.deploy(image('public:1')));
+    await forbidden(shop.deploy(image('public:typo')), refusal);
+    const name = `public@sha256:${'c'.repeat(64)}`;
+    for (isRegistryUp of [true, false])
+      for (onNode of [{}, { [name]: { origin: 'pulled' as const, digest } }])
+        await forbidden(shop.deploy(image(name)), refusal);
+  });
+
+  it('include a build that another stack has pushed, given credentials', async () => {
+    const images = api.backend.manager()!.images!;
+    const { lookUp } = images;
+    images.lookUp = async (name) => {
+      const [built] = (await lookUp(name)).found;
+      return { found: [built!, { ...built!, origin: 'local', digest: '', isCopy: true }], silent: [] };
+    };
+    const built = { builtFor: 'staging', digest };
+    onNode = { 'corp/a:1': { ...built, origin: 'pushed' }, 'corp/b:1': built, [`corp/c@${digest}`]: built };
+    for (const name of Object.keys(onNode)) {
+      await forbidden(shop.deploy(image(name)), refusal);
+      await allowed(shop.deploy({ ...image(name), auth }));
+    }
   });
 });

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { createReservationController } from '../../../../src/features/isolation/controller.js';
+import { ClaimOwners } from '../../../../src/manager/access/claims.js';
 import type { ControllerInputs } from '../../../../src/manager/controllers/controller.js';
+import { PublishedPorts } from '../../../../src/manager/reconcile/networking/endpoint.js';
 import { systemRandom } from '../../../../src/model/random.js';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { NetworkTable } from '../../../../src/network/routes/network-table.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
+import { cli } from '../../../helpers/cli.js';
 import { stackLabels } from '../../../helpers/reported-volumes.js';
 import {
   allowed,
@@ -14,6 +17,7 @@ import {
   type StackClient,
   stackClient,
 } from '../../../helpers/stack-tokens.js';
+import { tokenClient } from '../../../helpers/token-client.js';
 
 describe("a stack's access token", () => {
   let api: ApiFixture;
@@ -94,7 +98,10 @@ describe("a stack's access token", () => {
     await allowed(shop.update({}, '&rollback=previous'));
     const status = async () => (await admin.call('GET', '/shoal/status')).text;
     assert.match(await status(), /token-privileges.*oom_score_adj, the subnet 192.168.50.0\/24/);
-    await allowed(admin.update());
+    const { Token } = await allowed(admin.call('POST', '/shoal/tokens/create', { Name: 'root', Role: 'admin' }));
+    const client = await tokenClient(api, Token);
+    const [, command] = /token-privileges.*?"Command":"shoal (.*?)"/.exec(await status())!;
+    assert.equal((await cli(client, command!.split(' '), client)).code, 0);
     await allowed(shop.update());
     assert.doesNotMatch(await status(), /token-privileges/);
   });
@@ -196,20 +203,102 @@ describe("a stack's access token", () => {
     assert.deepEqual([webFor('10.0.0.9'), webFor('10.0.0.3')], [['10.0.0.2'], ['10.0.0.3']]);
   });
 
-  it('neither uses nor changes the secrets of ACME resolvers, and neither does an operator of all stacks', async () => {
+  it('neither uses nor changes the secrets of ACME resolvers and cluster backups, and neither does an operator of all stacks', async () => {
     const cluster = api.backend.view.cluster()!;
-    const Labels = { 'shoal.acme.resolvers.a.dns-credentials': 'dns', 'shoal.acme.secret': 'eab' };
+    const Labels = {
+      'shoal.acme.resolvers.a.dns-credentials': 'dns',
+      'shoal.acme.secret': 'eab',
+      'shoal.backup.password': 'word',
+    };
     api.backend.commit({
       Operations: [{ Action: 'update', Cluster: { ...cluster, Spec: { ...cluster.Spec, Labels } } }],
     });
     const operator = await operatorOf(api, 'shop', '');
-    for (const [name, text] of Object.entries({ dns: 'CF_DNS_API_TOKEN_FILE=/run/secrets/key', key: 'x', eab: 'x' })) {
+    for (const [name, text] of Object.entries({
+      dns: 'CF_DNS_API_TOKEN_FILE=/run/secrets/key',
+      key: 'x',
+      eab: 'x',
+      word: 'x',
+    })) {
       await forbidden(operator.create('secrets', name), needsAdmin);
       const { ID } = await allowed(admin.create('secrets', name, { Data: btoa(text) }));
       const container = { Secrets: [{ SecretID: ID, SecretName: name, File: { Name: 'a' } }] };
       const labels = { 'shoal.http.host': 'shop.test', 'shoal.http.port': '80', 'shoal.http.passwords': name };
       for (const client of [shop, operator])
-        for (const parts of [{ container }, { labels }]) await forbidden(client.deploy(parts), /the cluster's secret/);
+        for (const parts of [{ container }, { labels }])
+          await forbidden(
+            client.deploy(parts),
+            /using the secret (word of the cluster's backups|(dns|key|eab) of the cluster's settings) needs/,
+          );
     }
+  });
+
+  it('is not suspected of what the token of an admin did before the rules', async () => {
+    await allowed(admin.call('POST', '/shoal/tokens/create', { Name: 'root', Role: 'admin' }));
+    await allowed(admin.deploy(unkillable));
+    for (const Name of ['root', 'cishop']) {
+      rewrite('shop_web', { LastChange: { Kind: 'token', Name } });
+      assert.equal(/token-privileges/.test((await shop.call('GET', '/shoal/status')).text), Name !== 'root');
+    }
+  });
+
+  it('rolls back its own removal of what an admin gave, and so does an operator of all stacks', async () => {
+    await allowed(admin.deploy({ task: { LogDriver: { Name: 'gelf' }, ...onProxy('api.internal').task } }));
+    for (const client of [shop, await operatorOf(api, 'shop', '')]) {
+      await allowed(client.deploy());
+      await allowed(client.update({}, '&rollback=previous'));
+      await allowed(client.deploy());
+      await allowed(client.call('POST', '/shoal/stacks/shop/rollback', { To: 1 }));
+    }
+  });
+
+  it('gets back the shared ports and unusual names of its removed stack, until an admin takes them away', async () => {
+    const parts = { ...port(8080, 'host'), ...onProxy('api.internal') };
+    for (const stack of ['shop', 'bank']) await allowed(stackClient(api, stack).deploy(parts));
+    await allowed(admin.create('secrets', 'bank_password'));
+    await allowed(shop.call('DELETE', '/secrets/bank_password'));
+    await allowed(shop.create('secrets', 'bank_password'));
+    for (const client of [shop, bank]) await allowed(client.remove());
+    await forbidden(shop.deploy(port(8080)), taken);
+    for (const client of [shop, bank]) await allowed(client.deploy(parts));
+    await allowed(admin.deploy());
+    await forbidden(shop.deploy(port(8080, 'host')), taken);
+    await forbidden(shop.deploy(onProxy('api.internal')), /has a dot/);
+  });
+
+  it('has its reserved port assigned to no other stack, but loses it to one that an admin chooses', async () => {
+    const { view } = api.backend;
+    await allowed(shop.deploy(port(30_000, 'host')));
+    await allowed(shop.remove());
+    assert.deepEqual(
+      ['shop', 'bank'].map((stack) => new PublishedPorts(view).allocate('tcp', stack)),
+      [30_000, 30_001],
+    );
+    assert.equal(ClaimOwners.of(view), ClaimOwners.of(view));
+    await allowed(stackClient(api, 'bank').deploy(port(30_000, 'host')));
+    await forbidden(shop.deploy(port(30_000, 'host')), taken);
+  });
+
+  it('has a private Compose key only on the network where it came second, until the name is free', async () => {
+    const { view } = api.backend;
+    const on = (...names: string[]) => ({ task: { Networks: names.map((Target) => ({ Target, Aliases: ['web'] })) } });
+    const privateOn = () =>
+      [...new NetworkTable(view).services.values()].flatMap((one) =>
+        one.PrivateAlias ? view.get('Network', one.NetworkID)!.Spec!.Name : [],
+      );
+    await allowed(admin.create('networks', 'metrics', { Labels: {} }));
+    await allowed(shop.deploy(on('proxy')));
+    await allowed(stackClient(api, 'bank').deploy(on('metrics')));
+    await allowed(shop.deploy(on('proxy', 'metrics')));
+    assert.deepEqual(privateOn(), ['metrics']);
+    await forbidden(shop.deploy({ ...on('proxy', 'metrics'), container: { Hostname: 'web' } }), taken);
+    await allowed(bank.remove());
+    await allowed(shop.update());
+    assert.deepEqual(privateOn(), ['metrics']);
+    api.backend.commit({
+      Operations: Array.from(view.list('Reservation'), ({ ID }) => ({ Action: 'remove', Kind: 'Reservation', ID })),
+    });
+    await allowed(shop.update());
+    assert.deepEqual(privateOn(), []);
   });
 });
