@@ -3,6 +3,7 @@ import { isTaskWanted } from '../../manager/status/service-slots.js';
 import { dataDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { groupBy } from '../../model/collections.js';
 import type { SettingName } from '../../model/defaults/table.js';
+import { looksLikeIPv6 } from '../../model/network/ip.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { canaryPolicyOf } from '../../model/service/canary-policy.js';
@@ -11,7 +12,6 @@ import { listenLabels } from '../../model/service/listen-labels.js';
 import { ingressPortKeys } from '../../model/service/published-ports.js';
 import type { Cluster, HttpRoute, Service } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
-import { peerOf } from '../../network/routes/network-table.js';
 import type { View } from '../../store/view.js';
 import { labelledHttpPorts } from '../https/publishing/labelled-ports.js';
 import { routesWithWideLists } from '../https/routes/cluster-sources.js';
@@ -167,10 +167,13 @@ function slowBackup({ view, now_ms }: ImpactContext, value: string, { Spec }: Se
   return `Its backup has taken ${formatSpan(slow_ms)}. Give the service its own --volume-backup-timeout.`;
 }
 
-function natPreparation({ view, wanted }: ImpactContext, value: string): string | undefined {
+function natPreparation({ view }: ImpactContext, value: string): string | undefined {
   const behindNAT = [...view.list('Node')].filter((node) => {
-    const [advertised, own] = [peerOf(node, wanted)?.Address, node.Description?.HostNetwork?.Addresses];
-    return advertised && own?.length && !own.includes(advertised);
+    const [advertised, own] = [
+      node.Status?.DataPathAddr || node.Status?.Addr,
+      node.Description?.HostNetwork?.Addresses,
+    ];
+    return advertised && !looksLikeIPv6(advertised) && own?.length && !own.includes(advertised);
   });
   if (value !== 'nodes' || behindNAT.length === 0 || view.count('Node') === 1) return undefined;
   return `Check that "shoal doctor" does not report tunnel-source-unknown for the nodes behind NAT: ${abbreviatedList(behindNAT.map(nodeDisplayName))}.`;
