@@ -7,5 +7,9 @@ describe('watched releases', function () {
   it('are rolled back within 30 s if they crash or fail requests, and never for faults around them', () =>
     simulateSeeds('releases', { short: 1, full: 20 }, ['good', 'crashes', 'failsHalf', 'lostLeaders']));
 
+  itInFull('are not blamed for a crash in a burst of errors that the new leader has not seen', () =>
+    simulateEach('releases', [73040414], '0.5'),
+  );
+
   itInFull('are not compared with an old task that lost its node', () => simulateEach('releases', [73186305], '0.5'));
 });

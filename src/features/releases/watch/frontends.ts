@@ -1,4 +1,5 @@
 import { isRouted } from '../../../manager/reconcile/routed-ports.js';
+import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
 import { hasNewTaskSpec, isReleaseUndecided } from '../../../model/service/release.js';
@@ -17,8 +18,19 @@ export function frontendsOf({ view, service }: JudgedService): Service[] {
 }
 
 /** Of a frontend and its backend, the later release is blamed first; within one deployment, the frontend's. */
-export const isBlamedBefore = (frontend: Service, backend: Service): boolean =>
-  hasFailedAndRuns(frontend) || (isUnproven(frontend) && frontend.SpecVersion >= backend.SpecVersion);
+export const isBlamedBefore = (view: View, frontend: Service, backend: Service): boolean =>
+  hasFailedAndRuns(frontend) ||
+  (isUnproven(frontend) && frontend.SpecVersion >= backend.SpecVersion) ||
+  hasChangedSince(view, frontend, backend.SpecVersion);
+
+/** Also by an update that nobody watches. A rollback to what ran then is no change. */
+function hasChangedSince(view: View, service: Service, specVersion: number): boolean {
+  if (service.SpecVersion <= specVersion) return false;
+  const current = new CurrentTasks(view);
+  return ![...view.tasksOfService(service.ID)].some(
+    (task) => task.SpecVersion <= specVersion && current.has(service, task),
+  );
+}
 
 /** Whether the failed requests of a routed service are to be blamed on the release of a server behind it. */
 export const hasSuspectBackend = ({ view, service }: JudgedService): boolean =>

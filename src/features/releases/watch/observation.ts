@@ -20,7 +20,7 @@ import type { View } from '../../../store/view.js';
 import { CrashRecord, usualCrashes } from './crashes.js';
 import { frontendsOf, hasSuspectBackend, isBlamedBefore } from './frontends.js';
 import { Outages } from './outages.js';
-import { RequestSamples } from './request-samples.js';
+import { RequestSamples, sample_ms } from './request-samples.js';
 
 const watch_ms = 5 * 60_000;
 /** Unlike canaries, the two releases are measured at different times, with different visitors. */
@@ -62,7 +62,9 @@ export class ReleaseObservation {
     this.#formerTaskIDs = new Set(withoutLongReplaced(former, now_ms).map(({ ID }) => ID));
     this.#frontendIDs = frontendsOf(of).map(({ ID }) => ID);
     this.#outages = new Outages(parseTime(service.UpdateStatus?.StartedAt) ?? now_ms);
-    this.#crashes = new CrashRecord(now_ms, this.#outages, this.#requests);
+    // A leader that takes over a watch needs a few samples before it can tell whether a burst of errors led to a crash.
+    const informedAt_ms = now_ms + (service.Release!.Watch ? 3 * sample_ms : 0);
+    this.#crashes = new CrashRecord(informedAt_ms, this.#outages, this.#requests);
     this.#baseline = service.Release!.Watch?.Baseline ?? {
       Requests: 0,
       FailedRequests: 0,
@@ -126,7 +128,11 @@ export class ReleaseObservation {
     const totals = new Map(loads.flatMap((load) => [...load.tasks]));
     const serves = (task: Task) =>
       isTaskWanted(task) && isTaskReady(task) && !this.#outages.isLost(of.view, task.NodeID, of.now_ms);
-    const isCounted = tasks.some(serves) && !frontends.some((one) => isBlamedBefore(one, of.service));
+    // Without figures from before the release, the errors may be the frontend's own.
+    const isCounted =
+      this.#baseline.Requests > 0 &&
+      tasks.some(serves) &&
+      !frontends.some((one) => isBlamedBefore(of.view, one, of.service));
     const counted = isCounted ? frontends.flatMap(({ ID }) => [...of.view.tasksOfService(ID)]).filter(serves) : [];
     this.#requests.add(totals, new Set(counted.map(({ ID }) => ID)), new Set(), of.now_ms);
     if (this.#baseline.Requests === 0 && of.now_ms - this.#since_ms < firstFigures_ms)

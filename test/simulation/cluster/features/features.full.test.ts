@@ -18,5 +18,8 @@ describe('services with random combinations of all features', function () {
 
   it('cancel a start-first move when the drain ends first', () => simulateEach('features', [231765754], '0.1'));
 
+  it("do not blame a server's release for the errors of a site that was changed later", () =>
+    simulateEach('features', [73040421], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });
