@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { maskOutput, OutputTail } from '../../src/model/access/mask-output.js';
 import { packageRoot } from '../../src/model/package-root.js';
 
-const readsOutput =
-  /'node:child_process'|new (?:OutputPieces|OutputTail|LogFrameDecoder)\(|engine\.(?:run|evidenceOf)\(/;
+const readsOutput = /child_process'|new (?:OutputPieces|OutputTail|LogFrameDecoder)\(|engine\.(?:run|evidenceOf)\(/;
 
 /** By why they need no `maskOutput`. */
 const exempt = {
