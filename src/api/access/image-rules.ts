@@ -1,7 +1,6 @@
 import { ClaimOwners } from '../../manager/access/claims.js';
 import type { NamedImage, RegistryResult } from '../../manager/images/choose-image.js';
 import { matchesStack } from '../../model/access/roles.js';
-import { isOneOf } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { isVersionName, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -92,10 +91,10 @@ class ImageAccess {
     return found.origin === 'local' && this.#mayBeShared();
   }
 
-  /** An outage of the registry does not stop a release from the stacks' own repository. Only the registry can tell a digest from the ID of any other image. */
+  /** An outage of the registry, or a push that has not finished, does not stop a release from the stacks' own repository. Only the registry can tell a digest from the ID of any other image. */
   mayPull(result: RegistryResult): boolean {
     if (typeof result === 'string') return true;
-    return this.#hasRepository && !this.#image.includes('@') && isOneOf(result.kind, ['unreachable', 'failed']);
+    return this.#hasRepository && !this.#image.includes('@') && result.kind !== 'denied';
   }
 
   allows({ origin, digest, builtFor, isCopy }: NamedImage, result: RegistryResult): boolean {

@@ -116,9 +116,10 @@ describe("the images of a stack's access token", () => {
     await allowed(shop.update({}, '&rollback=previous'));
   });
 
-  it('include no missing tag of its own repository, and no ID in place of a digest, even in an outage', async () => {
+  it('include a tag of its own repository that is not pushed yet, but no ID in place of a digest, even in an outage', async () => {
     await allowed(shop.deploy(image('public:1')));
-    await forbidden(shop.deploy(image('public:typo')), refusal);
+    await allowed(shop.deploy(image('public:typo')));
+    await forbidden(shop.deploy(image('other:typo')), refusal);
     const name = `public@sha256:${'c'.repeat(64)}`;
     for (isRegistryUp of [true, false])
       for (onNode of [{}, { [name]: { origin: 'pulled' as const, digest } }])
