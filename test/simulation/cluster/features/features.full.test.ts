@@ -21,5 +21,8 @@ describe('services with random combinations of all features', function () {
   it("do not blame a server's release for the errors of a site that was changed later", () =>
     simulateEach('features', [73040421], '0.5'));
 
+  it("roll a release back when a node's stop interrupts the job that it waits for", () =>
+    simulateEach('features', [73040427], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

@@ -1,5 +1,5 @@
 import { factsOf, hasReason } from '../../../../../src/model/reasons/reasons.js';
-import type { Service } from '../../../../../src/model/types.js';
+import type { Service, Task } from '../../../../../src/model/types.js';
 import { cannotRun, dependencyOf, failureActionOf, imageOf, isJob, versionOf } from '../versions.js';
 import { isUnplaced, type Moment } from './promise.js';
 
@@ -27,7 +27,6 @@ export function couldNotStart({ view, tasks }: Moment, before: Service): boolean
     return tasks.every(({ SpecVersion, NodeID }) => SpecVersion <= before.Release!.FormerSpecVersion || NodeID === '');
   const job = view.byName('Service', factsOf(before.Release, 'release-job-failed')?.service ?? '');
   if (job === undefined || !isJob(job) || dependencyOf(before) === undefined) return false;
-  return (
-    cannotRun(versionOf(job.Spec)) || [...view.tasksOfService(job.ID)].some(({ Spec }) => cannotRun(imageOf(Spec)))
-  );
+  const hasFailed = ({ Spec, Status }: Task) => cannotRun(imageOf(Spec)) || hasReason(Status, 'interrupted');
+  return cannotRun(versionOf(job.Spec)) || [...view.tasksOfService(job.ID)].some(hasFailed);
 }
