@@ -36,6 +36,8 @@ export interface DaemonDependencies extends Runtime {
   startWorker: (place: WorkerMembership) => LocalWorker;
   /** Removes what the node's tasks left on this machine, once its worker has stopped. Never rejects. */
   removeNodeResources: (nodeID: string) => Promise<void>;
+  /** Why this machine cannot encrypt its traffic to other nodes; '' if it can. Never rejects. */
+  probeWireGuard?: () => Promise<string>;
   /** Without it the leader asks nobody outside the cluster. */
   outside?: OutsideAccess;
   machine?: Backend['machine'];

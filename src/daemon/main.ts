@@ -17,6 +17,7 @@ import { messageOf, ShoalError } from '../model/errors.js';
 import { NodeLimitations } from '../model/node/node-limitations.js';
 import { systemRandom } from '../model/random.js';
 import { type Runtime, runtimeOf } from '../model/runtime.js';
+import { probeWireGuard } from '../network/wireguard/interface.js';
 import { askWeb } from '../security/ask-web.js';
 import { setDefaultProxy } from '../security/outbound-connection.js';
 import { DockerEngine } from '../worker/engine/docker-engine.js';
@@ -216,6 +217,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
         ...runtime,
         limitations: limitations.forWorker(),
       }),
+    probeWireGuard: async () => tunnelUnsupportedReason ?? probeWireGuard(kernelTools!),
     removeNodeResources: (nodeID) => removeNodeResources(nodeID, { engine, kernelTools, clock, log }),
   };
   const build = installedBuild();

@@ -3,5 +3,6 @@
 export { versionedSettingsEffects } from './defaults/cluster-writes.js';
 export { acmeEffects } from './https/acme/cluster-writes.js';
 export { traefikEffects } from './https/traefik/cluster-writes.js';
+export { nodeEncryptionEffects } from './node-encryption/cluster-writes.js';
 export { backupEffects } from './volume-data/backups/cluster-writes.js';
 export { saferDefaultsEffects } from './volume-data/backups/safer-defaults.js';

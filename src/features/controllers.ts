@@ -15,6 +15,7 @@ export { createImageFallbackController } from './image-updates/lookups/controlle
 export { createReservationController } from './isolation/controller.js';
 export { createLeaseController } from './leases/controller.js';
 export { createTakeoverController } from './migration/compose/controller.js';
+export { createNodeEncryptionController } from './node-encryption/controller.js';
 export { createNotificationController } from './notifications/controller.js';
 export { createReceiverTestController } from './notifications/test-controller.js';
 export { createOneOffController } from './one-off/controller.js';

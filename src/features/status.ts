@@ -12,6 +12,7 @@ export { imageFallbackStatus } from './image-updates/lookups/status.js';
 export { imageUpdatesStatus } from './image-updates/status.js';
 export { isolationStatus } from './isolation/status.js';
 export { leasesStatus } from './leases/status.js';
+export { nodeEncryptionStatus } from './node-encryption/status.js';
 export { notificationsStatus } from './notifications/status.js';
 export { overlapStatus } from './overlap-guard/status.js';
 export { readinessStatus } from './readiness/status.js';

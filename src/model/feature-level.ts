@@ -115,6 +115,8 @@ const features = {
   reservations: 6,
   /** Services record their last release, which is probed, watched and rolled back. */
   releases: 6,
+  /** Traffic between nodes can pass through WireGuard. */
+  'node-encryption': 6,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -94,6 +94,11 @@ export class DataPlaneSync {
     return this.appliedRevision ?? 0;
   }
 
+  /** As the managers last sent them. */
+  get peers(): NetworkTopology['peers'] {
+    return this.desired.topology().peers;
+  }
+
   /** Handles the session's messages, in order. */
   receive(message: Routes): void {
     if (!this.isClosed) this.deferred.receive(message);

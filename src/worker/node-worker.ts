@@ -149,6 +149,7 @@ export class NodeWorker {
     this.#agent.onEngineChange(() => this.#engineChanged());
     if ('epoch' in options.encryption) options.encryption.onEpoch = () => this.#reportNode();
     if (options.kernel) options.kernel.tunnel.onChange = () => this.#reportNode();
+    if (options.kernel) options.kernel.wireGuard.onChange = () => this.#reportNode();
     if (options.hostNetwork) options.hostNetwork.onChange = () => this.#reportNode();
     if (options.httpEntrance) options.httpEntrance.onStateChange = () => this.#reportNode();
     this.#stopWatching = options.onTLSChange(() => {
@@ -185,6 +186,11 @@ export class NodeWorker {
   /** Whether routes from a manager were applied since the node started. */
   get hasAppliedRoutes(): boolean {
     return this.#dataPlaneSync.revision > 0;
+  }
+
+  /** See DataPlaneSync. */
+  get peers() {
+    return this.#dataPlaneSync.peers;
   }
 
   get engineDisk() {
@@ -249,7 +255,7 @@ export class NodeWorker {
     const description = await this.#agent.description();
     await this.#disks?.refresh();
     const { Engine, Resources } = description;
-    const { genericResources: own, encryption } = this.#options;
+    const { genericResources: own, encryption, kernel, noTunnelReason } = this.#options;
     const http = this.#options.httpEntrance?.state ?? null;
     const kinds = new Set(own.map(resourceKind));
     const others = (Resources?.GenericResources ?? []).filter((resource) => !kinds.has(resourceKind(resource)));
@@ -263,7 +269,11 @@ export class NodeWorker {
           ? { Epoch: encryption.epoch, UnsupportedReason: '' }
           : { Epoch: 0, UnsupportedReason: encryption.unsupportedReason },
       HostNetwork: (await this.#options.hostNetwork?.describe()) ?? null,
-      Tunnel: this.#options.kernel?.tunnel.current ?? { Subnets: [], InUse: [], Absent: true },
+      WireGuard:
+        kernel && !noTunnelReason
+          ? await kernel.wireGuard.describe()
+          : { PublicKey: '', Problem: noTunnelReason ?? 'it has no tunnel', Phase: '', HeardFrom: [] },
+      Tunnel: kernel?.tunnel.current ?? { Subnets: [], InUse: [], Absent: true },
       Http: http && { ...http, ...(!this.#options.acceptsTunnelTraffic && { LacksTunnel: true }) },
       Limitations: this.#options.limitations?.report(() => this.#reportNode()) ?? [],
     };

@@ -73,6 +73,8 @@ export interface NodeWorkerOptions
   hostNetwork?: HostNetwork;
   /** See NodeReachability. */
   acceptsTunnelTraffic: boolean;
+  /** Why it has no tunnel to other nodes, and so cannot encrypt its traffic. */
+  noTunnelReason?: string | undefined;
   balancesInKernel?: boolean;
   /** See NodeReachability. */
   publishAddress?: string;

@@ -46,7 +46,14 @@ export const directories = {
   'failure-detection': { alone: true, packages: allPackages, micromamba: true },
   'heavy-load': { alone: true, packages: allPackages },
   kernels: {
-    packages: ['ethtool:ethtool', 'mmdebstrap:mmdebstrap', 'python3:python3', 'qemu-system-x86_64:qemu-system-x86'],
+    packages: [
+      'ethtool:ethtool',
+      'mmdebstrap:mmdebstrap',
+      'python3:python3',
+      'qemu-system-x86_64:qemu-system-x86',
+      'wg:wireguard-tools',
+      'wireguard-go:wireguard-go',
+    ],
   },
   package: { packages: allPackages, micromamba: true },
 } satisfies Record<string, Needs>;

@@ -5,6 +5,7 @@ import { adoptCommand, parseDefaultsVersion } from '../../model/defaults/version
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
+import { dataPathPort_default } from '../../model/network/data-path.js';
 import { parseCIDR } from '../../model/network/ip.js';
 import { requestedTunnelSubnet, tunnelSubnetLabel, withTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { checkConfirmedOutage } from '../../model/node/mass-silence.js';
@@ -118,7 +119,7 @@ export function readNodeAddresses(body: JSONBody) {
 
 /** VXLAN's port, 4789 unless it is given; Docker's range. */
 function dataPathPort(body: JSONBody): number {
-  const port = body.integer('DataPathPort', 0, 65535) || 4789;
+  const port = body.integer('DataPathPort', 0, 65535) || dataPathPort_default;
   if (port < 1024 || port > 49151) {
     throw new ShoalError(
       'invalid-argument',

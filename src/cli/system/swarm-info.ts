@@ -44,6 +44,7 @@ function describeCluster(swarm: SwarmInfo, cluster: Swarm): string[] {
     ...(cluster.SubnetSize ? [` SubnetSize: ${cluster.SubnetSize}`] : []),
     ...(cluster.TunnelSubnet ? [` Tunnel Subnet: ${cluster.TunnelSubnet}`] : []),
     ...(cluster.DataPathPort ? [` Data Path Port: ${cluster.DataPathPort}`] : []),
+    ...(cluster.NodeEncryption ? [` Node Encryption: ${cluster.NodeEncryption}`] : []),
     ' Orchestration:',
     `  Task History Retention Limit: ${spec.Orchestration?.TaskHistoryRetentionLimit ?? 0}`,
     ' Raft:',

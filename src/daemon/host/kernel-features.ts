@@ -92,3 +92,7 @@ export async function selectKernelFeatures(
   await probes.check('half-closed-timeouts');
   return { kernelPlane, tunnelUnsupportedReason, requestCounting: { readsPayload, measuresPorts } };
 }
+
+/** Why a node that advertises this address has no tunnel; undefined if it may have one. */
+export const advertisedAddressObstacle = (host: string) =>
+  isIPv4(host) ? undefined : `it advertises the IPv6 address ${host}`;

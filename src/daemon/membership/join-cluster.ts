@@ -13,6 +13,7 @@ import { type HostPort, parseRemoteAddresses, splitHostPort } from '../addresses
 import { localAddressTowards } from '../addresses/probe.js';
 import { type NodeAddresses, requestedAddresses } from '../addresses/requested-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
+import { advertisedAddressObstacle } from '../host/kernel-features.js';
 import type { DaemonOptions } from '../options.js';
 import { loadFormerNode } from '../state/former-node-file.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
@@ -20,7 +21,7 @@ import type { NodeState, StateDirectory } from '../state/state-directory.js';
 import { ClusterMember } from './cluster-member.js';
 import { isTemporary } from './known-managers.js';
 
-type Application = JoinRequest & { FormerNode: FormerNode | null };
+type Application = JoinRequest & { FormerNode: FormerNode | null; wireGuardProblem: string };
 
 /**
  * Only another machine can tell whether an address works that must be translated, or whether a detected one is behind NAT: the manager tries before it
@@ -29,12 +30,14 @@ type Application = JoinRequest & { FormerNode: FormerNode | null };
 async function joinThrough(
   manager: string,
   addresses: NodeAddresses,
-  { token, availability, FormerNode }: Application,
+  { token, availability, FormerNode, wireGuardProblem }: Application,
 ) {
   const listen = splitHostPort(addresses.listenAddress, 0, '');
   const { host: Host, port: Port } = splitHostPort(addresses.advertiseAddress, 0, '');
   const IsDetected = addresses.advertiseSource === managerConnection;
-  const join = (Address: JoiningAddress | null) => joinCluster(manager, token, availability, { FormerNode, Address });
+  const WireGuardProblem = advertisedAddressObstacle(Host) ?? wireGuardProblem;
+  const join = (Address: JoiningAddress | null) =>
+    joinCluster(manager, token, availability, { FormerNode, Address, WireGuardProblem });
   const { publicHost, ...joined } =
     IsDetected || (await needsTranslation(listen, { host: Host, port: Port }))
       ? await whileGreeting(listen, (Greeting) => join({ Host, Port, Greeting, IsDetected }))
@@ -76,7 +79,11 @@ export async function joinAsMember(
   await checkAddresses(await requestedAddresses(request, options, '127.0.0.1'));
 
   await directory.clear();
-  const application = { ...request, FormerNode: await loadFormerNode(directory, request.token) };
+  const application = {
+    ...request,
+    FormerNode: await loadFormerNode(directory, request.token),
+    wireGuardProblem: (await parts.probeWireGuard?.()) ?? '',
+  };
   const { keyPair, identity, addresses, address } = await joinThroughAnyManager(remotes, application, options);
   const state: NodeState = {
     nodeID: identity.nodeID,

@@ -1,8 +1,8 @@
-import { isIPv4 } from 'node:net';
 import * as features from '../../features/daemon.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
 import { isLoopback } from '../../model/network/ip.js';
+import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { defaultDiskReserve } from '../../model/node/disks.js';
 import { type Runtime, runtimeOf } from '../../model/runtime.js';
 import type { GenericResource } from '../../model/types.js';
@@ -41,7 +41,7 @@ import type { NodeWorkerOptions, WorkerEvents } from '../../worker/worker-option
 import { dialAddress, type LocalAddresses } from '../addresses/local-addresses.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
 import type { DaemonFeature, StartedFeature } from '../daemon-feature.js';
-import type { EncryptionSupport } from '../host/kernel-features.js';
+import { advertisedAddressObstacle, type EncryptionSupport } from '../host/kernel-features.js';
 import { createTmpfsDirectory, removeTmpfsDirectories, tmpfsLocations } from '../host/tmpfs-directory.js';
 import type { NodeState } from '../state/state-directory.js';
 import { type CallManager, createImageDirectoryClient } from './find-image.js';
@@ -130,7 +130,7 @@ export function startLocalWorker(
     'unsupportedReason' in parts.encryption
       ? parts.encryption
       : new Encryption({ ...parts.encryption, nodeID, random, log: networksLog });
-  const noTunnelReason = isIPv4(host) ? parts.tunnelUnsupportedReason : `it advertises the IPv6 address ${host}`;
+  const noTunnelReason = advertisedAddressObstacle(host) ?? parts.tunnelUnsupportedReason;
   // No other machine reaches a node at a loopback address.
   if (noTunnelReason && !isLoopback(host)) {
     networksLog.warn('this node has no VXLAN tunnel', { reason: noTunnelReason });
@@ -178,13 +178,15 @@ export function startLocalWorker(
     return [...[...ownPorts, gatewayDnsPort].map((own) => `tcp/${own}`), ...udpPorts.map((own) => `udp/${own}`)];
   };
   const isInKernel = kernelPlane !== undefined && kernel !== undefined;
+  const requiresTunnel = (): boolean => sendsEncrypted(worker.peers.values().next().value);
   const loopbackAccess = {
     nodeID,
+    requiresTunnel,
     ...(local.address !== host && { behindNat: { advertised: host, local: local.address } }),
     ...(hasTunnel &&
       kernel && {
         tunnelAddressOf: (other: string) => kernel.tunnelAddressOf(other),
-        hasTunnelTo: (other: string) => kernel.hasTunnelTo(other) && !peers.isFailing(other),
+        hasTunnelTo: (other: string) => kernel.hasTunnelTo(other) && (!peers.isFailing(other) || requiresTunnel()),
       }),
   };
   const userSpace = ports.open({
@@ -291,6 +293,7 @@ export function startLocalWorker(
       limitations,
     }),
     acceptsTunnelTraffic: hasTunnel,
+    noTunnelReason,
     balancesInKernel: isInKernel,
     publishAddress,
     publicPorts: publicPortRange(systemTools.sysctl('net/ipv4/ip_local_port_range')),

@@ -3,6 +3,7 @@ import { isTaskWanted } from '../../manager/status/service-slots.js';
 import { dataDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { groupBy } from '../../model/collections.js';
 import type { SettingName } from '../../model/defaults/table.js';
+import { dataPathAddressOf } from '../../model/network/data-path.js';
 import { looksLikeIPv6 } from '../../model/network/ip.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
@@ -169,10 +170,7 @@ function slowBackup({ view, now_ms }: ImpactContext, value: string, { Spec }: Se
 
 function natPreparation({ view }: ImpactContext, value: string): string | undefined {
   const behindNAT = [...view.list('Node')].filter((node) => {
-    const [advertised, own] = [
-      node.Status?.DataPathAddr || node.Status?.Addr,
-      node.Description?.HostNetwork?.Addresses,
-    ];
+    const [advertised, own] = [dataPathAddressOf(node), node.Description?.HostNetwork?.Addresses];
     return advertised && !looksLikeIPv6(advertised) && own?.length && !own.includes(advertised);
   });
   if (value !== 'nodes' || behindNAT.length === 0 || view.count('Node') === 1) return undefined;

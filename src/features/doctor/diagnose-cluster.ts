@@ -5,13 +5,16 @@ import { withTimeLimit } from '../../model/async/time-limit.js';
 import { isOneOf } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
+import { dataPathPortOf } from '../../model/network/data-path.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { acceptLabelOf } from '../../model/node/accepted-limitations.js';
 import { nodeReference } from '../../model/node/node-names.js';
 import type { Runtime } from '../../model/runtime.js';
+import type { Problem } from '../../model/status/report.js';
 import type { Diagnosis, DoctorFinding, MachineFacts, Node } from '../../model/types.js';
-import { dataPathPort_default, peerOf } from '../../network/routes/network-table.js';
+import { peerOf } from '../../network/routes/network-table.js';
 import type { View } from '../../store/view.js';
+import { nodeEncryptionStatus } from '../node-encryption/status.js';
 import { judgeMachine, openFirewallFix, optionalCapabilities } from './judge-machine.js';
 import type { DoctorNode } from './node-client.js';
 import { judgeClocks } from './paths/judge-clocks.js';
@@ -45,7 +48,7 @@ export async function diagnoseCluster(cluster: DiagnosedCluster, focus?: Node): 
   const pairs = nodes
     .flatMap((from) => nodes.map((to): NodePair => [from, to]))
     .filter(([from, to]) => from !== to && (judged.includes(from) || judged.includes(to)));
-  const DataPathPort = view.cluster()?.DataPathPort || dataPathPort_default;
+  const DataPathPort = dataPathPortOf(view.cluster());
   const usesEncryption = [...view.list('Network')].some(isEncrypted);
   const noted = optionalCapabilities.filter((code) => code !== 'no-ipsec' || !usesEncryption);
   const results = new DoctorResults();
@@ -199,7 +202,17 @@ function judgeClusterState(
     if (results.diagnosis.Findings.some((one) => one.Node === Node && causes[Code]?.test(one.Code))) return [];
     return { Code, Severity, Node, Message, Cause: Details || Message, Fix };
   });
-  results.addVerdict('cluster', '', findings);
+  const ofEncryption = ({ Code, Severity, Message, Details: Cause, Remedy: Fix, Command }: Problem) => ({
+    Code,
+    Severity,
+    Message,
+    Cause,
+    Fix,
+    Command,
+  });
+  results.addVerdict('cluster', '', [...findings, ...nodeEncryptionStatus.problems(view).map(ofEncryption)]);
+  for (const notice of nodeEncryptionStatus.notices(view))
+    results.addFinding('', { ...ofEncryption(notice), Severity: 'note' });
 }
 
 /** Where traffic did not reach a node, asks it for the firewall rule. If it names none, the finding keeps its general advice. */

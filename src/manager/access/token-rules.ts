@@ -2,6 +2,7 @@ import { matchesStack } from '../../model/access/roles.js';
 import type { MessageTypes } from '../../model/encoding/codec.js';
 import type { LabelMap } from '../../model/labels/label-row.js';
 import { labelTable } from '../../model/labels/label-table.js';
+import { dataPathPortOf, wireGuardPort } from '../../model/network/data-path.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { composeLabels } from '../../model/service/compose-labels.js';
 import { parseNetworkOptionLabel } from '../../model/service/container-options/network-options.js';
@@ -102,8 +103,9 @@ const clusterPortsOf = memoizedByState(
 
 /** Those of SSH, of Docker Engine and Docker Swarm, and of the nodes' daemons. Each is free for a moment while its program restarts. */
 function nodePort(port: number, { view }: RuleContext): string[] {
+  const tunnelPort = dataPathPortOf(view.cluster());
   const isOfNodes =
-    [22, 2375, 2376, 2377, 7946, view.cluster()?.DataPathPort || 4789].includes(port) ||
+    [22, 2375, 2376, 2377, 7946, tunnelPort, wireGuardPort(tunnelPort)].includes(port) ||
     clusterPortsOf(view).has(String(port));
   return isOfNodes ? [`the nodes' own port ${port}`] : [];
 }

@@ -26,6 +26,7 @@ import { checkJoiningAddress } from '../membership/joining-address.js';
 import { succeedNode } from '../membership/rejoin.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
+import { checkJoiningEncryption } from './joining-encryption.js';
 import { issueCertificate, nodeCertificateLifetime_ms, type Validity } from './signer.js';
 import { type InitialisedCluster, initialisedCluster, trustOf } from './trust.js';
 
@@ -126,6 +127,7 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     const view = await store.read();
     const cluster = initialisedCluster(view.cluster());
     const role = roleOfToken(Token, cluster);
+    checkJoiningEncryption(request, view);
     const verified = await verifyRequest(SigningRequestPEM); // before anything is written
     const PublicHost = Address ? await checkJoiningAddress(Address, source, view) : '';
     const nodeID = newID(random);

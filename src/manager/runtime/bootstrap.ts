@@ -2,6 +2,7 @@ import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
 import { type DefaultsVersion, defaultsFields } from '../../model/defaults/versions.js';
 import { newestLevel } from '../../model/feature-level.js';
+import { dataPathPort_default } from '../../model/network/data-path.js';
 import { requestedTunnelSubnet, tunnelSubnetCandidates } from '../../model/network/tunnel-subnet.js';
 import type { NodeAvailability, OperationInit, RootCA, SwarmSpec, TransactionInit } from '../../model/types.js';
 import { tlsInfoOf } from '../../security/certificates/tls-info.js';
@@ -43,7 +44,7 @@ export function bootstrapTransaction(options: BootstrapOptions, clock: Clock): T
           // a key of the user's own is never kept in the spec, which the API shows
           Spec: { ...options.spec, CAConfig: { ...options.spec.CAConfig, SigningCAKey: '' } },
           TLSInfo: tlsInfoOf(root.CertificatePEM),
-          DataPathPort: options.dataPathPort || 4789,
+          DataPathPort: options.dataPathPort || dataPathPort_default,
           DefaultAddrPool: options.defaultAddressPool.length > 0 ? [...options.defaultAddressPool] : ['10.0.0.0/8'],
           SubnetSize: options.subnetSize || 24,
           TunnelSubnet: requestedTunnelSubnet(options.spec.Labels) ?? tunnelSubnetCandidates[0]!,

@@ -173,6 +173,12 @@ const rows = {
     values: { '0.1': 'any', '0.5': 'nodes' },
     effect: 'The VXLAN tunnel accepts packets only from the addresses of other nodes, and none from containers',
   },
+  'node-encryption': {
+    values: { '0.1': 'off', '0.5': 'auto' },
+    effect:
+      'If a node has a public address, WireGuard encrypts all traffic between nodes, and new nodes need wireguard-tools',
+    label: 'shoal.node-encryption',
+  },
   'outbound-proxy': {
     values: { '0.1': 'off', '0.4': 'environment' },
     effect: "ACME, notifications and backups use the daemon's HTTP_PROXY and HTTPS_PROXY",

@@ -1,5 +1,6 @@
 import * as featureLabels from '../../features/labels.js';
 import { firewallMatchLabel } from '../network/firewall-match.js';
+import { nodeEncryptionLabel } from '../network/node-encryption.js';
 import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
 import { proxySubnetLabel } from '../network/proxy-subnet.js';
 import { taskPortsLabel } from '../network/task-ports-label.js';
@@ -48,6 +49,7 @@ export const labelTable: readonly LabelRow[] = [
   unpinnedLabel,
   ...Object.values(projectLabels),
   firewallMatchLabel,
+  nodeEncryptionLabel,
   proxySubnetLabel,
   taskPortsLabel,
   localRestartsLabel,

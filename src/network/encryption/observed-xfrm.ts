@@ -1,5 +1,5 @@
 import type { KernelTools } from '../tools/kernel-tools.js';
-import { isOurID, type XfrmConfig, type XfrmPolicy, type XfrmState } from './xfrm-config.js';
+import { isOurID, isOurPriority, type XfrmConfig, type XfrmPolicy, type XfrmState } from './xfrm-config.js';
 
 /** Shoal's IPsec states and policies in the kernel. Throws what the tools throw, for example if the kernel has no IPsec. */
 export async function observeXfrmConfig(tools: KernelTools): Promise<XfrmConfig> {
@@ -31,7 +31,7 @@ export function parsePolicies(text: string): XfrmPolicy[] {
   return entriesOf(text).flatMap((entry): XfrmPolicy[] => {
     const selector = /^src (\S+) dst (\S+) proto udp (?:.*\s)?dport (\d+)/.exec(entry);
     const rank = /dir (in|out) (.*)priority (\d+)/.exec(entry);
-    if (selector === null || rank === null || !isOurID(Number(rank[3]))) return [];
+    if (selector === null || rank === null || !isOurPriority(Number(rank[3]))) return [];
     const template = /tmpl src (\S+) dst (\S+)\s+proto esp (?:spi (0x[0-9a-f]+)\S* )?reqid (\d+)/.exec(entry);
     return [
       {

@@ -15,6 +15,8 @@ export const epochs_max = 0x00ffffff;
 /** The lower one is evaluated first. */
 const priority = { peer: ourIDs + 1, others: ourIDs + 2 } as const;
 
+export const isOurPriority = (value: number) => value === priority.peer || value === priority.others;
+
 export function isOurID(id: number): boolean {
   return (id & ourIDs_mask) >>> 0 === ourIDs;
 }

@@ -1,5 +1,11 @@
 import { type AddressBlock, contains, parseCIDR, prefixLength } from '../../model/network/ip.js';
-import { directRouteProtocol, encryptedTunnel, isOverlayBridge, plainTunnel } from '../kernel/identifiers.js';
+import {
+  directRouteProtocol,
+  encryptedTunnel,
+  isOverlayBridge,
+  plainTunnel,
+  wireGuardDevice,
+} from '../kernel/identifiers.js';
 
 /** Lists the routes of both families in all tables, including those for policy routing (`ip rule`), one per line. Needs no privileges. */
 export const listRoutesArgs = ['-o', 'route', 'show', 'table', 'all'];
@@ -66,5 +72,5 @@ function parseSubnet(text: string): AddressBlock | undefined {
 
 /** Whether a device is one that Shoal made. */
 export function isShoalDevice(name: string): boolean {
-  return name === plainTunnel.device || name === encryptedTunnel.device || isOverlayBridge(name);
+  return [plainTunnel.device, encryptedTunnel.device, wireGuardDevice].includes(name) || isOverlayBridge(name);
 }

@@ -1,6 +1,6 @@
-import type { InternalHost, Network } from '../../model/types.js';
-import { bridgeNames, internalHostSubnet } from '../kernel/identifiers.js';
-import { acceptPacket, oneOrSet, quoted } from '../kernel/nft-expressions.js';
+import type { InternalHost, Network, NetworkPeer } from '../../model/types.js';
+import { bridgeNames, internalHostSubnet, tunnelAddresses, tunnelDevice } from '../kernel/identifiers.js';
+import { acceptPacket, filterChain, oneOrSet, quoted } from '../kernel/nft-expressions.js';
 import type { RuleChain, Ruleset } from '../tools/nft-ruleset.js';
 import type { LocalProxy } from './source-rules.js';
 
@@ -17,9 +17,9 @@ const redirected = `ct direction original ct original ip daddr ${internalHostSub
 /** Adds the rules for the virtual IPs of host names to the table of IPv4: HTTP and HTTPS go to this node's proxy, all else to the name's external address. */
 export function withInternalHostRules(rules: Ruleset, { address }: LocalProxy, inputs: HostRuleInputs): Ruleset {
   const { hosts, externalAddresses: elements, localNetworks } = inputs;
+  if (hosts.length === 0 || address === undefined) return rules;
   const sets = new Map(rules.sets);
   sets.set('external_addresses', { kind: 'map', type: 'type ipv4_addr : ipv4_addr', elements });
-  if (hosts.length === 0 || address === undefined) return { ...rules, sets };
   const withAliases = new Set(hosts.map(({ NetworkID }) => NetworkID));
   const admitted = localNetworks.filter(({ ID }) => withAliases.has(ID)).flatMap(bridgeNames);
   const chains: Record<string, RuleChain> = {
@@ -49,4 +49,19 @@ export function withInternalHostRules(rules: Ruleset, { address }: LocalProxy, i
     },
   };
   return { ...rules, sets, chains: new Map([...rules.chains, ...Object.entries(chains)]) };
+}
+
+/** With node encryption, other nodes forward their clients to this node's proxy through the tunnel. */
+export function withForwardedClientRules(
+  rules: Ruleset,
+  { address }: LocalProxy,
+  self: NetworkPeer | undefined,
+): Ruleset {
+  if (!self?.NodeEncryption || address === undefined) return rules;
+  const forwarded = `iifname "${tunnelDevice}" ${toProxy} ct original ip daddr ${oneOrSet(tunnelAddresses(self))}`;
+  const hook = 'type nat hook prerouting priority -105; policy accept';
+  const chains = new Map(rules.chains)
+    .set('forwarded_prerouting', { hook, rules: [`${forwarded} dnat to ${address}`] })
+    .set('forwarded_input', filterChain('input', -10, `${forwarded} ${acceptPacket}`));
+  return { ...rules, chains };
 }

@@ -59,12 +59,10 @@ export function withProxySourceRules(rules: Ruleset, { userID }: LocalProxy, inp
   const { topology, nodeID, foreignBridgeOf } = inputs;
   const source = proxySourceAddresses(topology).get(nodeID);
   const subnet = topology.peers.get(nodeID)?.ProxySubnet;
-  const tasks = source === undefined ? [] : localTasks(inputs);
+  if (source === undefined || subnet === undefined) return rules;
+  const tasks = localTasks(inputs);
   const targets = tasks.map(({ ContainerAddress, TargetPort }) => `${ContainerAddress} . ${TargetPort}`);
-  const sets = new Map(rules.sets)
-    .set('proxied_tasks', setOf('ipv4_addr . inet_service', targets))
-    .set('in_proxy_subnet', setOf('ipv4_addr', []));
-  if (source === undefined || subnet === undefined) return { ...rules, sets };
+  const sets = new Map(rules.sets).set('proxied_tasks', setOf('ipv4_addr . inet_service', targets));
 
   // A task on a bridge that overlaps the subnet would look for the proxy on its own link. It sees its gateway instead.
   const bridge = foreignBridgeOf(source);

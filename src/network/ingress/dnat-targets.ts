@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { getOrAdd } from '../../model/collections.js';
+import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import type { Network, NetworkPeer, Route, RouteEndpoint, TaskAddress } from '../../model/types.js';
 import { peerPairAddresses, tunnelAddresses } from '../kernel/identifiers.js';
 import { inRotation } from '../reachability/peer-filter.js';
@@ -38,7 +39,7 @@ export function dnatTargets(route: Route, view: PeerView): DnatTarget[] {
     if (!isReachable(endpoint)) return [];
     const peer = peers.get(NodeID);
     if (ContainerAddress === '' || peer === undefined || !peers.has(nodeID)) {
-      if (LocalOnly) return [];
+      if (LocalOnly || (NodeID !== nodeID && sendsEncrypted(peers.get(nodeID)))) return [];
       return [{ taskID, address: Host, port: Port, needsSnat: true, previousAddresses: [] }];
     }
     if (NodeID === nodeID)

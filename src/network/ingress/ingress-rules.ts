@@ -1,3 +1,4 @@
+import { requiresEncryption, sendsEncrypted } from '../../model/network/node-encryption.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
 import type { NetworkPeer, Route } from '../../model/types.js';
 import type { ShadowedPorts } from '../data-plane.js';
@@ -209,8 +210,9 @@ function pairAddressNumbers(direct: DirectPeers | undefined): [string, number][]
   );
 }
 
-/** Routes the reply back through the node that the client connected to: its number is in the connection's mark (reply-routing.ts). */
-const replyThroughPeer = `ct direction reply ${ourConnections(0, virtualIPFlag)} ct mark & ${formatMark(nodeNumberMask)} != 0 meta mark set ct mark`;
+/** Replies that go back through the node that the client connected to: its number is in the connection's mark (reply-routing.ts). */
+export const repliesThroughPeers = `ct direction reply ${ourConnections(0, virtualIPFlag)} ct mark & ${formatMark(nodeNumberMask)} != 0`;
+const replyThroughPeer = `${repliesThroughPeers} meta mark set ct mark`;
 
 const notRedirected = 'ct status & dnat == 0';
 
@@ -225,8 +227,9 @@ export function userSpaceSourceRules(self: NetworkPeer | undefined, ingress: Ing
   if (self === undefined || self.Address.startsWith('127.')) return [];
   // Without routes, peers do not send replies back through the tunnel.
   if (ingress.routes.length === 0 && !ingress.otherRoutes?.length) return [];
-  // Tasks on the host's network have any port.
-  const [first, last] = [peerProbePort.tunnel + 1, taskPortRanges.public.last];
+  // Tasks on the host's network have any port. With encryption they see the tunnel's address: without our rules they would reply in clear text.
+  const first = sendsEncrypted(self) ? taskPortRanges.public.first : peerProbePort.tunnel + 1;
+  const { last } = taskPortRanges.public;
   return [
     `oifname "${tunnelDevice}" ip daddr @nodes meta l4proto { tcp, udp } th dport ${first}-${last}`,
     `oifname != "${portsNetwork.device}" ip daddr . meta l4proto . th dport @public_tasks`,
@@ -305,7 +308,7 @@ export function ingressChains(
         `iifname != @engine ${published} meta l4proto . th dport vmap @ports`,
         `iifname != @engine ${publishedAt}`,
         unshadow,
-        `ip saddr @nodes ${unbound}`,
+        ...(requiresEncryption(self) ? [] : [`ip saddr @nodes ${unbound}`]),
       ],
     },
     /** Clients on this node. Those of 127.0.0.1 go through user space: other nodes could not reply to their address. */

@@ -1,8 +1,9 @@
 import { contains, parseIP } from '../../model/network/ip.js';
+import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import type { Network, Route } from '../../model/types.js';
 import { withDnsRules } from '../dns/dns-rules.js';
 import type { Diversion } from '../dns/local-clients.js';
-import { withInternalHostRules } from '../http-proxy/host-rules.js';
+import { withForwardedClientRules, withInternalHostRules } from '../http-proxy/host-rules.js';
 import { type LocalProxy, proxySourceAddresses, withProxySourceRules } from '../http-proxy/source-rules.js';
 import { withoutAddressConflicts } from '../ingress/direct-routing/layer2-peers.js';
 import { type IngressConfig, targetBridges } from '../ingress/ingress-rules.js';
@@ -11,6 +12,7 @@ import { tunnelDeviceMTU, underlayMTU } from '../overlay/mtu.js';
 import { withTunnelFilter } from '../overlay/tunnel-filter.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { Rulesets } from '../tools/nft-tables.js';
+import { withWireGuardRules } from '../wireguard/rules.js';
 import { isEngineBridge, plainTunnel, tunnelAddresses } from './identifiers.js';
 import { ipv4Ruleset, ipv6Ruleset } from './nft-rules.js';
 import type { ObservedState } from './observed-state.js';
@@ -72,7 +74,9 @@ export function computeDesiredState(
   const mtu = tunnelDeviceMTU(plainTunnel, topology.networks.values(), underlayMTU(topology, nodeID, observed));
   const tunnel = desiredTunnel(topology, nodeID, localNetworks, mtu, hasPublishedPorts, supportsIPv6, config?.direct);
   // The kernel drops packets from an address to which it has no route, even though replies go by their mark.
-  const sources = observed.lacksDefaultRoute && tunnel.tunnel ? proxySourceAddresses(topology).values() : [];
+  // And a reply that has lost its mark must not leave in clear text.
+  const needsRoutes = observed.lacksDefaultRoute || sendsEncrypted(topology.peers.get(nodeID));
+  const sources = needsRoutes && tunnel.tunnel ? proxySourceAddresses(topology).values() : [];
   const unrouted = [...sources].filter((one) => !observed.subnets.some((block) => contains(block, parseIP(one)!)));
   const { httpProxy, externalAddresses = new Map() } = known;
   let ipv4 = ipv4Ruleset(topology, nodeID, localNetworks, config, usesEncryption);
@@ -87,7 +91,10 @@ export function computeDesiredState(
       foreignBridgeOf,
     });
     ipv4 = withInternalHostRules(ipv4, httpProxy, { hosts, externalAddresses, localNetworks });
+    ipv4 = withForwardedClientRules(ipv4, httpProxy, topology.peers.get(nodeID));
   }
+  ipv4 = withDnsRules(ipv4, localNetworks, known.diversions ?? []);
+  const ipv6 = supportsIPv6 ? ipv6Ruleset(topology, nodeID, localNetworks, config) : undefined;
   return {
     localNetworks,
     tunnel: {
@@ -95,10 +102,7 @@ export function computeDesiredState(
       ...(unrouted.length > 0 && { virtualIPs: new Set([...tunnel.virtualIPs, ...unrouted]) }),
       ...(taken.length > 0 && { conflictingAddresses: new Set(taken) }),
     },
-    rules: {
-      ipv4: withDnsRules(ipv4, localNetworks, known.diversions ?? []),
-      ipv6: supportsIPv6 ? ipv6Ruleset(topology, nodeID, localNetworks, config) : undefined,
-    },
+    rules: withWireGuardRules({ ipv4, ipv6 }, topology, nodeID, mtu),
     balancesPorts: config !== undefined && !config.isReceiveOnly,
   };
 }

@@ -11,16 +11,20 @@ import { acceptMark, markMask } from './identifiers.js';
 // IPsec (xfrm), which no firewall flushes. They drop packets that this node forwards into overlay networks or out of internal ones, unless our rules
 // have marked them (chain `admit`). Policies see the addresses from before DNAT, so published ports pass without a mark.
 
-/** The first byte marks a policy as ours, as for those of encrypted networks (encryption/xfrm-config.ts), which have other directions. */
+/** The first byte marks a policy as ours, as for those of encrypted networks (encryption/xfrm-config.ts), which have other priorities. */
 const priorities = { allow: 0x53000010, block: 0x53000011 };
 
 /** A policy for forwarded packets, in the syntax of `ip xfrm policy`. */
 export interface ForwardPolicy {
   selector: string;
+  /** It is for packets to this node instead. */
+  isInput?: true;
   /** Of packets; '' for any. */
   mark: string;
   action: keyof typeof priorities;
 }
+
+export const admittedMark = `mark ${formatMark(acceptMark)} mask ${formatMark(markMask)}`;
 
 const anyAddress = { 4: '0.0.0.0/0', 6: '::/0' } as const;
 
@@ -52,14 +56,14 @@ export function forwardPolicies(
     }
     if (family === 4) for (const address of otherTasks) add('block', any, `${address}/32`);
     if (policies.some(({ selector }) => selector.includes(any))) {
-      const mark = `mark ${formatMark(acceptMark)} mask ${formatMark(markMask)}`;
-      policies.push({ selector: `src ${any} dst ${any}`, mark, action: 'allow' });
+      policies.push({ selector: `src ${any} dst ${any}`, mark: admittedMark, action: 'allow' });
     }
   }
   return policies;
 }
 
-const identityOf = ({ selector, mark }: ForwardPolicy) => `${selector} dir fwd${mark === '' ? '' : ` ${mark}`}`;
+const identityOf = ({ selector, isInput, mark }: ForwardPolicy) =>
+  `${selector} dir ${isInput ? 'in' : 'fwd'}${mark === '' ? '' : ` ${mark}`}`;
 
 /** Lines for `ip -batch -`. Those that allow come first, so that nothing is dropped meanwhile that both configurations accept. */
 export function forwardPolicyCommands(desired: readonly ForwardPolicy[], actual: readonly ForwardPolicy[]): string[] {
@@ -84,12 +88,12 @@ export function forwardPolicyCommands(desired: readonly ForwardPolicy[], actual:
 export function parseForwardPolicies(text: string): ForwardPolicy[] {
   return text.split(/\n(?=src )/).flatMap((entry): ForwardPolicy[] => {
     const selector = /^src \S+ dst \S+(?: proto \S+(?: dport \d+)?)?/.exec(entry)?.[0];
-    const priority = Number(/\tdir fwd .*\bpriority (\d+)/.exec(entry)?.[1]);
+    const priority = Number(/\tdir (?:fwd|in) .*\bpriority (\d+)/.exec(entry)?.[1]);
     const action = priority === priorities.allow ? 'allow' : 'block';
     if (selector === undefined || priority !== priorities[action]) return [];
     const [, value, mask] = /\tmark (\w+)\/(\w+)/.exec(entry) ?? [];
     const mark = value === undefined ? '' : `mark ${formatMark(Number(value))} mask ${formatMark(Number(mask))}`;
-    return [{ selector, mark, action }];
+    return [{ selector, mark, action, ...(entry.includes('\tdir in ') && { isInput: true }) }];
   });
 }
 
@@ -134,7 +138,7 @@ export class ForwardPolicies {
   }
 
   private async observe(): Promise<ForwardPolicy[]> {
-    return parseForwardPolicies(await this.options.tools.run('ip', ['xfrm', 'policy', 'list', 'dir', 'fwd']));
+    return parseForwardPolicies(await this.options.tools.run('ip', ['xfrm', 'policy', 'list']));
   }
 
   private async run(lines: readonly string[]): Promise<void> {

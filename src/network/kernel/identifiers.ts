@@ -23,6 +23,13 @@ export const encryptedTunnel: Tunnel = { device: 'shv1', vni: 4094, offset: 0x10
 /** The device for unencrypted networks and published ports. */
 export const tunnelDevice = plainTunnel.device;
 
+/** The interface that encrypts `plainTunnel` (wireguard/). */
+export const wireGuardDevice = 'shw0';
+/** Just below `internalHostSubnet`. Only packets inside WireGuard have these addresses. */
+export const wireGuardPrefix = '246.194.';
+export const wireGuardAddress = ({ Number: number }: Pick<NetworkPeer, 'Number'>) =>
+  `${wireGuardPrefix}${number >> 8}.${number & 255}`;
+
 /** The tunnel that a network uses. */
 export function tunnelOfNetwork(network: Pick<Network, 'Spec'>): Tunnel {
   return isEncrypted(network) ? encryptedTunnel : plainTunnel;

@@ -4,9 +4,11 @@ import { restartWindow_ms } from '../../model/node/restart-window.js';
 import type { DataPathKey, Network, Route, TaskAddress } from '../../model/types.js';
 import type { ShadowedPorts } from '../data-plane.js';
 import type { Diversion } from '../dns/local-clients.js';
+import { needsTunnel } from '../overlay/desired-tunnels.js';
 import { TunnelSubnetReport } from '../overlay/tunnel-subnet-report.js';
 import { isSameTopology, type NetworkTopology } from '../routes/network-table.js';
 import type { KernelTraffic } from '../traffic/kernel-traffic.js';
+import type { WireGuard } from '../wireguard/wireguard.js';
 import { ChangeMonitor } from './change-monitor.js';
 import { tunnelAddress, tunnelDevice } from './identifiers.js';
 import { type KernelNetworksOptions, KernelState } from './kernel-state.js';
@@ -31,6 +33,7 @@ export class KernelNetworks {
   private changeCount = 0;
   /** Reports to the managers in which tunnel subnets the kernel has addresses. */
   readonly tunnel: TunnelSubnetReport;
+  readonly wireGuard: Pick<WireGuard, 'describe' | 'onChange'>;
   readonly traffic: KernelTraffic;
   private readonly syncLoop: SyncLoop;
   private closing: Promise<void> | undefined;
@@ -51,6 +54,7 @@ export class KernelNetworks {
 
   constructor(private readonly options: KernelNetworksOptions) {
     this.state = new KernelState(options, (restore) => this.syncLoop.runExclusively(restore));
+    this.wireGuard = this.state.wireGuard;
     this.traffic = this.state.traffic;
     this.tunnel = new TunnelSubnetReport(options.nodeID, options.tools);
     this.hasRoutes = options.ingress === undefined && options.taskPorts === undefined;
@@ -271,15 +275,15 @@ export class KernelNetworks {
 
   private get isNeeded(): boolean {
     const { topology, options } = this;
-    const isAsked = (topology?.networks.size ?? 0) > 0 || this.state.hasPublishedPorts;
-    return isAsked && topology?.peers.has(options.nodeID) === true;
+    return topology !== undefined && needsTunnel(topology, options.nodeID, this.state.hasPublishedPorts);
   }
 
   /** Whether nothing is left to do until something changes, and this process learns of every change. */
   private get isSettled(): boolean {
-    const { transitions, localDnat, encrypted } = this.state;
+    const { transitions, localDnat, encrypted, wireGuard } = this.state;
     const hasFailed = this.failure !== '' || encrypted.hasFailed;
-    const isTemporary = transitions.isActive || localDnat.isLingering;
+    const isTemporary =
+      transitions.isActive || localDnat.isLingering || (wireGuard.isPending && this.topology!.peers.size > 1);
     // A former subnet is given up once no connection uses it.
     const isPolled = this.tunnel.current.Subnets.length > 1 || this.changes === undefined;
     return this.isNeeded && !hasFailed && !isTemporary && !isPolled;
@@ -296,8 +300,7 @@ export class KernelNetworks {
     if (topology === undefined || !this.hasRoutes) return;
     if (!this.isNeeded) {
       await this.removeAll();
-      await this.tunnel.update(topology);
-      await this.onLocalNetworks([]);
+      await this.reportResync(topology, []);
       return;
     }
     if (work === 'changes' && this.state.lastState !== undefined) {
@@ -318,8 +321,13 @@ export class KernelNetworks {
     this.changeMonitor.start();
     await state.applyTunnels(planned, isResync);
     this.isTunnelUp = true;
-    if (isResync) await this.tunnel.update(topology);
-    if (isResync) await this.onLocalNetworks(planned.localNetworks);
+    if (isResync) await this.reportResync(topology, planned.localNetworks);
+  }
+
+  private async reportResync(topology: NetworkTopology, localNetworks: readonly Network[]): Promise<void> {
+    this.state.wireGuard.reportApplied(topology);
+    await this.tunnel.update(topology);
+    await this.onLocalNetworks(localNetworks);
   }
 
   /** Removes all of Shoal's state, also that of a former daemon. */

@@ -1,4 +1,3 @@
-import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
@@ -19,11 +18,13 @@ import { applyTunnel, runBatch } from '../overlay/apply-tunnel.js';
 import { findLocalNetworks } from '../overlay/desired-tunnels.js';
 import { diffCommands } from '../overlay/ip-commands.js';
 import { networkMTU, underlayMTU } from '../overlay/mtu.js';
+import { tunnelPolicies } from '../overlay/tunnel-filter.js';
 import type { NetworkTopology } from '../routes/network-table.js';
-import { type KernelTools, unlessMissing } from '../tools/kernel-tools.js';
-import type { Rulesets } from '../tools/nft-tables.js';
+import { unlessMissing } from '../tools/kernel-tools.js';
 import { KernelTraffic } from '../traffic/kernel-traffic.js';
 import type { RequestCounting } from '../traffic/request-rules.js';
+import { guardedPeerAddresses } from '../wireguard/rules.js';
+import { WireGuard, type WireGuardOptions } from '../wireguard/wireguard.js';
 import { computeDesiredState, emptyState } from './desired-state.js';
 import { type ForwardPolicy, forwardPolicies } from './forward-policies.js';
 import { encryptedTunnel, plainTunnel, tunnelOfNetwork } from './identifiers.js';
@@ -31,9 +32,7 @@ import { KernelFirewall, type KernelFirewallOptions } from './kernel-firewall.js
 import { type ObservedState, observeKernel } from './observed-state.js';
 import { findDifferences } from './verify.js';
 
-export interface KernelNetworksOptions {
-  nodeID: string;
-  tools: KernelTools;
+export interface KernelNetworksOptions extends WireGuardOptions {
   /** How the kernel balances published ports; undefined if it does not. */
   ingress: IngressSettings | undefined;
   /** Left out: the kernel supports all of it. */
@@ -47,7 +46,6 @@ export interface KernelNetworksOptions {
   /** Finds out which nodes can be reached outside the tunnel; left out: none. */
   directRouting?: DirectRouting;
   clock: Clock;
-  log: Logger;
   limitations?: NodeLimitations | undefined;
 }
 
@@ -76,6 +74,7 @@ export class KernelState {
   readonly firewall: KernelFirewall;
   private readonly hostIPv6: HostIPv6;
   readonly encrypted: EncryptedOverlay;
+  readonly wireGuard: WireGuard;
   readonly localDnat: LocalDnat;
   readonly traffic: KernelTraffic;
   readonly transitions: EndpointTransitions;
@@ -101,6 +100,7 @@ export class KernelState {
       runExclusively,
     });
     this.encrypted = new EncryptedOverlay(options);
+    this.wireGuard = new WireGuard(options);
     this.localDnat = new LocalDnat(options.nodeID, options.clock, options.taskPorts?.localAddress);
     this.transitions = new EndpointTransitions({
       ...options,
@@ -141,9 +141,11 @@ export class KernelState {
       return findDifferences(emptyState, { ...observed, portsWithoutHairpin: [], bypassing: [] }, tools);
     }
     const desired = this.desiredState(topology, observed);
+    const inputs = { ...desired, topology, observed };
     return [
-      ...(await findDifferences(desired, observed, tools)),
-      ...(await this.firewall.differences(this.desiredPolicies(desired.localNetworks, desired.rules))),
+      ...(await this.wireGuard.differences(inputs)),
+      ...(await findDifferences({ ...desired, tunnel: this.wireGuard.carry(inputs) }, observed, tools)),
+      ...(await this.firewall.differences(this.desiredPolicies(inputs))),
       ...(await this.encrypted.differences(this.overlayInputs(topology, observed, desired.localNetworks), observed)),
     ];
   }
@@ -167,18 +169,19 @@ export class KernelState {
     const desired = this.desiredState(topology, observed); // before any wait, in which the routes may change
     this.mayNeedCleanup = true;
     await counting;
-    return { ...desired, topology, observed, localNetworks, destinations };
+    return { ...desired, topology, observed, destinations };
   }
 
-  applyRules({ rules, localNetworks }: PlannedState, isResync: boolean): Promise<void> {
-    return this.firewall.apply(rules, this.desiredPolicies(localNetworks, rules), isResync);
+  applyRules(planned: PlannedState, isResync: boolean): Promise<void> {
+    return this.firewall.apply(planned.rules, this.desiredPolicies(planned), isResync);
   }
 
   async applyTunnels(planned: PlannedState, isResync: boolean): Promise<void> {
     const { topology, observed, localNetworks, destinations, tunnel, balancesPorts } = planned;
     const { tools, directRouting } = this.options;
     if (isResync) await this.hostIPv6.update(tunnel.bridges6.length > 0, topology, observed.foreign);
-    const tunnelState = await applyTunnel(tunnel, observed, { isResync, balancesPorts }, tools);
+    if (isResync) await this.wireGuard.apply(planned);
+    const tunnelState = await applyTunnel(this.wireGuard.carry(planned), observed, { isResync, balancesPorts }, tools);
     const encrypted = await this.encrypted.apply(
       this.overlayInputs(topology, observed, localNetworks),
       observed,
@@ -223,9 +226,14 @@ export class KernelState {
     return { ...desired, rules: this.traffic.withWaitingRules(rules) };
   }
 
-  private desiredPolicies(localNetworks: readonly Network[], { ipv4 }: Rulesets): ForwardPolicy[] {
-    const tasks = [...(ipv4.sets.get('task_addresses')?.elements.keys() ?? [])];
-    return forwardPolicies(localNetworks, tasks, this.hostIPv6.isAvailable ? [4, 6] : [4]);
+  private desiredPolicies({ topology, localNetworks, rules }: Omit<PlannedState, 'destinations'>): ForwardPolicy[] {
+    const { nodeID } = this.options;
+    const tasks = rules.ipv4.sets.get('task_addresses')?.elements.keys() ?? [];
+    const guarded = [...tasks, ...guardedPeerAddresses(topology, nodeID)];
+    return [
+      ...forwardPolicies(localNetworks, guarded, this.hostIPv6.isAvailable ? [4, 6] : [4]),
+      ...tunnelPolicies(topology, nodeID),
+    ];
   }
 
   private overlayInputs(
@@ -255,6 +263,7 @@ export class KernelState {
     const observed = await unlessMissing(observeKernel(tools));
     const { ip } =
       observed === undefined ? { ip: [] } : diffCommands(emptyState.tunnel, { ...observed, portsWithoutHairpin: [] });
+    await this.wireGuard.remove(observed ?? {});
     await this.encrypted.remove();
     await this.firewall.remove();
     await runBatch('ip', ip, tools);

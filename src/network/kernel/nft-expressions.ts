@@ -1,5 +1,5 @@
 import type { AddressFamily } from '../../model/network/ip.js';
-import { formatMark } from '../tools/nft-ruleset.js';
+import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
 import { acceptMark, encryptedTunnel, markMask, plainTunnel } from './identifiers.js';
 
 // Expressions of nftables that rules of overlay networks, published ports and encryption share.
@@ -31,6 +31,11 @@ export const nftFamily = {
 export function oneOrSet(values: readonly string[]): string {
   return values.length === 1 ? values[0]! : `{ ${values.join(', ')} }`;
 }
+
+export const filterChain = (hook: string, priority: number, ...rules: string[]): RuleChain => ({
+  hook: `type filter hook ${hook} priority ${priority}; policy accept`,
+  rules,
+});
 
 export const preroutingHook = 'type nat hook prerouting priority -110; policy accept';
 export const postroutingHook = 'type nat hook postrouting priority 90; policy accept';

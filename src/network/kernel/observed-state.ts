@@ -7,6 +7,7 @@ import {
   formatDirectRoute,
   isOverlayBridge,
   plainTunnel,
+  wireGuardDevice,
 } from './identifiers.js';
 
 /** The fields of `ip -j -d addr show` that are used. */
@@ -88,6 +89,7 @@ export const noTunnel: ObservedTunnel = {
 export interface ObservedState extends ObservedTunnel {
   /** The same for the tunnel of encrypted networks. */
   encrypted: ObservedTunnel;
+  wireGuard?: { mtu: number; isUp: boolean; addresses: string[] } | undefined;
   /** Bridges of overlay networks, found by name. */
   bridges: readonly string[];
   /** Disabled settings (`<bridge> type bridge <setting>`) without which packets would bypass our rules. */
@@ -129,12 +131,12 @@ const variesSourceMAC = ({ linkinfo }: Device) => /^balance-[at]lb$/.test(linkin
 /** Reads the kernel's state. Throws what the tools throw. */
 export async function observeKernel(tools: KernelTools): Promise<ObservedState> {
   const devices = parse<Device>(await tools.run('ip', ['-j', '-d', 'addr', 'show']));
-  const [tunnel, encrypted] = [plainTunnel, encryptedTunnel].map(({ device }) =>
+  const [tunnel, encrypted, wireGuard] = [plainTunnel.device, encryptedTunnel.device, wireGuardDevice].map((device) =>
     devices.find(({ ifname }) => ifname === device),
   );
   const ourBridges = devices.filter(isOurBridge);
   const bridges = ourBridges.map(({ ifname }) => ifname);
-  const others = devices.filter((one) => one !== tunnel && one !== encrypted && !ourBridges.includes(one));
+  const others = devices.filter((one) => ![tunnel, encrypted, wireGuard].includes(one) && !ourBridges.includes(one));
   const foreignBridges = others.filter(isBridge);
   const [plain, [rules = '', direct = '', neighbours = '', defaults = ''], encryptedWays, proxies] = await Promise.all([
     observeTunnel(tunnel, tools),
@@ -152,6 +154,7 @@ export async function observeKernel(tools: KernelTools): Promise<ObservedState> 
   return {
     ...plain,
     encrypted: { ...noTunnel, ...encryptedWays },
+    ...(wireGuard && { wireGuard: tunnelOf(wireGuard) }),
     bridges,
     bypassing: ourBridges.flatMap(bypassing),
     foreign: others.map((device) => ({
@@ -220,8 +223,8 @@ async function observeTunnel(
       ),
     ),
     forwarding: new Map(
-      parse<{ mac: string; dst?: string }>(forwarding).flatMap(({ mac, dst }) =>
-        dst === undefined ? [] : [[mac, dst]],
+      parse<{ mac: string; dst?: string; viaIf?: string }>(forwarding).flatMap(({ mac, dst, viaIf }) =>
+        dst === undefined ? [] : [[mac, viaIf ? `${dst} via ${viaIf}` : dst]],
       ),
     ),
   };

@@ -16,7 +16,7 @@ import {
   tunnelMAC,
   tunnelOfNetwork,
 } from '../kernel/identifiers.js';
-import type { NetworkTopology } from '../routes/network-table.js';
+import { type NetworkTopology, otherPeers } from '../routes/network-table.js';
 
 // Tunnels, bridges and routes of overlay networks. A network is a bridge on every node that has a task on it; a container elsewhere is a route
 // through the node's tunnel (VXLAN) to the node that has it. ip-commands.ts turns the difference from the observed state into commands,
@@ -27,6 +27,12 @@ export function findLocalNetworks({ networks }: NetworkTopology, bridges: readon
   return [...networks.values()]
     .filter((network) => bridgeNames(network).every((bridge) => bridges.includes(bridge)))
     .sort((a, b) => a.Number - b.Number);
+}
+
+/** Node encryption needs one before any service does, so that its faults show early. */
+export function needsTunnel({ peers, networks }: NetworkTopology, nodeID: string, hasPublishedPorts: boolean): boolean {
+  const self = peers.get(nodeID);
+  return self !== undefined && (networks.size > 0 || hasPublishedPorts || Boolean(self.NodeEncryption));
 }
 
 /** A node's addresses on a tunnel. */
@@ -48,6 +54,7 @@ export interface DesiredTunnel {
   tunnel:
     | (TunnelAddresses & { mac: string; local: string; port: number; mtu: number; omitsChecksum?: boolean })
     | undefined;
+  /** `underlay`: where its packets go, as `bridge fdb` takes it; '' drops them. */
   peers: (TunnelAddresses & { mac: string; underlay: string })[];
   /** Tunnel addresses of nodes that are in use on this machine for something else: they get no routes. */
   conflictingAddresses?: ReadonlySet<string>;
@@ -83,8 +90,8 @@ export function desiredTunnel(
   direct?: DirectPeers,
 ): DesiredTunnel {
   const self = topology.peers.get(nodeID);
-  const isNeeded = self !== undefined && (topology.networks.size > 0 || hasPublishedPorts);
-  const peers = [...topology.peers.values()].filter((peer) => peer.ID !== nodeID).sort((a, b) => a.Number - b.Number);
+  const isNeeded = self !== undefined && needsTunnel(topology, nodeID, hasPublishedPorts);
+  const peers = otherPeers(topology, nodeID).sort((a, b) => a.Number - b.Number);
   const returns = new Map(
     isNeeded && hasPublishedPorts ? peers.map((peer) => [replyTable(peer.Number), tunnelAddress(peer)]) : [],
   );

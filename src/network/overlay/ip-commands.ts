@@ -1,6 +1,6 @@
 import { memoized } from '../../model/collections.js';
 import { looksLikeIPv6 } from '../../model/network/ip.js';
-import { directRouteProtocol, fallbackMetric, isSameTunnelSubnet } from '../kernel/identifiers.js';
+import { directRouteProtocol, fallbackMetric, isSameTunnelSubnet, wireGuardPrefix } from '../kernel/identifiers.js';
 import { noTunnel, type ObservedTunnel } from '../kernel/observed-state.js';
 import { changedEntries } from '../tools/changed-entries.js';
 import type { DesiredTunnel, TunnelAddresses } from './desired-tunnels.js';
@@ -27,11 +27,12 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
   const isSame =
     found !== undefined &&
     found.mac === tunnel.mac &&
-    found.local === tunnel.local &&
+    (found.local === tunnel.local ||
+      found.local.startsWith(wireGuardPrefix) !== tunnel.local.startsWith(wireGuardPrefix)) &&
     found.port === tunnel.port &&
     (!tunnel.omitsChecksum || found.omitsChecksum === true);
   if (!isSame) {
-    // Its MAC, local address and use of checksums are fixed at creation. Deleting it also deletes its routes and entries.
+    // Only a move into WireGuard, or out of it, happens in place. Deleting the device also deletes its routes and entries.
     if (found !== undefined) ip.push(`link del ${device}`);
     ip.push(
       `link add ${device} address ${tunnel.mac} mtu ${tunnel.mtu} type vxlan id ${vni} local ${tunnel.local} dstport ${tunnel.port} nolearning${tunnel.omitsChecksum ? ' noudpcsum' : ''}`,
@@ -44,7 +45,10 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
       neighbourProxies,
       directRoutes,
     };
-  } else if (found.mtu !== tunnel.mtu) ip.push(`link set ${device} mtu ${tunnel.mtu}`);
+  } else {
+    if (found.mtu !== tunnel.mtu) ip.push(`link set ${device} mtu ${tunnel.mtu}`);
+    if (found.local !== tunnel.local) ip.push(`link set ${device} type vxlan local ${tunnel.local}`);
+  }
   const addresses = tunnelAddresses(tunnel).map(inCIDR);
   for (const address of now.tunnel?.addresses ?? []) {
     if (!addresses.includes(address)) ip.push(`addr del ${address} dev ${device}`);
@@ -83,7 +87,7 @@ export function stateAfter(desired: DesiredTunnel, actual: ObservedTunnel): Obse
     ...actual,
     tunnel: tunnel && { ...tunnel, isUp: true, addresses: tunnelAddresses(tunnel).map(inCIDR) },
     neighbours: neighboursOf(desired),
-    forwarding: new Map(peers.map(({ mac, underlay }) => [mac, underlay])),
+    forwarding: forwardingOf(peers),
     routes: routesOf(desired),
     neighbourProxies: desired.neighbourProxies,
     replyRoutes,
@@ -127,8 +131,11 @@ function neighbourCommands(desired: DesiredTunnel, { neighbours }: ObservedTunne
   ];
 }
 
+const forwardingOf = (peers: DesiredTunnel['peers']) =>
+  new Map(peers.flatMap(({ mac, underlay }) => (underlay === '' ? [] : [[mac, underlay]])));
+
 function forwardingCommands({ peers, via: { device } }: DesiredTunnel, { forwarding }: ObservedTunnel): string[] {
-  const expected = new Map(peers.map(({ mac, underlay }) => [mac, underlay]));
+  const expected = forwardingOf(peers);
   return [
     ...[...forwarding.keys()].filter((mac) => !expected.has(mac)).map((mac) => `fdb del ${mac} dev ${device} self`),
     ...[...expected]

@@ -1,3 +1,4 @@
+import type { AddressFamily } from '../../model/network/ip.js';
 import type { Network } from '../../model/types.js';
 import { plainTunnel, type Tunnel, tunnelOfNetwork } from '../kernel/identifiers.js';
 import type { ObservedState } from '../kernel/observed-state.js';
@@ -13,6 +14,9 @@ const esp_bytes = 32;
 /** The encrypted trailer: padding length and next header. With it the encrypted part is padded to 32 bits. */
 const espTrailer_bytes = 2;
 const espAlignment_bytes = 4;
+/** What WireGuard adds: IP 20, UDP 8, header 16, authentication tag 16. */
+const wireGuard_bytes = 60;
+const ipAndTCP_bytes = { 4: 40, 6: 60 };
 /** The usual MTU of Ethernet. A device with a larger one says nothing of the path behind it, which may drop larger packets silently. */
 const pathMTU_default = 1500;
 
@@ -48,3 +52,10 @@ export function underlayMTU(
 ): number | undefined {
   return observed.mtuOf(topology?.localAddress ?? topology?.peers.get(nodeID)?.Address ?? '');
 }
+
+/** With this MTU, WireGuard's packets are no larger than those of a tunnel with `mtu` without it. The kernel fragments larger ones before they are encrypted. */
+export const wireGuardMTU = (mtu: number) => mtu + ip_bytes + vxlan_bytes - wireGuard_bytes;
+
+/** The largest TCP segment that passes such a tunnel and WireGuard in one piece. */
+export const encryptedSegment_bytes = (mtu: number, family: AddressFamily) =>
+  mtu - wireGuard_bytes - ipAndTCP_bytes[family];

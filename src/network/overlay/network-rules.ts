@@ -128,12 +128,11 @@ const neighbours = `icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } ${ac
  */
 export function sharedChains(family: AddressFamily, { before, after, admitted }: typeof noMore = noMore) {
   const { ip } = nftFamily[family];
-  const admit = `meta mark & ${formatMark(markMask)} != ${formatMark(acceptMark)} meta mark set ${formatMark(acceptMark)}`;
   return {
     /** Marks packets that `forward` is to decide about. While these rules are missing, the kernel drops them (kernel/forward-policies.ts). */
     admit: {
       hook: 'type filter hook prerouting priority -90; policy accept',
-      rules: [`${ip} daddr @subnets`, 'iifname @internal', ...admitted].map((match) => `${match} ${admit}`),
+      rules: [`${ip} daddr @subnets`, 'iifname @internal', ...admitted].map((match) => `${match} ${admitPacket}`),
     },
     /** Packets to this node itself must not have the mark: firewalls accept it. Probes of peers are answered before a firewall can drop them. */
     delivered: {
@@ -174,6 +173,8 @@ export function sharedChains(family: AddressFamily, { before, after, admitted }:
     },
   };
 }
+
+export const admitPacket = `meta mark & ${formatMark(markMask)} != ${formatMark(acceptMark)} meta mark set ${formatMark(acceptMark)}`;
 
 const notAdmitted = `meta mark ${formatMark(acceptMark)} meta mark set 0x0`;
 

@@ -3,8 +3,10 @@ import { settingOf, settingSourcesOf } from '../../model/defaults/settings.js';
 import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
+import { dataPathAddressOf, dataPathPortOf } from '../../model/network/data-path.js';
 import { firewallMatchLabel } from '../../model/network/firewall-match.js';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
+import { requiresEncryption, wireGuardKeyOf } from '../../model/network/node-encryption.js';
 import { proxySubnetLabel } from '../../model/network/proxy-subnet.js';
 import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { externalLinksOf } from '../../model/service/external-links.js';
@@ -51,8 +53,9 @@ export interface NetworkChanges {
   networks: Map<string, Network | undefined>;
 }
 
-/** Docker's default; assigned by IANA (RFC 7348). */
-export const dataPathPort_default = 4789;
+export const otherPeers = ({ peers }: Pick<NetworkTopology, 'peers'>, nodeID: string): NetworkPeer[] =>
+  [...peers.values()].filter(({ ID }) => ID !== nodeID);
+
 /** Protocol of a TaskAddress that is the task's own address on an overlay network. */
 export const directAddressProtocol = 'ip';
 
@@ -136,7 +139,11 @@ export class NetworkTable implements NetworkTopology {
 
   /** The tunnel subnets and some settings change every peer. */
   private clusterChanged(before: Cluster | undefined, after: Cluster | undefined, changes: NetworkChanges): void {
-    const settings = (one: Cluster | undefined) => [knownTunnelSubnets(one), settingSourcesOf(one)];
+    const settings = (one: Cluster | undefined) => [
+      knownTunnelSubnets(one),
+      settingSourcesOf(one),
+      one?.NodeEncryption,
+    ];
     if (isDeepStrictEqual(settings(before), settings(after))) return;
     for (const node of this.view.list('Node')) this.setPeer(node.ID, node, changes);
   }
@@ -226,10 +233,10 @@ export function peerOf(
   { ID, Number: number, Status, Description }: Node,
   cluster: Cluster | undefined,
 ): NetworkPeer | undefined {
-  const Address = Status?.DataPathAddr || Status?.Addr || '';
+  const Address = dataPathAddressOf({ Status });
   if (number === 0 || parseIPv4(Address) === undefined) return undefined;
   const EncryptionEpoch = Description?.Encryption?.Epoch ?? 0;
-  const DataPathPort = cluster?.DataPathPort || dataPathPort_default;
+  const DataPathPort = dataPathPortOf(cluster);
   // Nodes of former versions, which do not report their tunnel, have only the legacy subnet.
   const TunnelSubnets = Description?.Tunnel ? knownTunnelSubnets(cluster) : [legacyTunnelSubnet];
   // They become part of other nodes' rules, so only valid addresses may pass.
@@ -246,7 +253,13 @@ export function peerOf(
     TunnelSubnets,
     OtherAddresses,
     ...(clusterSetting(firewallMatchLabel, cluster) === 'published-port' && { FirewallMatchesPublishedPort: true }),
-    ...(settingOf('tunnel-sources', cluster) === 'nodes' && { AcceptsOnlyNodes: true }),
+    ...((settingOf('tunnel-sources', cluster) === 'nodes' || requiresEncryption(cluster)) && {
+      AcceptsOnlyNodes: true,
+    }),
+    ...(cluster?.NodeEncryption && {
+      NodeEncryption: cluster.NodeEncryption,
+      WireGuardKey: wireGuardKeyOf({ Description }) ?? '',
+    }),
     ...(ProxySubnet !== 'off' && { ProxySubnet }),
     ...(Status?.ClusterAddr && { ClusterAddress: Status.ClusterAddr }),
     ...(supportedLevelOf({ Description }) < levelOf('answered-probes') && { MayDropProbes: true }),

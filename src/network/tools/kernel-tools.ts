@@ -19,6 +19,8 @@ const packages = {
   'ip6tables-legacy': 'iptables',
   'ip6tables-nft': 'iptables',
   conntrack: 'conntrack',
+  wg: 'wireguard-tools',
+  'wireguard-go': 'wireguard-go',
 };
 
 /** The kernel's networking as this process sees it: the namespace it runs in, through the tools of the system. */
@@ -171,7 +173,8 @@ export function createTools(env: NodeJS.ProcessEnv): KernelTools {
       const inShell = async () => {
         let shell = idle.pop();
         while (shell?.isReady === false) shell = idle.pop();
-        shell ??= new PersistentShell(undefined, env);
+        // With LOG_LEVEL, wireguard-go would go on writing to the shell's output.
+        shell ??= new PersistentShell(undefined, { ...env, LOG_LEVEL: undefined });
         try {
           const isGathered = command === 'nft' && args.includes('list');
           return await shell.run([path, ...args], input, timeout_ms, (chunk) => out.take(chunk), isGathered);

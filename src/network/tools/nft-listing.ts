@@ -50,9 +50,10 @@ export function findDifference({ sets, chains }: NftListing, wanted: Ruleset): s
     if (found === undefined) return `chain ${name} is missing`;
     if (found.length !== rules.length) return `chain ${name} has ${found.length} rules, not ${rules.length}`;
   }
-  for (const [name, { elements }] of wanted.sets) {
+  for (const [name, { type, elements }] of wanted.sets) {
     const found = sets.get(name);
     if (found === undefined) return `set ${name} is missing`;
+    if (type.includes('dynamic')) continue; // rules fill it
     for (const [key, value] of elements) {
       const element = value === '' ? key : `${key} : ${value}`;
       if (!found.has(element)) return `set ${name} lacks ${element}`;

@@ -45,14 +45,17 @@ export function renderRuleset({ family, counters, sets, chains }: Ruleset, name 
   return `${[...lines, '}'].join('\n')}\n`;
 }
 
-/** Commands that turn `before` into `after` in one transaction; '' if they are equal. Both must have the same sets. */
+/** Commands that turn `before` into `after` in one transaction; '' if they are equal. */
 export function renderChange(before: Ruleset, after: Ruleset, ofTable = tableName): string {
   const table = `${after.family} ${ofTable}`;
-  // A rule or an element may refer to any chain or counter, so new ones are added first, and stale ones removed last.
+  // A rule or an element may refer to any chain, set or counter, so new ones are added first, and stale ones removed last.
   const [countersBefore, countersAfter] = [before.counters ?? noCounters, after.counters ?? noCounters];
   const lines = [...countersAfter]
     .filter((name) => !countersBefore.has(name))
     .map((name) => `add counter ${table} ${name}`);
+  for (const [name, { kind, type }] of after.sets) {
+    if (!before.sets.has(name)) lines.push(`add ${kind} ${table} ${name} { ${type}; }`);
+  }
   for (const [name, { hook }] of after.chains) {
     if (!before.chains.has(name)) lines.push(`add chain ${table} ${name}${hook === '' ? '' : ` { ${hook}; }`}`);
   }
@@ -64,15 +67,15 @@ export function renderChange(before: Ruleset, after: Ruleset, ofTable = tableNam
     lines.push(...chain.rules.map((rule) => `add rule ${table} ${name} ${rule}`));
   }
   for (const [name, { elements }] of after.sets) {
-    const old = before.sets.get(name)!.elements;
+    const old = before.sets.get(name)?.elements ?? new Map<string, string>();
     const removed = changedEntries(elements, old);
     const added = changedEntries(old, elements);
     if (removed.length > 0) lines.push(`delete element ${table} ${name} { ${removed.map(([key]) => key).join(', ')} }`);
     if (added.length > 0) lines.push(`add element ${table} ${name} { ${added.map(element).join(', ')} }`);
   }
-  for (const action of ['flush', 'delete']) {
-    lines.push(...stale.map((name) => `${action} chain ${table} ${name}`));
-  }
+  lines.push(...stale.map((name) => `flush chain ${table} ${name}`));
+  for (const [name, { kind }] of before.sets) if (!after.sets.has(name)) lines.push(`delete ${kind} ${table} ${name}`);
+  lines.push(...stale.map((name) => `delete chain ${table} ${name}`));
   for (const name of countersBefore) if (!countersAfter.has(name)) lines.push(`delete counter ${table} ${name}`);
   return lines.length === 0 ? '' : `${lines.join('\n')}\n`;
 }

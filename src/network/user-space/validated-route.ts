@@ -20,6 +20,8 @@ export interface LoopbackAccess {
   tunnelAddressOf?: ((nodeID: string) => string | undefined) | undefined;
   /** Whether the tunnel to a node is set up. Otherwise tasks of public ports are reached at that node's own address. */
   hasTunnelTo?: ((nodeID: string) => boolean) | undefined;
+  /** Whether other nodes must not be reached at their own addresses, in clear text. */
+  requiresTunnel?: (() => boolean) | undefined;
 }
 
 /** A route that can be served: everything in it has been checked. */
@@ -98,12 +100,14 @@ function withoutEngineProxy(endpoint: RouteEndpoint, route: Route, { nodeID }: L
 /** The address to connect to; undefined for a task that only its own node can reach. */
 function hostOf(
   { NodeID, Host, ContainerAddress, LocalOnly }: RouteEndpoint,
-  { nodeID, behindNat, tunnelAddressOf, hasTunnelTo }: LoopbackAccess,
+  { nodeID, behindNat, tunnelAddressOf, hasTunnelTo, requiresTunnel }: LoopbackAccess,
 ): EndpointAddress['host'] | undefined {
   if (NodeID === nodeID)
     return () => (LocalOnly ? '127.0.0.1' : Host === behindNat?.advertised ? behindNat.local : Host);
   const isForwarded = ContainerAddress !== '' && isIPv4(Host);
-  if (!LocalOnly) return () => (isForwarded && hasTunnelTo?.(NodeID) && tunnelAddressOf?.(NodeID)) || Host;
+  if (!LocalOnly)
+    return () =>
+      (isForwarded && hasTunnelTo?.(NodeID) && tunnelAddressOf?.(NodeID)) || (requiresTunnel?.() ? undefined : Host);
   return tunnelAddressOf === undefined || ContainerAddress === '' ? undefined : () => tunnelAddressOf(NodeID);
 }
 

@@ -39,7 +39,7 @@ export async function joinCluster(
   address: string,
   token: string,
   availability: NodeAvailability,
-  more: Pick<JoinRequestInit, 'Address' | 'FormerNode'> = {},
+  more: Pick<JoinRequestInit, 'Address' | 'FormerNode' | 'WireGuardProblem'> = {},
 ): Promise<{ keyPair: NodeKeyPair; identity: Identity; publicHost: string }> {
   const expected = parseJoinToken(token).rootDigest;
   const rootPEM = await fetchRoot(address);

@@ -2,9 +2,10 @@
 
 In Python, because Node.js cannot change its namespace, and takes seconds to start under emulation.
 """
-import ctypes, errno, json, select, socket, struct, subprocess, sys, threading
+import ctypes, errno, json, select, shutil, socket, struct, subprocess, sys, threading
 
 CLONE_NEWNET = 0x40000000
+ETH_P_ALL = 3
 SO_NO_CHECK, SO_RCVBUFFORCE = 11, 33
 # From linux/netlink.h and linux/netfilter/.
 NETLINK_NETFILTER, NFNLGRP_NFTRACE = 12, 9
@@ -14,10 +15,13 @@ TIMEOUT_S = 20
 libc = ctypes.CDLL(None, use_errno=True)
 current = threading.local()
 output = threading.Lock()
-sockets, listeners, traces, matched = {}, {}, [], set()
+sockets, listeners, traces, captures, matched = {}, {}, [], [], set()
 
 
 def run(words, text):
+    if words[0] in ('wg', 'wireguard-go') and shutil.which('wireguard-go'):  # each node needs its own control socket
+        private = 'mkdir -p /run/wireguard /run/$0; mount --bind /run/$0 /run/wireguard; exec "$@"'
+        words = ['unshare', '--mount', 'sh', '-ec', private, current.namespace, *words]
     done = subprocess.run(words, input=text, capture_output=True, text=True)
     if done.returncode != 0:
         raise RuntimeError(' '.join(words) + ': ' + done.stderr[:1000])
@@ -88,6 +92,31 @@ def receive(receiver, length):
     while len(data) < length and (more := sockets[receiver].recv(65535)):
         data += more
     return data.decode()
+
+
+def send_to(data, host, port):
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as one:
+        one.sendto(bytes.fromhex(data), (host, port))
+
+
+def capture():
+    one = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM)
+    one.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 64 << 20)
+    one.bind(('eth0', ETH_P_ALL))
+    captures.append(one)
+
+
+def captured(marker):
+    """Of the packets since the last call: how many show the marker, how many are fragments, and their UDP destination ports."""
+    packets = []
+    while ready := select.select(captures, [], [], 0)[0]:
+        packets.append(ready[0].recv(65535))
+    udp = [struct.unpack_from('!6xH14xH', one) for one in packets if one[0] == 0x45 and one[9] == socket.IPPROTO_UDP]
+    return {
+        'readable': sum(marker.encode() in one for one in packets),
+        'fragments': sum(offset & 0x3fff != 0 for offset, _ in udp),
+        'ports': list({port for _, port in udp}),
+    }
 
 
 def omit_checksums(one):

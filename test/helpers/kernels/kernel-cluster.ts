@@ -64,6 +64,8 @@ export class KernelCluster {
         nodeID,
         tools: this.toolsOf(nodeID),
         httpProxy: { userID: proxyUser, address: nodeAddress(number) },
+        sendDatagram: (datagram: Buffer, address: string, port: number) =>
+          this.machine.call<void>(nodeID, 'send_to', datagram.toString('hex'), address, port).catch(() => {}),
         requestCounting: this.features.requestCounting,
       };
       const probePath = async (from: string, to: string) =>
@@ -113,7 +115,8 @@ export class KernelCluster {
     };
   }
 
-  setPeers(fields: Partial<NetworkPeer> = {}): Promise<void> {
+  async setPeers(fields: Partial<NetworkPeer> = {}): Promise<void> {
+    const keys = await Promise.all(this.nodes.map(({ wireGuard }) => wireGuard.describe()));
     this.#peers = byID(
       [1, 2, 3].map((number) => ({
         ID: `node${number}`,
@@ -126,6 +129,7 @@ export class KernelCluster {
         FirewallMatchesPublishedPort: true,
         AcceptsOnlyNodes: true,
         ProxySubnet: '10.253.83.0/24',
+        WireGuardKey: keys[number - 1]!.PublicKey,
         ...fields,
       })),
     );

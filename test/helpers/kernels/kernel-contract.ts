@@ -7,6 +7,7 @@ import { httpRulesContract } from './http-rules.js';
 import { KernelCluster } from './kernel-cluster.js';
 import type { Machine } from './machine.js';
 import { clientAddress, nodeAddress, webAddress } from './namespace-network.js';
+import { nodeEncryptionContract } from './node-encryption.js';
 import { route, service, tunnelSubnet, virtualIPs } from './topology.js';
 import { tunnelFilterContract } from './tunnel-filter.js';
 
@@ -166,6 +167,8 @@ export function kernelContract(boot: () => Promise<Machine>, version?: string): 
     assert.deepEqual([await visit(8087), await visit(8088)], [...seenBy(2), 'web2 from 246.196.0.1']);
     assert.match(await machine.run('node1', 'conntrack -L -p tcp --dport 8087'), /src=246\.198\.0\.3 /);
   });
+
+  nodeEncryptionContract(() => cluster, version !== undefined);
 
   if (version) {
     it('encrypts a network, and lets nothing pass in plain text when the IPsec policies are gone', async () => {

@@ -56,6 +56,7 @@ export class Machine {
       'unshare',
       '--net',
       '--mount',
+      ...['--pid', '--mount-proc', '--kill-child'], // wireguard-go would outlive the agent
       'sh',
       '-ec',
       'mount -t tmpfs run /run; exec python3 "$0"',

@@ -63,6 +63,11 @@ export class TcpForwarder implements ConnectionServer {
   }
 
   configure({ settings }: Pick<ProxyConfiguration, 'settings'>): void {
+    // A proxy's address also changes with node encryption, and connections to the former one go on.
+    const departed = (this.#settings?.Proxies ?? []).filter(
+      (former) =>
+        !settings.Proxies.some(({ NodeID, Address }) => NodeID === former.NodeID || Address === former.Address),
+    );
     this.#settings = settings;
     const addresses = settings.Proxies.map(({ Address }) => Address);
     for (const address of addresses) {
@@ -70,7 +75,7 @@ export class TcpForwarder implements ConnectionServer {
       this.#departures.delete(address);
     }
     // The watch misses a dead node if a firewall rejects probes in its place. One that retires has ended its connections by then.
-    for (const gone of this.#dialer.addresses.filter((address) => !addresses.includes(address))) {
+    for (const { Address: gone } of departed) {
       const cancel = this.options.clock.after(restartWindow_ms, () => {
         this.#departures.delete(gone);
         this.#resetClientsOf(gone);

@@ -3,9 +3,12 @@ import { isBeingMoved } from '../../../manager/reconcile/placement/rebalancing.j
 import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
+import { sendsEncrypted } from '../../../model/network/node-encryption.js';
 import { publishedPortKey } from '../../../model/service/published-ports.js';
 import { hasDrainLimits } from '../../../model/task/draining.js';
 import type { Cluster, HttpCertificate, HttpSettings, Node, ProxyNode, Service, Task } from '../../../model/types.js';
+import { tunnelAddress } from '../../../network/kernel/identifiers.js';
+import { peerOf } from '../../../network/routes/network-table.js';
 import type { Change, Commit, View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
 import { httpClusterLabels } from '../labels.js';
@@ -85,7 +88,11 @@ export function entrancePortsPublishedBy({ Spec, Endpoint }: Service): number[] 
 function proxyNodes(view: View): ProxyNode[] {
   const all = [...view.list('Node')].filter((node) => httpRoleOf(node) === 'proxy' && node.Status?.Addr);
   const listening = all.filter(listens);
-  return (listening.length > 0 ? listening : all).map(proxyNode);
+  const proxies = listening.length > 0 ? listening : all;
+  if (!sendsEncrypted(view.cluster())) return proxies.map(proxyNode);
+  return proxies
+    .flatMap((node) => peerOf(node, view.cluster()) ?? [])
+    .map((peer) => ({ NodeID: peer.ID, Address: tunnelAddress(peer) }));
 }
 
 /** A node of 0.3.0, also one that is down: it forwards without managers. Earlier versions forward nothing. */

@@ -1,7 +1,7 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
+import { featureLevelOf, newestLevel } from '../../../model/feature-level.js';
 import type { Node, NodeDescription, NodeReport, TaskReport } from '../../../model/types.js';
 import type { Proposer, View } from '../../../store/view.js';
 import { validateDescription, validateStatus } from '../sessions/node-input.js';
@@ -21,8 +21,10 @@ export class StatusReports {
   private readonly reports: ReportCommitter;
   /** Epochs in which nodes were marked down, so that it is logged once however long the commit takes. */
   private readonly markedDownInEpoch = new Map<string, number>();
-  /** The latest reports with limitations, while the feature level is too low to store those. */
+  /** The latest reports, while the feature level is too low to store all of their fields. */
   private readonly unstored = new Map<string, [Session, NodeReport]>();
+  /** As of the last commit. */
+  private level = 0;
 
   constructor(private readonly options: StatusReportsOptions) {
     this.reports = new ReportCommitter(options.proposer, options.clock, options.log);
@@ -38,11 +40,13 @@ export class StatusReports {
     else log.warn('ignored an invalid report', { node: nodeID, task: TaskID, state: Status?.State.slice(0, 30) });
   }
 
-  /** Keeps a report until its limitations can be stored: the node would not send it again. */
+  /** Keeps a report until all of it is stored: the node would not send it again. */
   remember(session: Session, report: NodeReport): void {
-    const stored = this.options.store.get('Node', session.nodeID)?.Description?.Limitations;
-    if (report.Description?.Limitations.length && !stored?.length) this.unstored.set(session.nodeID, [session, report]);
-    else this.forget(session.nodeID);
+    const stored = this.options.store.get('Node', session.nodeID)?.Description;
+    const { Limitations, WireGuard } = report.Description ?? {};
+    if ((Limitations?.length && !stored?.Limitations.length) || (WireGuard && !stored?.WireGuard)) {
+      this.unstored.set(session.nodeID, [session, report]);
+    } else this.forget(session.nodeID);
   }
 
   forget(nodeID: string): void {
@@ -50,17 +54,15 @@ export class StatusReports {
   }
 
   recordCommit(): void {
-    if (this.unstored.size === 0 || !this.storesLimitations) return;
+    const before = this.level;
+    this.level = featureLevelOf(this.options.store.cluster());
+    if (this.level === before && this.level < newestLevel) return;
     for (const [session, report] of this.unstored.values()) this.addNodeReport(session, report);
-  }
-
-  private get storesLimitations(): boolean {
-    return isEnabled('node-limitations', this.options.store.cluster());
   }
 
   addNodeReport(session: Session, report: NodeReport): void {
     const { nodeID, epoch } = session;
-    if (this.storesLimitations) this.forget(nodeID);
+    if (featureLevelOf(this.options.store.cluster()) === newestLevel) this.forget(nodeID);
     else this.remember(session, report);
     const { Description: reported, EngineError, Disks } = report;
     const node = this.options.store.get('Node', nodeID);

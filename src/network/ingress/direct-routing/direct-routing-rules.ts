@@ -1,3 +1,4 @@
+import { requiresEncryption } from '../../../model/network/node-encryption.js';
 import type { NetworkPeer } from '../../../model/types.js';
 import { peerPairSubnets, probeFlag, probePort, snatFlag, tunnelAddress } from '../../kernel/identifiers.js';
 import { oneOrSet, ourConnections, quoted, setFlag } from '../../kernel/nft-expressions.js';
@@ -39,8 +40,12 @@ const discard = 9;
 export function directRoutingRules(self: NetworkPeer, { link }: DirectPeers): DirectRoutingRules {
   const asNode = `snat to ${tunnelAddress(self)}`;
   const localNetworks = oneOrSet(peerPairSubnets(self));
+  const refusals = ['saddr', 'daddr'].map((end) => `iifname != @ours iifname != "lo" ip ${end} @pairs drop`);
   return {
-    apart: ['ip daddr @pairs ct original zone set ip daddr map @pair_zones'],
+    apart: [
+      ...(requiresEncryption(self) ? refusals : []),
+      'ip daddr @pairs ct original zone set ip daddr map @pair_zones',
+    ],
     // To the probing node, a firewall's ICMP refusal would look like the peer's own.
     arriving: ['ip protocol icmp ct original ip daddr @asked drop'],
     // The same goes for a firewall that resets connections.

@@ -1,4 +1,5 @@
 import { exponentialDelay } from '../../../model/async/backoff.js';
+import { sendsEncrypted } from '../../../model/network/node-encryption.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { NetworkPeer, Route } from '../../../model/types.js';
 import { peerPairAddress, probePort, tunnelAddress } from '../../kernel/identifiers.js';
@@ -54,7 +55,7 @@ export class DirectRouting {
     const desired = new Map<string, { peer: NetworkPeer; route: string }>();
     // A firewall that is open for published ports alone would then pass the probes, and drop the traffic.
     const isProbePublished = routes.some(({ ID }) => ID === `tcp/${probePort}`);
-    for (const { Endpoints } of link === undefined || isProbePublished ? [] : routes) {
+    for (const { Endpoints } of link === undefined || isProbePublished || sendsEncrypted(link.self) ? [] : routes) {
       for (const { NodeID, ContainerAddress } of Endpoints) {
         const peer = link?.peers.get(NodeID);
         if (peer === undefined || ContainerAddress === '' || desired.has(NodeID)) continue;

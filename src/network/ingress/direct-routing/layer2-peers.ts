@@ -1,4 +1,5 @@
 import { type AddressBlock, contains, overlap, parseBlocks, parseIP } from '../../../model/network/ip.js';
+import { sendsEncrypted } from '../../../model/network/node-encryption.js';
 import { subnetsOf } from '../../../model/network/subnets.js';
 import type { NetworkPeer } from '../../../model/types.js';
 import {
@@ -118,11 +119,11 @@ export function directRoutes({ link, reachable }: DirectPeers) {
     to('default', { table: String(back) });
     tables.add(back);
   }
-  return { routes, tables, detours };
+  return sendsEncrypted(self) ? { ...noDirectRoutes, detours } : { routes, tables, detours };
 }
 
-export const noDirectRoutes: ReturnType<typeof directRoutes> = {
-  routes: new Set(),
-  tables: new Set(),
-  detours: new Map(),
+export const noDirectRoutes = {
+  routes: new Set<string>(),
+  tables: new Set<number>(),
+  detours: new Map<string, string>(),
 };

@@ -63,7 +63,7 @@ describe('connections to the entrance', () => {
         settings: complete('HttpSettings', {
           PlainPort: port,
           ForwardingKey: key,
-          Proxies: addresses.map((Address) => ({ Address })),
+          Proxies: addresses.map((Address, at) => ({ NodeID: `${at}`, Address })),
         }),
       });
     setProxies(proxies);

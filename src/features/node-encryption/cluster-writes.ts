@@ -1,0 +1,32 @@
+import type { ClusterEffects } from '../../api/objects/cluster-effects.js';
+import { overrideOf } from '../../model/defaults/settings.js';
+import { ShoalError } from '../../model/errors.js';
+import { sendsEncrypted } from '../../model/network/node-encryption.js';
+import { abbreviatedNodeList } from '../../model/node/node-names.js';
+import type { SwarmSpec } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+import { cannotEncrypt, hasPublicAddress, isUp, membersOf } from './phases.js';
+import { describeUnable } from './status.js';
+
+/** Refuses to turn on encryption that cannot work, and warns of what a switch leaves open. */
+export function nodeEncryptionEffects(view: View, { Labels }: SwarmSpec): ClusterEffects {
+  const [cluster, members] = [view.cluster(), membersOf(view)];
+  const value = overrideOf('node-encryption', Labels);
+  const warnings: string[] = [];
+  if (value === overrideOf('node-encryption', cluster?.Spec?.Labels)) return { changes: [], warnings };
+  if (value === 'off' && sendsEncrypted(cluster) && members.some(hasPublicAddress))
+    warnings.push("Nodes have public addresses: anyone on the path between them can read your visitors' requests.");
+  if (value === 'on' && !sendsEncrypted(cluster)) {
+    const [unable, down] = [members.filter(cannotEncrypt), members.filter((node) => !isUp(node))];
+    if (unable.length > 0)
+      throw new ShoalError(
+        'failed-precondition',
+        `node-encryption was not changed. First fix or remove the nodes that cannot use WireGuard: ${describeUnable(unable)}`,
+      );
+    if (down.length > 0)
+      warnings.push(
+        `Nodes that are down are not checked, and need WireGuard when they return: ${abbreviatedNodeList(down)}.`,
+      );
+  }
+  return { changes: [], warnings };
+}

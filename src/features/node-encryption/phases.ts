@@ -1,0 +1,75 @@
+import { overrideOf } from '../../model/defaults/settings.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { clusterSetting } from '../../model/labels/cluster-setting.js';
+import { dataPathAddressOf } from '../../model/network/data-path.js';
+import { contains, looksLikeIPv6, parseBlocks, parseIP } from '../../model/network/ip.js';
+import {
+  nodeEncryptionLabel,
+  sendsEncrypted,
+  wireGuardKeyOf,
+  wireGuardProblemOf,
+} from '../../model/network/node-encryption.js';
+import type { Cluster, Node } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+
+type Phase = Cluster['NodeEncryption'];
+
+/** Nodes in neighbouring phases understand each other. */
+const phases: readonly Phase[] = [undefined, 'checking', 'sending', 'on'];
+
+const nonPublicBlocks = parseBlocks([
+  ...['0.0.0.0/8', '10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12'],
+  ...['192.168.0.0/16', '198.18.0.0/15', '224.0.0.0/3', '::/127', 'fc00::/7', 'fe80::/10'],
+]);
+
+export function hasPublicAddress(node: Node): boolean {
+  const address = parseIP(dataPathAddressOf(node));
+  return address !== undefined && !nonPublicBlocks.some((block) => contains(block, address));
+}
+
+/** Without the former entries of machines that have joined again. */
+export const membersOf = (view: View): Node[] => [...view.list('Node')].filter(({ SuccessorID }) => !SuccessorID);
+
+/** A node that is down is not waited for: it gets the phase before it works again. */
+export const isUp = ({ Status }: Node) => Status?.State !== 'down';
+
+/** Because of its version, its address or its daemon's privileges. Other nodes show their problems only when they try. */
+export const cannotEncrypt = (node: Node) => wireGuardKeyOf(node) === undefined && wireGuardProblemOf(node) !== '';
+
+export const isTurnedOff = (cluster: Cluster | undefined) =>
+  overrideOf('node-encryption', cluster?.Spec?.Labels) === 'off';
+
+/** Only an explicit `off` ends encryption: some clients drop all labels with any update of the cluster. */
+export function isWanted(cluster: Cluster, members: readonly Node[]): boolean {
+  if (sendsEncrypted(cluster)) return !isTurnedOff(cluster);
+  const setting = clusterSetting(nodeEncryptionLabel, cluster);
+  if (setting !== 'auto') return setting === 'on';
+  const isPublic = members.some((node) => hasPublicAddress(node) && !looksLikeIPv6(dataPathAddressOf(node)));
+  return isPublic && (members.length === 1 || !members.some(cannotEncrypt));
+}
+
+export const hasApplied = ({ Description }: Node, phase: Phase) => Description?.WireGuard?.Phase === phase;
+
+/** The paths between these nodes on which no encrypted probe has arrived lately. */
+export function* unconfirmedPaths(nodes: readonly Node[]): Generator<[from: Node, to: Node]> {
+  for (const to of nodes) {
+    const heard = new Set(to.Description?.WireGuard?.HeardFrom);
+    for (const from of nodes) if (from !== to && !heard.has(from.Number)) yield [from, to];
+  }
+}
+
+/** The phase that the cluster is to have now: the present one, or a step towards what is wanted. Pure. */
+export function nextPhase(view: View): Phase {
+  const cluster = view.cluster();
+  if (cluster === undefined || !isEnabled('node-encryption', cluster)) return undefined;
+  const [phase, members] = [cluster.NodeEncryption, membersOf(view)];
+  const target = isWanted(cluster, members) ? 'on' : undefined;
+  if (phase === target || members.length === 1) return target;
+  if (phase === undefined) return 'checking';
+  const nodes = members.filter(isUp);
+  const awaited = nodes.filter((node) => wireGuardKeyOf(node) !== undefined && !node.Description!.Tunnel?.Absent);
+  if (!awaited.every((node) => hasApplied(node, phase))) return phase;
+  if (phase === 'checking' && target === 'on' && (nodes.length < 2 || !unconfirmedPaths(nodes).next().done))
+    return phase;
+  return phases[phases.indexOf(phase) + (target === 'on' ? 1 : -1)];
+}

@@ -1,0 +1,22 @@
+export {};
+
+declare module '../../model/status/problem-codes.js' {
+  interface ProblemCodes {
+    // Node encryption: reference/networking.md#node-encryption
+    /**
+     * Nodes with public addresses exchange traffic in clear text. This is only a note after `--node-encryption off`, and with older defaults.
+     * @fix Run `shoal swarm update --node-encryption on`.
+     */
+    'node-traffic-unencrypted': 'problem';
+    /**
+     * Node encryption is being turned on, and has not confirmed every path between nodes. Traffic continues in clear text.
+     * @fix This usually takes a few seconds. If it lasts, run `shoal doctor`.
+     */
+    'node-encryption-blocked': 'problem';
+    /**
+     * A node cannot use WireGuard. If encryption is on, it exchanges no traffic with other nodes.
+     * @fix Fix the cause that the message names, usually by installing `wireguard-tools`. The node keeps trying.
+     */
+    'node-encryption-failed': 'problem';
+  }
+}

@@ -1,0 +1,86 @@
+import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
+import { isEnabled } from '../../model/feature-level.js';
+import { clusterSetting } from '../../model/labels/cluster-setting.js';
+import { dataPathPortOf } from '../../model/network/data-path.js';
+import {
+  encryptionCommand,
+  nodeEncryptionLabel,
+  sendsEncrypted,
+  wireGuardProblemOf,
+} from '../../model/network/node-encryption.js';
+import { abbreviatedList, abbreviatedNodeList, nodeDisplayName } from '../../model/node/node-names.js';
+import type { Problem } from '../../model/status/report.js';
+import type { Cluster, Node } from '../../model/types.js';
+import { wireGuardDevice } from '../../network/kernel/identifiers.js';
+import type { View } from '../../store/view.js';
+import { cannotEncrypt, hasPublicAddress, isUp, isWanted, membersOf, unconfirmedPaths } from './phases.js';
+import type {} from './problem-codes.js';
+
+const paths_max = 6;
+
+/** A problem would make `shoal status` fail in a cluster that has only been upgraded, or whose owner has decided. */
+const isOnlyNoted = (view: View) =>
+  clusterSetting(nodeEncryptionLabel, view.cluster()) === 'off' && !sendsEncrypted(view.cluster());
+
+export const nodeEncryptionStatus = {
+  problems: (view) => (isOnlyNoted(view) ? [] : findProblems(view)),
+  notices: (view) => (isOnlyNoted(view) ? findProblems(view) : []),
+} satisfies FeatureStatus;
+
+function findProblems(view: View): Problem[] {
+  const [cluster, members] = [view.cluster(), membersOf(view)];
+  if (cluster === undefined || members.length < 2 || !isEnabled('node-encryption', cluster)) return [];
+  if (!isWanted(cluster, members)) return sendsEncrypted(cluster) ? [] : clearTextProblems(members);
+  const failed = members.filter((node) => isUp(node) && wireGuardProblemOf(node) !== '');
+  if (failed.length > 0 || sendsEncrypted(cluster)) return failed.map((node) => failedProblem(cluster, node));
+  return [blockedProblem(cluster, members.filter(isUp))];
+}
+
+export const describeUnable = (nodes: readonly Node[]) =>
+  abbreviatedList(nodes.map((node) => `${nodeDisplayName(node)} (${wireGuardProblemOf(node)})`));
+
+function clearTextProblems(members: readonly Node[]): Problem[] {
+  const [exposed, unable] = [members.filter(hasPublicAddress), members.filter(cannotEncrypt)];
+  if (exposed.length === 0) return [];
+  return [
+    newProblem('node-traffic-unencrypted', '', {
+      Severity: 'warning',
+      Message: `Traffic between nodes is not encrypted, although it uses the public addresses of ${abbreviatedNodeList(exposed)}`,
+      Details: "Anyone on the path can read it, including the cookies and passwords of your HTTPS sites' visitors.",
+      Remedy:
+        unable.length === 0
+          ? 'Turn on WireGuard, which needs no downtime and no other port:'
+          : `First fix or remove the nodes that cannot use WireGuard: ${describeUnable(unable)}. Then run:`,
+      Command: encryptionCommand('on'),
+    }),
+  ];
+}
+
+function failedProblem(cluster: Cluster, node: Node): Problem {
+  const name = nodeDisplayName(node);
+  const effect = sendsEncrypted(cluster)
+    ? 'its tasks and ports may be cut off from other nodes'
+    : 'traffic between nodes is not encrypted yet';
+  return newProblem('node-encryption-failed', node.ID, {
+    Severity: sendsEncrypted(cluster) ? 'error' : 'warning',
+    Message: `${name} cannot use WireGuard, so ${effect}`,
+    Details: `Cause: ${wireGuardProblemOf(node)}.`,
+    Remedy: `Fix that on ${name}. Encryption then starts by itself.`,
+    Facts: { node: name, nodeID: node.ID },
+  });
+}
+
+function blockedProblem(cluster: Cluster, nodes: readonly Node[]): Problem {
+  const paths: string[] = [];
+  for (const path of unconfirmedPaths(nodes)) {
+    if (paths.push(`from ${path.map(nodeDisplayName).join(' to ')}`) === paths_max) break;
+  }
+  const others = nodes.length < 2 ? 'That needs two nodes that are up.' : '';
+  return newProblem('node-encryption-blocked', '', {
+    Severity: 'warning',
+    Message: 'Traffic between nodes is not encrypted yet: the paths between them are being checked',
+    Details: paths.length > 0 ? `No encrypted probe has arrived ${paths.join(', ')}.` : others,
+    Remedy: `If this lasts, allow ${dataPathPortOf(cluster)}/udp between the nodes, also on their interface ${wireGuardDevice}. Encryption then starts by itself. To find a closed port:`,
+    Command: 'shoal doctor',
+  });
+}

@@ -1,0 +1,35 @@
+import { overriding } from '../defaults/table.js';
+import { labelRow } from '../labels/label-row.js';
+import { oneOf } from '../labels/label-values.js';
+import type { NetworkPeer, Node } from '../types.js';
+
+export const nodeEncryptionLabel = labelRow('shoal.node-encryption', oneOf('on', 'off', 'auto'), {
+  on: 'cluster',
+  ...overriding('node-encryption'),
+  help: 'Encrypt all traffic between nodes with WireGuard: "on", "off", or "auto" to turn it on once a node has a public address',
+  guide: 'networking.md#encrypt-traffic-between-nodes',
+  level: 6,
+});
+
+/** Of a cluster or one of its peers: whether nodes send nothing in clear text. */
+export const sendsEncrypted = (of: Pick<NetworkPeer, 'NodeEncryption'> | undefined): boolean =>
+  of?.NodeEncryption === 'sending' || of?.NodeEncryption === 'on';
+
+/** Whether they also accept nothing in clear text. */
+export const requiresEncryption = (of: Pick<NetworkPeer, 'NodeEncryption'> | undefined): boolean =>
+  of?.NodeEncryption === 'on';
+
+/** It becomes part of other nodes' configuration, so only a valid key may pass. */
+export function wireGuardKeyOf({ Description }: Pick<Node, 'Description'>): string | undefined {
+  const key = Description?.WireGuard?.PublicKey ?? '';
+  return /^[A-Za-z\d+/]{42}[AEIMQUYcgkosw048]=$/.test(key) ? key : undefined;
+}
+
+export const predatesWireGuard = 'it runs Shoal 0.4 or older';
+
+/** Why the node cannot encrypt; '' if no reason is known. */
+export function wireGuardProblemOf({ Description }: Node): string {
+  return Description === null ? '' : (Description.WireGuard?.Problem ?? predatesWireGuard);
+}
+
+export const encryptionCommand = (value: 'on' | 'off') => `shoal swarm update --node-encryption ${value}`;
