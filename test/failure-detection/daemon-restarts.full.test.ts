@@ -53,11 +53,11 @@ interface Report {
   errors: Record<string, number>;
 }
 
-/** Begins its answer, keeps it going, and ends it at SIGHUP. */
+/** Begins its answer, keeps it going as fast as a download, and ends it at SIGHUP. */
 const slowServer = `require('http').createServer((_, answer) => {
   console.log('asked');
   answer.write('first');
-  const timer = setInterval(() => answer.write(' '), 200);
+  const timer = setInterval(() => answer.write(' '.repeat(4000)), 200);
   process.on('SIGHUP', () => { clearInterval(timer); answer.end('last'); });
 }).listen(80);
 process.on('SIGTERM', () => process.exit());`;
@@ -226,7 +226,12 @@ describe('a restart of the daemons', function () {
     const request = tryRun(program, args);
     await eventually(async () => ((await docker(three, 'engine', 'logs', container)).stdout ? undefined : 'not asked'));
     await three.signalDaemon('SIGTERM');
-    await dockerOutput(one, 'service', 'scale', '-d', 'slow=0');
+    // Without a successor, requests get only a few seconds.
+    const move = ['--constraint-rm', 'node.hostname==node3', '--constraint-add', 'node.hostname==node1'];
+    await dockerOutput(one, 'service', 'update', '-d', '--update-order', 'start-first', ...move, 'slow');
+    const stopping = () =>
+      dockerOutput(one, 'service', 'ps', '-q', '--no-trunc', '-f', 'desired-state=shutdown', 'slow');
+    await eventually(async () => (await stopping()).includes(task!.ID), 'the task leaves rotation');
     await three.startDaemon();
     // Tasks of `web` stop only after every node has reported later routes.
     await dockerOutput(one, 'service', 'update', '-d', '--force', 'web');
