@@ -5,8 +5,7 @@ import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import type { SwarmSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { cannotEncrypt, hasPublicAddress, isUp, membersOf } from './phases.js';
-import { describeUnable } from './status.js';
+import { cannotEncrypt, describeUnable, hasPublicAddress, isUp, membersOf } from './phases.js';
 
 /** Refuses to turn on encryption that cannot work, and warns of what a switch leaves open. */
 export function nodeEncryptionEffects(view: View, { Labels }: SwarmSpec): ClusterEffects {

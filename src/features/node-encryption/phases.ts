@@ -9,6 +9,7 @@ import {
   wireGuardKeyOf,
   wireGuardProblemOf,
 } from '../../model/network/node-encryption.js';
+import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { Cluster, Node } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
@@ -36,11 +37,13 @@ export const isUp = ({ Status }: Node) => Status?.State !== 'down';
 /** Because of its version, its address or its daemon's privileges. Other nodes show their problems only when they try. */
 export const cannotEncrypt = (node: Node) => wireGuardKeyOf(node) === undefined && wireGuardProblemOf(node) !== '';
 
-export const isTurnedOff = (cluster: Cluster | undefined) =>
-  overrideOf('node-encryption', cluster?.Spec?.Labels) === 'off';
+export const describeUnable = (nodes: readonly Node[]) =>
+  abbreviatedList(nodes.map((node) => `${nodeDisplayName(node)} (${wireGuardProblemOf(node)})`));
+
+const isTurnedOff = (cluster: Cluster | undefined) => overrideOf('node-encryption', cluster?.Spec?.Labels) === 'off';
 
 /** Only an explicit `off` ends encryption: some clients drop all labels with any update of the cluster. */
-export function isWanted(cluster: Cluster, members: readonly Node[]): boolean {
+export function wantsEncryption(cluster: Cluster, members: readonly Node[]): boolean {
   if (sendsEncrypted(cluster)) return !isTurnedOff(cluster);
   const setting = clusterSetting(nodeEncryptionLabel, cluster);
   if (setting !== 'auto') return setting === 'on';
@@ -48,7 +51,7 @@ export function isWanted(cluster: Cluster, members: readonly Node[]): boolean {
   return isPublic && (members.length === 1 || !members.some(cannotEncrypt));
 }
 
-export const hasApplied = ({ Description }: Node, phase: Phase) => Description?.WireGuard?.Phase === phase;
+const hasApplied = ({ Description }: Node, phase: Phase) => Description?.WireGuard?.Phase === phase;
 
 /** The paths between these nodes on which no encrypted probe has arrived lately. */
 export function* unconfirmedPaths(nodes: readonly Node[]): Generator<[from: Node, to: Node]> {
@@ -63,7 +66,7 @@ export function nextPhase(view: View): Phase {
   const cluster = view.cluster();
   if (cluster === undefined || !isEnabled('node-encryption', cluster)) return undefined;
   const [phase, members] = [cluster.NodeEncryption, membersOf(view)];
-  const target = isWanted(cluster, members) ? 'on' : undefined;
+  const target = wantsEncryption(cluster, members) ? 'on' : undefined;
   if (phase === target || members.length === 1) return target;
   if (phase === undefined) return 'checking';
   const nodes = members.filter(isUp);

@@ -8,12 +8,20 @@ import {
   sendsEncrypted,
   wireGuardProblemOf,
 } from '../../model/network/node-encryption.js';
-import { abbreviatedList, abbreviatedNodeList, nodeDisplayName } from '../../model/node/node-names.js';
+import { abbreviatedNodeList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Cluster, Node } from '../../model/types.js';
 import { wireGuardDevice } from '../../network/kernel/identifiers.js';
 import type { View } from '../../store/view.js';
-import { cannotEncrypt, hasPublicAddress, isUp, isWanted, membersOf, unconfirmedPaths } from './phases.js';
+import {
+  cannotEncrypt,
+  describeUnable,
+  hasPublicAddress,
+  isUp,
+  membersOf,
+  unconfirmedPaths,
+  wantsEncryption,
+} from './phases.js';
 import type {} from './problem-codes.js';
 
 const paths_max = 6;
@@ -30,14 +38,11 @@ export const nodeEncryptionStatus = {
 function findProblems(view: View): Problem[] {
   const [cluster, members] = [view.cluster(), membersOf(view)];
   if (cluster === undefined || members.length < 2 || !isEnabled('node-encryption', cluster)) return [];
-  if (!isWanted(cluster, members)) return sendsEncrypted(cluster) ? [] : clearTextProblems(members);
+  if (!wantsEncryption(cluster, members)) return sendsEncrypted(cluster) ? [] : clearTextProblems(members);
   const failed = members.filter((node) => isUp(node) && wireGuardProblemOf(node) !== '');
   if (failed.length > 0 || sendsEncrypted(cluster)) return failed.map((node) => failedProblem(cluster, node));
   return [blockedProblem(cluster, members.filter(isUp))];
 }
-
-export const describeUnable = (nodes: readonly Node[]) =>
-  abbreviatedList(nodes.map((node) => `${nodeDisplayName(node)} (${wireGuardProblemOf(node)})`));
 
 function clearTextProblems(members: readonly Node[]): Problem[] {
   const [exposed, unable] = [members.filter(hasPublicAddress), members.filter(cannotEncrypt)];

@@ -6,18 +6,18 @@ import { wireGuardAddress } from '../kernel/identifiers.js';
 import { tunnelSourcesOf } from '../overlay/tunnel-filter.js';
 
 /** In base64. */
-export interface KeyPair {
+export interface WireGuardKeys {
   privateKey: string;
   publicKey: string;
 }
 
-export interface WireGuardConfig extends KeyPair {
+export interface WireGuardConfig extends WireGuardKeys {
   port: number;
   /** By public key. */
   peers: ReadonlyMap<string, { endpoint: string; allowedIPs: string }>;
 }
 
-export function generateKeys(): KeyPair {
+export function generateKeys(): WireGuardKeys {
   const { privateKey, publicKey } = generateKeyPairSync('x25519', {
     privateKeyEncoding: { type: 'pkcs8', format: 'der' },
     publicKeyEncoding: { type: 'spki', format: 'der' },
@@ -52,7 +52,7 @@ export interface ConfigChanges {
 
 /** What `actual` lacks, or has too much, for this node and these peers. Pure. */
 export function diffConfig(
-  { privateKey, publicKey }: KeyPair,
+  { privateKey, publicKey }: WireGuardKeys,
   self: NetworkPeer,
   others: readonly NetworkPeer[],
   actual: WireGuardConfig,

@@ -10,7 +10,7 @@ import type { DesiredTunnel } from '../overlay/desired-tunnels.js';
 import { wireGuardMTU } from '../overlay/mtu.js';
 import { type NetworkTopology, otherPeers } from '../routes/network-table.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
-import { diffConfig, generateKeys, type KeyPair, parseConfig } from './config.js';
+import { diffConfig, generateKeys, parseConfig, type WireGuardKeys } from './config.js';
 import { createInterface } from './interface.js';
 import { probeDatagram, sendDatagram } from './probes.js';
 import { probedSet } from './rules.js';
@@ -35,7 +35,7 @@ interface WireGuardInputs {
  */
 export class WireGuard {
   readonly #options: WireGuardOptions;
-  #keys: Promise<KeyPair> | undefined;
+  #keys: Promise<WireGuardKeys> | undefined;
   #exists = false;
   #outcome = { Problem: '', HeardFrom: [] as number[] };
   #report: Omit<NodeWireGuard, 'PublicKey'> = { Phase: '', ...this.#outcome };
@@ -141,7 +141,7 @@ export class WireGuard {
     return parseConfig(await this.#options.tools.run('wg', ['show', wireGuardDevice, 'dump']));
   }
 
-  #ownKeys(): Promise<KeyPair> {
+  #ownKeys(): Promise<WireGuardKeys> {
     this.#keys ??= this.#options.tools.hasDevice(wireGuardDevice)
       ? this.#readConfig().then((found) => (found.privateKey === '' ? generateKeys() : found), generateKeys)
       : Promise.resolve(generateKeys());

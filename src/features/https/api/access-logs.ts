@@ -12,7 +12,7 @@ import { levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { AccessLogSource, Cluster, LogSelection, Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { archivesAccessLog } from '../publishing/settings.js';
+import { archivesAccessLog } from '../publishing/proxy-options.js';
 import { httpRoleOf } from '../routes/node-roles.js';
 
 /** Merges the access logs of all proxies. Needs no quorum, as they serve without one. */

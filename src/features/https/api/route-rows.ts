@@ -3,7 +3,7 @@ import { compareCodeUnits } from '../../../model/text.js';
 import type { HttpMatch, HttpRoute } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { certificateSources } from '../certificates/served.js';
-import { entrancePortsPublishedBy } from '../publishing/settings.js';
+import { entrancePortsPublishedBy } from '../publishing/proxy-options.js';
 import { httpRoutesOf } from '../routes/http-routes.js';
 import { kindOfStep } from '../routes/step-descriptions.js';
 import { authTargetsOf, currentPortOf, targetsOf } from '../status/backend-targets.js';

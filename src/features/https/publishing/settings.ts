@@ -4,9 +4,8 @@ import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { sendsEncrypted } from '../../../model/network/node-encryption.js';
-import { publishedPortKey } from '../../../model/service/published-ports.js';
 import { hasDrainLimits } from '../../../model/task/draining.js';
-import type { Cluster, HttpCertificate, HttpSettings, Node, ProxyNode, Service, Task } from '../../../model/types.js';
+import type { HttpCertificate, HttpSettings, Node, ProxyNode, Task } from '../../../model/types.js';
 import { tunnelAddress } from '../../../network/kernel/identifiers.js';
 import { peerOf } from '../../../network/routes/network-table.js';
 import type { Change, Commit, View } from '../../../store/view.js';
@@ -14,8 +13,7 @@ import { httpKeysOf } from '../certificates/served.js';
 import { httpClusterLabels } from '../labels.js';
 import { clusterSourcesOf, sourcesOfNetwork, sourcesOfNode } from '../routes/cluster-sources.js';
 import { httpRoleOf } from '../routes/node-roles.js';
-
-const [plainPort, securePort] = [80, 443];
+import { archivesAccessLog, entrancePortsPublishedBy, plainPort, securePort } from './proxy-options.js';
 
 /** The settings of the entrances. Those of a node that forwards have nothing with which it could read or answer a request. */
 export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy' | 'forward', HttpSettings> {
@@ -47,9 +45,6 @@ export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy
   };
 }
 
-export const archivesAccessLog = (cluster: Cluster | undefined): boolean =>
-  settingOf('log-archive', cluster) === 'on' && httpClusterLabels.accessLog.read(cluster?.Spec?.Labels) !== 'off';
-
 /** Whether `settingsByRole`, or the role of a node, may be another. */
 export function affectsHttpSettings({ changes }: Commit): boolean {
   return changes.some((change) => {
@@ -76,12 +71,6 @@ function movedTaskIDs(view: View): string[] {
 
 function differIn<T>({ before, after }: Change, part: (object: T) => unknown): boolean {
   return !isDeepStrictEqual(before && part(before as T), after && part(after as T));
-}
-
-/** In either mode; also those that it has given up, until the leader has taken them from it. */
-export function entrancePortsPublishedBy({ Spec, Endpoint }: Service): number[] {
-  const keys = [...(Spec?.EndpointSpec?.Ports ?? []), ...(Endpoint?.Ports ?? [])].map(publishedPortKey);
-  return [plainPort, securePort].filter((port) => keys.includes(`tcp/${port}`));
 }
 
 /** Those that listen. Without any, all are worth a try: a proxy serves on while its daemon restarts, or its engine is down. */

@@ -3,7 +3,7 @@ import { abbreviatedNodeList, nodeDisplayName, nodeReference } from '../../../mo
 import type { Problem } from '../../../model/status/report.js';
 import type { Node } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { entrancePortsPublishedBy } from '../publishing/settings.js';
+import { entrancePortsPublishedBy } from '../publishing/proxy-options.js';
 import { httpRoleOf } from '../routes/node-roles.js';
 
 const isReady = ({ Status }: Node) => Status?.State === 'ready';

@@ -265,6 +265,18 @@ describe('connections to the entrance', () => {
     await server.retire();
   });
 
+  it('go on when their proxy gets another address, as with node encryption', async () => {
+    await listen('127.0.0.2', echo);
+    const { setProxies } = await forwarder('127.0.0.1', ['127.0.0.2']);
+    const { socket, chunks, all } = open();
+    socket.write('GET');
+    await eventually(() => chunks.length > 0);
+    setProxies(['127.0.0.3']);
+    await clock.advance(30_000);
+    socket.end(' more');
+    assert.equal(await all, '127.0.0.9 GET more');
+  });
+
   it('are limited so that one address cannot take all, and end a while after their proxy is gone', async () => {
     await listen('127.0.0.2', echo);
     const { server, setProxies } = await forwarder('127.0.0.1', ['127.0.0.2'], 5);

@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { createNodeEncryptionController } from '../../../src/features/node-encryption/controller.js';
+import { checkJoiningEncryption } from '../../../src/manager/ca/joining-encryption.js';
+import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../src/model/defaults/versions.js';
+import { complete } from '../../../src/model/encoding/codec.js';
+import { systemRandom } from '../../../src/model/random.js';
+import { generateKeys } from '../../../src/network/wireguard/config.js';
+import { UpgradedCluster } from '../../helpers/deployments/upgraded-cluster.js';
+
+describe('node encryption', () => {
+  let cluster: UpgradedCluster;
+  /** What the nodes report, by hostname. */
+  let faults: Record<string, object>;
+  let phases: string[];
+  afterEach(() => cluster.api.stop());
+
+  const nodes = () => [...cluster.store.list('Node')];
+  const phase = () => cluster.store.cluster()!.NodeEncryption;
+  const { publicKey: PublicKey } = generateKeys();
+
+  /** The nodes report, and a new leader takes a step. */
+  function step(): void {
+    for (const { ID, Description } of nodes()) {
+      const HeardFrom = phase() === 'checking' ? nodes().map((node) => node.Number) : [];
+      cluster.describeNode(ID, {
+        WireGuard: { PublicKey, Phase: phase(), HeardFrom, ...faults[Description!.Hostname] },
+      });
+    }
+    const { transactions } = createNodeEncryptionController({} as never)!.plan(
+      cluster.store,
+      cluster.clock.now(),
+      systemRandom,
+    );
+    for (const transaction of transactions) cluster.api.backend.commit(transaction);
+  }
+  function settle(): void {
+    for (let count = 0; count < 5; count++) step();
+  }
+  function setNode(ID: string, Hostname: string, Addr: string, State: 'ready' | 'down' = 'ready'): void {
+    const known = cluster.store.get('Node', ID);
+    const Node = {
+      ID,
+      Spec: { Role: 'worker' as const, Availability: 'active' as const },
+      ...known,
+      Status: { ...known?.Status, State, Addr },
+      Description: { ...nodes()[0]!.Description, Hostname },
+    };
+    cluster.api.backend.commit({
+      Operations: [{ Action: known ? 'observe' : 'create', ID, Node }],
+      Origin: 'dispatcher',
+    });
+  }
+  async function start(prefix: string, count = 3, defaults: DefaultsVersion = newestDefaults): Promise<void> {
+    cluster = await UpgradedCluster.from(defaults);
+    cluster.setCluster(defaultsFields(defaults));
+    [faults, phases] = [{}, ['off']];
+    cluster.store.watch(() => void (phases.at(-1) !== (phase() ?? 'off') && phases.push(phase() ?? 'off')));
+    const [first, ...others] = nodes();
+    for (const { ID } of others)
+      cluster.api.backend.commit({ Operations: [{ Action: 'remove', Kind: 'Node', ID }], Origin: 'api' });
+    for (let at = 1; at <= count; at++) setNode(at === 1 ? first!.ID : `n${at}`, `n${at}`, prefix + at);
+  }
+  const follow = (text: string) =>
+    cluster.follow(text, 'swarm update --node-encryption', {
+      onSleep: () => {
+        step();
+        cluster.pass(5);
+      },
+    });
+  const turn = (value: string) => follow(`shoal swarm update --node-encryption ${value}`);
+  const join = (WireGuardProblem?: string) => () =>
+    checkJoiningEncryption(complete('JoinRequest', { WireGuardProblem }), cluster.store);
+
+  it('is on from the start at a public address, and refuses machines that cannot encrypt', async () => {
+    await start('203.0.113.', 1);
+    settle();
+    assert.deepEqual(phases, ['off', 'on']);
+    join('')();
+    assert.throws(join(), /this machine cannot use WireGuard: it runs Shoal 0.4 or older/);
+    assert.throws(join('no wg'), /no wg\. Fix that and join again\..* shoal swarm update --node-encryption off$/);
+    faults.n1 = { Problem: 'no wg' };
+    settle();
+    assert.doesNotMatch((await cluster.shoal('status')).out, /WireGuard/);
+    assert.throws(join(''), /its manager n1 cannot use WireGuard: no wg/);
+    assert.equal((await turn('off')).code, 0);
+    join()();
+  });
+
+  for (const prefix of ['10.0.0.', '100.64.0.', 'fd00::']) {
+    it(`stays off without a warning at ${prefix}x`, async () => {
+      await start(prefix);
+      settle();
+      assert.deepEqual(phases, ['off']);
+      assert.doesNotMatch((await cluster.shoal('status')).out, /encrypted/);
+    });
+  }
+
+  it('is suggested to an upgraded cluster, switches in steps, and survives the loss of its label', async () => {
+    await start('203.0.113.', 3, '0.4');
+    settle();
+    const { out } = await cluster.shoal('status');
+    assert.match(out, /note: Traffic between nodes is not encrypted/);
+    assert.match((await follow(out)).out, /Node encryption is on/);
+    cluster.setCluster({ Spec: { ...cluster.store.cluster()!.Spec!, Labels: {} } });
+    settle();
+    assert.equal(phase(), 'on');
+    assert.match((await turn('off')).err, /anyone on the path/);
+    assert.deepEqual(phases, ['off', 'checking', 'sending', 'on', 'sending', 'checking', 'off']);
+  });
+
+  it('sends nothing through WireGuard while a path or a node fails, and names it', async () => {
+    await start('10.0.0.');
+    faults.n3 = { HeardFrom: [nodes()[0]!.Number] };
+    settle();
+    const { code, err } = await turn('on');
+    assert.deepEqual([code, phase()], [1, 'checking']);
+    assert.match(err, /No encrypted probe has arrived from n2 to n3\./);
+    faults.n3 = { HeardFrom: [], Problem: 'no wg' };
+    assert.match((await turn('on')).err, /n3 cannot use WireGuard.*\n +Cause: no wg/);
+    assert.equal((await follow(err)).code, 0);
+    assert.deepEqual(phases, ['off', 'checking', 'off']);
+  });
+
+  it('accepts clear text until a slow node has stopped sending it, but does not wait for one that is down', async () => {
+    await start('203.0.113.');
+    faults.n3 = { Phase: 'checking' };
+    settle();
+    assert.equal(phase(), 'sending');
+    setNode('n3', 'n3', '203.0.113.3', 'down');
+    settle();
+    assert.equal(phase(), 'on');
+  });
+
+  it('is refused, and clear text is reported, while a node has no tunnel', async () => {
+    await start('203.0.113.');
+    faults.n2 = { PublicKey: '', Problem: 'no root' };
+    settle();
+    assert.match((await turn('on')).err, /was not changed.* n2 \(no root\)/);
+    assert.match((await cluster.shoal('status')).out, /warning: Traffic between nodes is not encrypted/);
+    assert.deepEqual(phases, ['off']);
+  });
+});
