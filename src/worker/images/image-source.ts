@@ -3,7 +3,7 @@ import type * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
-import { copyName, normaliseImageName } from '../../model/service/image-name.js';
+import { normaliseImageName } from '../../model/service/image-name.js';
 import type {
   DescribeImageRequest,
   ImageDataInit,
@@ -16,6 +16,7 @@ import type {
 import { grpcStatusOf, unaryHandler } from '../../security/grpc-calls.js';
 import type { IdentityOf } from '../../security/identity.js';
 import { ImageArchive } from './archive.js';
+import { findCopy } from './find-copy.js';
 import type { FlushedImages } from './flushed-images.js';
 import type { ArchiveLease, ImageArchives } from './image-archives.js';
 import type { ImageCopies } from './image-copies.js';
@@ -93,14 +94,11 @@ export class ImageSource {
   /** The image, and the familiar name by which the engine knows it. */
   private async findNamed(image: string): Promise<[string, (StoredImage & { namedAt_ms?: number }) | undefined]> {
     const { store, names, pinned } = this.options;
-    const digest = image.split('@')[1];
-    if (digest === undefined) return [normaliseImageName(image), await names.find(image)];
+    if (!image.includes('@')) return [normaliseImageName(image), await names.find(image)];
     await pinned.keep(image);
-    for (const name of [image, copyName(image), digest]) {
-      const found = await store.find(name);
-      if (found !== undefined) return [normaliseImageName(name), found];
-    }
-    return [image, undefined];
+    const pulled = await store.find(image);
+    const [name, found] = pulled ? [image, pulled] : ((await findCopy(store, image)) ?? [image, undefined]);
+    return [normaliseImageName(name), found];
   }
 
   /** The whole archive of an image; undefined if this node does not have it. */

@@ -21,6 +21,7 @@ import { copyName } from '../../model/service/image-name.js';
 import type { FindImageRequestInit, FindImageResponse, ImageSourceHandlers } from '../../model/types.js';
 import type { Dialer, IdentityOf } from '../../security/identity.js';
 import { UnusedImages, type UnusedImagesOptions } from './expiry/unused-images.js';
+import { findCopy } from './find-copy.js';
 import { FlushedImages } from './flushed-images.js';
 import { type ArchiveLease, ImageArchives } from './image-archives.js';
 import { ImageCopies } from './image-copies.js';
@@ -154,10 +155,7 @@ export class NodeImages implements ClusterImages {
   }
 
   async findCopy(image: string): Promise<string | undefined> {
-    const digest = image.split('@')[1];
-    if (digest === undefined) return undefined;
-    for (const name of [copyName(image), digest]) if ((await this.options.store.find(name)) !== undefined) return name;
-    return undefined;
+    return (await findCopy(this.options.store, image))?.[0];
   }
 
   keep(reference: string): Promise<string | undefined> {

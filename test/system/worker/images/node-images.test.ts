@@ -47,6 +47,22 @@ describe('images between nodes', () => {
     assert.deepEqual(reader.store.images.get('app'), source.store.images.get('app'));
   });
 
+  it('are not found by an ID that another registry reports as a digest, unless a manual build has lost its name', async () => {
+    const { store, images } = nodes[0]!;
+    const id = store.add('bank.test/api:2', [Buffer.from('private')]);
+    const find = async (name: string) => [
+      await images.findCopy(`${name}@${id}`),
+      (await images.locate(`${name}@${id}`))?.id,
+    ];
+    assert.deepEqual(await find('shop.test/api:2'), [undefined, undefined]);
+    for (const name of ['bank.test/api:1', 'api:1']) assert.deepEqual(await find(name), [id, id]);
+    store.list = async () => [{ id, names: [] }];
+    assert.deepEqual(await find('bank.test/api:1'), [id, id]);
+    const built = { ...(await store.find(id))!, builtFor: 'bank' };
+    store.find = async (name) => (name === id ? built : undefined);
+    assert.deepEqual(await find('shop.test/api:2'), [undefined, undefined]);
+  });
+
   it('are backed up from the node where their tag has moved, and restored although other snapshots fail to load', async () => {
     const [source, manager, { store }] = nodes as [ImageNode, ImageNode, ImageNode];
     assert.equal(await manager.images.locate('app:1'), undefined);
