@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { testRestoreID } from '../../../../src/features/volume-data/backups/verification/checks.js';
 import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { cli } from '../../../helpers/cli.js';
@@ -107,6 +108,46 @@ describe("the cluster's backup setting", () => {
     assert.deepEqual(api.change.Restore?.Sources, ['shop_data']);
     const verified = { 'shoal.volume.backup': 'cluster', 'shoal.volume.backup.verify': '@daily' };
     assert.equal((await api.label(verified, 'shop_db', token)).status, 200);
+  });
+
+  it("applies its retention to the manual dumps of a stack's token, unless a test restore has failed", async () => {
+    const token = await api.tokenOf('ci', 'operate', 'shop');
+    const ID = testRestoreID(api.records.find(({ ServiceName }) => ServiceName)!);
+    async function retentionOf(caller = {}, fields = {}) {
+      await api.call('POST', '/shoal/volumes/shop_data/backup', { Command: 'dump', ...fields }, caller);
+      api.lead();
+      const { Keep } = api.works[0]!.Backup!;
+      api.reportBackup();
+      return { ...Keep };
+    }
+    assert.deepEqual([await retentionOf(token), await retentionOf()], [{ daily: 7 }, {}]);
+    assert.deepEqual(await retentionOf(token, { Repository: bucket, PasswordSecret: 'shop_key' }), {});
+    api.commit({ Action: 'create', BackupCheck: { ID, Failure: 'no rows' } });
+    assert.deepEqual(await retentionOf(token), {});
+  });
+
+  it("gives a stack's token no copy of a host directory of which it mounts only a subpath", async () => {
+    const token = await api.tokenOf('ci', 'operate', 'shop');
+    const name = directoryVolumeName('/srv/teams');
+    const DriverConfig = { Name: 'local', Options: { type: 'none', o: 'bind', device: '/srv/teams' } };
+    api.setSnapshots({ Volumes: [name] });
+    for (const Subpath of ['', 'shop']) {
+      const { Spec } = (await api.call('GET', '/services/shop_db')).body;
+      Spec.TaskTemplate.ContainerSpec.Mounts[1] = {
+        Type: 'volume',
+        Source: 'teams',
+        Target: '/team',
+        VolumeOptions: { DriverConfig, Subpath },
+      };
+      assert.equal((await api.deploy(Spec)).status, 200);
+      const { status, text } = await api.call(
+        'POST',
+        `/shoal/volumes/${name}/restore?dryRun=true`,
+        { As: 'shop_copy' },
+        token,
+      );
+      assert.equal(status, Subpath ? 403 : 200, text);
+    }
   });
 
   it('shows in status which services rely on it in vain', async () => {
