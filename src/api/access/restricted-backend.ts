@@ -1,6 +1,6 @@
 import type { Logger } from 'winston';
-import { reserveReleasedClaims } from '../../manager/access/claims.js';
-import { predatesTokenRules } from '../../manager/access/required-rights.js';
+import { claimsVersionOf, reserveReleasedClaims, serializeNewClaims } from '../../manager/access/claims.js';
+import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
 import { noClaims } from '../../model/events/claims.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Actor, OperationInit, UserChange } from '../../model/types.js';
@@ -56,7 +56,7 @@ function restrictManager(
   const actor = () => actorOf(caller, manager.view, nodeID);
   const record = (change: string) => log.info('changed through the API', { by: describeCaller(caller), change });
   const requireAdmin = () => authorizeChange(caller, manager.view, [{ Action: 'update', Kind: 'Cluster' }]);
-  return {
+  const restricted: ManagerBackend = {
     read: async () => show(await manager.read()),
     get view() {
       return show(manager.view);
@@ -82,11 +82,19 @@ function restrictManager(
       const signed = Operations.map((operation) => withLabelOrigin(operation, caller, manager.view))
         .map((operation) => withPrivateAlias(operation, caller, manager.view))
         .map((operation) => withGivenRecord(operation, caller, manager.view))
-        .map((operation) => withLastChange(operation, caller, manager.view, lastChange));
+        .map((operation) => withLastChange(operation, lastChange));
       if (!isRehearsal) signed.push(...reserveReleasedClaims(manager.view, signed, lastChange.At, isFree));
-      const result = await manager.propose({ ...transaction, Operations: signed, Actor }, term);
-      if (!Operations.some(({ Task }) => Task?.OneOff)) record(change); // a run is logged once, not with each renewal
-      return result;
+      const claimsVersion = claimsVersionOf(manager.view);
+      const checks = isRehearsal || caller.stack === '' ? [] : serializeNewClaims(manager.view, signed);
+      try {
+        const result = await manager.propose({ ...transaction, Operations: [...signed, ...checks], Actor }, term);
+        if (!Operations.some(({ Task }) => Task?.OneOff)) record(change); // a run is logged once, not with each renewal
+        return result;
+      } catch (error) {
+        if (checks.length === 0 || !isOutOfSequence(error)) throw error;
+        if (claimsVersionOf(await manager.read()) === claimsVersion) throw error;
+        return restricted.propose(transaction, term); // another token's change has succeeded, so authorize this one again
+      }
     },
     managers: () => manager.managers(),
     images: manager.images,
@@ -115,16 +123,14 @@ function restrictManager(
       record('update swarm');
     },
   };
+  return restricted;
 }
 
 /** Events say who made a change too, but only the newest are kept. */
-function withLastChange(operation: OperationInit, caller: Caller, view: View, LastChange: UserChange): OperationInit {
+function withLastChange(operation: OperationInit, LastChange: UserChange): OperationInit {
   const { Action, Service } = operation;
   if (!Service || (Action !== 'create' && Action !== 'update')) return operation;
-  const before = view.get('Service', Service.ID ?? '');
-  const concernsTokens = caller.kind === 'token' || Service.HasLabelsOfStackToken;
-  const IsAuthorized = concernsTokens && (caller.role === 'admin' || !before || !predatesTokenRules(view, before));
-  return { ...operation, Service: { ...Service, LastChange, ...(IsAuthorized && { IsAuthorized }) } };
+  return { ...operation, Service: { ...Service, LastChange } };
 }
 
 const namedKinds = objectKinds.filter((kind): kind is NamedKind => kind === 'Node' || !!kinds[kind].hasUniqueName);

@@ -1,9 +1,11 @@
+import { ClaimOwners } from '../../manager/access/claims.js';
 import { archivesTaskLogs, readNodeLog } from '../../manager/logs/node-log-client.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { stackOf } from '../../model/service/stack-label.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { LogRequestInit, Node, Task } from '../../model/types.js';
-import type { Change, View } from '../../store/view.js';
+import { type Change, type View, wholeView } from '../../store/view.js';
 import { stackKeyOf } from '../../worker/logs/stack-key.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
@@ -21,7 +23,7 @@ export const logRoutes: readonly Route[] = [
 /** The tasks whose log was requested, and when that log ends. */
 interface LogScope {
   /** Set if the log also has the service's tasks that have left the task history. */
-  archived?: { ServiceID: string; StackKey: string };
+  archived?: { ServiceID: string; StackKey: string; SkippedServiceIDs: string[] };
   includes(task: Task): boolean;
   tasks(view: View): Iterable<Task>;
   /** Whether none of its tasks can write any more. */
@@ -35,8 +37,9 @@ async function serviceLogs(api: Api, context: RequestContext): Promise<void> {
   const view = await manager.read();
   const { ID, Spec } = resolveReference(view, 'Service', context.params.id!);
   const hasTerminal = Spec?.TaskTemplate?.ContainerSpec?.TTY === true;
+  const SkippedServiceIDs = ClaimOwners.of(wholeView(view)).removedServicesOfOthers(stackOf({ Spec }), Spec!.Name);
   await streamLogs(api, context, manager, hasTerminal, {
-    archived: { ServiceID: ID, StackKey: stackKeyOf(Spec!.Name, Spec!.Labels) },
+    archived: { ServiceID: ID, StackKey: stackKeyOf(Spec!.Name, Spec!.Labels), SkippedServiceIDs },
     includes: (task) => task.ServiceID === ID,
     tasks: (current) => current.tasksOfService(ID),
     hasEnded: (current) => current.get('Service', ID) === undefined,
@@ -74,13 +77,13 @@ async function streamLogs(
   const output = new LogResponse(context, api.clock, Selection, hasTerminal && !readsArchive);
   const tasks = [...scope.tasks(view)].filter(hasContainer);
 
-  const { ServiceID = '', StackKey = '' } = scope.archived ?? {};
+  const { ServiceID = '' } = scope.archived ?? {};
   const nodes = readsArchive && ServiceID && Selection.Tail !== '0' ? [...view.list('Node')] : [];
   const archives = nodes
     .filter((node) => !node.SuccessorID && archivesTaskLogs(node, view.cluster()))
     .map((node) => {
       const SkippedTaskIDs = tasks.filter(({ NodeID }) => NodeID === node.ID).map(({ ID }) => ID);
-      const log = readArchive(manager, node, { Selection, Tasks: { ServiceID, StackKey, SkippedTaskIDs } }, output);
+      const log = readArchive(manager, node, { Selection, Tasks: { ...scope.archived, SkippedTaskIDs } }, output);
       return output.add(log, (one) => formatMessage({ ID: one.taskID ?? '', NodeID: node.ID, ServiceID }, one, style));
     });
   // A followed log hardly waits for older lines, so the archives go first.

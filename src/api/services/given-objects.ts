@@ -1,5 +1,5 @@
 import { credentialUsesOf } from '../../manager/access/cluster-credentials.js';
-import { rightsForService } from '../../manager/access/required-rights.js';
+import { predatesTokenRules, rightsForService } from '../../manager/access/required-rights.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { complete } from '../../model/encoding/codec.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -27,20 +27,25 @@ export function withGivenVolumes(view: View, stored: ServiceSpec | null | undefi
   return spec;
 }
 
-/** Records what an admin last left in a service, so that a token can undo its own removals, but not the admin's. */
+/**
+ * Records what an admin last left in a service, so that a token can undo its own removals, but not the admin's. Without `IsAuthorized`, that may also
+ * include what a token added before the rules.
+ */
 export function withGivenRecord(operation: OperationInit, caller: Caller, view: View): OperationInit {
   const { Service } = operation;
   if (!Service) return operation;
   const before = view.get('Service', operation.ID || Service.ID || '');
-  if (caller.role === 'admin')
-    return Service.Given ? { ...operation, Service: { ...Service, Given: undefined } } : operation;
+  const concernsTokens = caller.kind === 'token' || Service.HasLabelsOfStackToken;
+  const IsAuthorized = concernsTokens && (caller.role === 'admin' || !before || !predatesTokenRules(view, before));
+  const { Given: _, ...written } = { ...Service, ...(IsAuthorized && { IsAuthorized }) };
+  if (caller.role === 'admin') return { ...operation, Service: written };
   const spec = before?.Spec ?? null;
   const Given = {
     ...(before?.Given ?? { ...objectsOf(spec), Privileges: spec ? privilegesOf(view, spec) : [] }),
     // An operator of all stacks gives and takes objects as an admin does.
     ...(caller.stack === '' && objectsOf(complete('Service', Service).Spec)),
   };
-  return { ...operation, Service: { ...Service, Given } };
+  return { ...operation, Service: { ...written, Given } };
 }
 
 const privilegesOf = (view: View, Spec: ServiceSpec) => [

@@ -1,4 +1,4 @@
-import { reservation_days } from '../../manager/access/claims.js';
+import { claimsVersionID, reservation_days } from '../../manager/access/claims.js';
 import type { FeatureController } from '../../manager/controllers/controller.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { groupBy } from '../../model/collections.js';
@@ -16,7 +16,7 @@ export const createReservationController: FeatureController = () => ({
   concerns: ({ kind }) => kind === 'Reservation',
 
   plan(view, now) {
-    const all = [...view.list('Reservation')];
+    const all = [...view.list('Reservation')].filter(({ ID }) => ID !== claimsVersionID);
     const valid = all.filter((one) => expiryOf(one) > now);
     const kept = new Set(
       [...groupBy(valid, ({ Stack }) => Stack).values()].flatMap((own) => own.slice(-reservations_max)),

@@ -7,6 +7,7 @@ import { grpcStatusOf } from '../../security/grpc-calls.js';
 import type { EngineAccess } from '../../worker/engine/engine-requests.js';
 import { localEngineGet, searchContainerLog } from '../../worker/logs/container-log.js';
 import { LogSearch, wholeLog } from '../../worker/logs/log-search.js';
+import { type LogOrigin, logAge_ms_max } from '../../worker/logs/retention.js';
 import { searchArchive } from '../../worker/logs/search-archive.js';
 import type { StoredLogs } from '../../worker/logs/stored-logs.js';
 import type { TaskArchiver, TaskFilter } from './task-archiver.js';
@@ -19,6 +20,8 @@ interface LogSources extends StoredLogs {
 
 /** So many of the longest lines fit into a gRPC message. */
 const linesOfBatch_max = 200;
+/** Managers know the last stack of a removed service only while its name is reserved. That is as long as logs last, but its tasks end a little after the removal. */
+const inheritedAge_ms_max = logAge_ms_max - 3_600_000;
 
 /** See proto/logs.proto. */
 export function nodeLogHandlers(sources: LogSources): NodeLogsHandlers {
@@ -55,9 +58,12 @@ async function* readLog(sources: LogSources, request: LogRequest, signal: AbortS
   const skipped = new Set(Tasks.SkippedTaskIDs);
   const includes: TaskFilter = ({ serviceID, stackKey, taskID }) =>
     (serviceID === Tasks.ServiceID || (Tasks.StackKey !== '' && stackKey === Tasks.StackKey)) &&
+    !Tasks.SkippedServiceIDs.includes(serviceID) &&
     (Tasks.TaskID ? taskID === Tasks.TaskID : !skipped.has(taskID));
   await archiver.whenCopied(includes);
-  const segments = await archive.list((one) => one.pool !== 'access' && includes(one));
+  const isReadable = ({ serviceID, keptSince_ms }: LogOrigin) =>
+    serviceID === Tasks.ServiceID || clock.now() - keptSince_ms < inheritedAge_ms_max;
+  const segments = await archive.list((one) => one.pool !== 'access' && includes(one) && isReadable(one));
   yield* searchArchive(archive, segments, search);
 }
 

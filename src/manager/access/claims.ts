@@ -136,6 +136,12 @@ export class ClaimOwners {
       .map(({ claim }) => claim.Value);
   }
 
+  /** The IDs of the removed services of this name that were in another stack at their end. */
+  removedServicesOfOthers(stack: string, name: string): string[] {
+    const reserved = this.#reservedClaims().get(keyOf({ Kind: 'Service', Value: name })) ?? [];
+    return reserved.filter((one) => one.stack !== stack).map(({ claim }) => claim.ServiceID);
+  }
+
   /** False for a DNS name on a network that only one stack uses. */
   isContested({ networkID }: HeldClaim): boolean {
     if (networkID === undefined) return true;
@@ -186,6 +192,31 @@ export class ClaimOwners {
   }
 }
 
+/** An empty reservation, which tokens write with each new claim. It never expires. */
+export const claimsVersionID = 'claims';
+
+export const claimsVersionOf = (view: View): number => view.get('Reservation', claimsVersionID)?.Version?.Index ?? 0;
+
+/** Operations that make the store reject a change with new claims if a token has claimed anything since `view`, through any manager. */
+export function serializeNewClaims(view: View, operations: readonly OperationInit[]): OperationInit[] {
+  if (!isEnabled('reservations', view.cluster())) return [];
+  const after = withPendingOperations(view, operations);
+  const addsClaim = (operation: OperationInit) => {
+    const kind = claimingKinds.find((one) => operation[one]);
+    if (kind === undefined) return false;
+    const keysIn = (state: View) =>
+      claimsOf(kind, state.get(kind, operation[kind]!.ID ?? '')).map((one) => keyOf(one) + one.use);
+    const held = new Set(keysIn(view));
+    return keysIn(after).some((key) => !held.has(key));
+  };
+  if (!operations.some(addsClaim)) return [];
+  const [ID, ExpectedVersion] = [claimsVersionID, claimsVersionOf(view)];
+  return [
+    { Action: 'check', Kind: 'Reservation', ID, ExpectedVersion },
+    { Action: ExpectedVersion === 0 ? 'create' : 'update', ID, Reservation: { ID } },
+  ];
+}
+
 /** Operations that reserve what a user's change gives up. `view`: the state before it. `time`: of the change. */
 export function reserveReleasedClaims(
   view: View,
@@ -210,7 +241,14 @@ export function reserveReleasedClaims(
       const Use = isAdmin && operation.Action !== 'remove' ? '' : (claim.use ?? 'other');
       const holders = new Set(claim.use ? owners.holdersOf(claim).map(({ stack }) => stack) : []);
       holders.delete(stackOf(before));
-      claims.set(keyOf(claim) + Use, { Kind: claim.Kind, Value: claim.Value, Use, SharedWith: [...holders] });
+      const ServiceID = claim.Kind === 'Service' ? before.ID : '';
+      claims.set(keyOf(claim) + Use, {
+        Kind: claim.Kind,
+        Value: claim.Value,
+        Use,
+        SharedWith: [...holders],
+        ServiceID,
+      });
     }
   }
   return Array.from(byStack, ([Stack, { ID, claims }]) => ({

@@ -212,6 +212,20 @@ describe('logs on nodes', () => {
       assert.equal((await runAs('shop', 'stack logs shop')).out, 'web.1.a@one    | a1\n');
     });
 
+    it('leave a stack together with a service that moves to another, also once its name is no longer reserved', async () => {
+      one.run('a', lines('a1'));
+      await run(`service update -d --label-add ${stackLabel}=blog web`);
+      await one.end('a');
+      assert.equal((await runAs('blog', 'service logs --raw web')).out, 'a1\n');
+      await api.call('DELETE', '/services/web');
+      await create('web', 'shop');
+      assert.deepEqual(await runAs('shop', 'service logs web'), { code: 0, out: '', err: '' });
+      one.clock.skip(7 * 86_400_000 - 3_600_000); // the task ended 50 minutes ago
+      for (const { ID } of [...api.backend.view.list('Reservation')])
+        api.backend.commit({ Operations: [{ Action: 'remove', Kind: 'Reservation', ID }] });
+      assert.deepEqual([await words(), files().length], ['', 1]);
+    });
+
     it('end with a service that has no stack', async () => {
       for (const task of ['a', 'b']) {
         await api.call('DELETE', '/services/web');
