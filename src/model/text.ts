@@ -7,6 +7,11 @@ export function capital(text = ''): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }
 
+/** Writes the first character like `\u001b`, which means the same in a string of JSON. */
+export function escapeFirst(text: string): string {
+  return `\\u${text.charCodeAt(0).toString(16).padStart(4, '0')}${text.slice(1)}`;
+}
+
 /** Splits `key=value`; the value is '' without an equals sign. */
 export function splitPair(item: string): [string, string] {
   const equals = item.indexOf('=');

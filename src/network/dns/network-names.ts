@@ -82,8 +82,9 @@ class NameTable {
   /** Undefined if there is none. */
   get(name: string, stack: string | undefined): NameRecord[] | undefined {
     const all = [...(this.holders.get(name)?.values() ?? [])];
+    const alias = name.replace(/^tasks\./, '');
     const records = all.filter(({ service }) =>
-      stack === undefined ? service.PrivateAlias !== name.replace(/^tasks\./, '') : service.Stack === stack,
+      stack === undefined ? service.PrivateAlias !== alias : service.Stack === stack,
     );
     return records.length > 0 ? records : undefined;
   }

@@ -5,7 +5,7 @@ import { getOrAdd } from '../../model/collections.js';
 import { stdoutStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { ShoalError } from '../../model/errors.js';
-import { tryParseJSON } from '../../model/text.js';
+import { escapeFirst, tryParseJSON } from '../../model/text.js';
 import type { AccessLogSource } from '../../model/types.js';
 import { archivedSizeOf, type LogArchive, logSegment_bytes } from './log-archive.js';
 import type { LogSearch } from './log-search.js';
@@ -93,10 +93,7 @@ export class AccessLog {
     if (Number.isNaN(time_ms)) return undefined;
     // Unique timestamps let a reader resume after a lost connection.
     this.#last = { time_ms, count: time_ms === this.#last.time_ms ? (this.#last.count + 1) % 1e6 : 0 };
-    const text = JSON.stringify(withoutCredentials(fields)).replace(
-      /\p{Cc}/gu,
-      (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`,
-    );
+    const text = JSON.stringify(withoutCredentials(fields)).replace(/\p{Cc}/gu, escapeFirst);
     const serviceID = typeof id === 'string' && /^\w{1,64}$/.test(id) ? id : '';
     return {
       serviceID: dropped ? everyService : serviceID,

@@ -1,12 +1,10 @@
+import { escapeFirst } from '../../../model/text.js';
 import type { OutputStream } from '../context.js';
 
 /** Not tabs and line ends, nor NUL, which scripts use as a separator. */
 const controls = /\x1b\[[\d;]*m|(?![\0\t\n]|\r\n)\p{Cc}/gu;
 /** They reverse the text after them. In a file they are data. */
 const directionOverrides = /[\u202a-\u202e\u2066-\u2069]/g;
-
-/** In a string of JSON, this notation means the same character. */
-const escapeFirst = (text: string) => `\\u${text.charCodeAt(0).toString(16).padStart(4, '0')}${text.slice(1)}`;
 
 /**
  * Makes the stream show the control characters of all strings that are written to it, because labels, messages and errors come from other users.

@@ -48,7 +48,7 @@ export function findSuspicion(snapshot: BackupSnapshot, { snapshots, formerNode,
   // A move by 0.3.0 has begun a history too, so its snapshots only tell by their size.
   const isUntagged = (one: BackupSnapshot) => one.Series === snapshot.Series && Object.keys(one.Histories).length === 0;
   const previous = snapshots.findLast((one) => sharesHistory(one, snapshot) || isUntagged(one));
-  // Messages that were accepted come again with other times and counts. The accepted ones were masked again as a whole.
+  // Messages that were accepted come again with other times and counts. Those from before 0.5.0 still have what only looks like a secret.
   const [errors, accepted] = [snapshot, previous].map((one) =>
     maskOutput(one?.DumpErrors ?? '', []).replace(/\d+/g, ''),
   );

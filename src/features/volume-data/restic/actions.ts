@@ -1,4 +1,4 @@
-import { maskOutput, secretsWithin } from '../../../model/access/mask-output.js';
+import { maskKnown, plainText, secretsWithin } from '../../../model/access/mask-output.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
@@ -37,10 +37,10 @@ export async function backUp(context: WorkContext): Promise<void> {
   const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump, Stack: work.Stack };
   const restored = earlier.find(({ ID, IsDump }) => ID === order.RestoredSnapshotID && IsDump === isDump);
   const good = earlier.filter((one) => isGood(one) && isAlternative(one, subject)).slice(-listedSnapshots_max);
-  // Errors that were accepted before 0.5.0 are not masked, and must still equal today's.
+  // Errors that were accepted before 0.5.0 are not masked, and must still equal today's. `findSuspicion` runs where the task's secrets must not go.
   const snapshots = (restored ? [restored] : good).map((one) => ({
     ...one,
-    DumpErrors: maskOutput(one.DumpErrors, secrets),
+    DumpErrors: maskKnown(plainText(one.DumpErrors), secrets),
   }));
   const request = {
     series: Series,

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { getOrAdd } from '../../../model/collections.js';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
 import { hasIPv6 } from '../../../model/network/subnets.js';
 import {
@@ -21,6 +22,8 @@ const lastPort = 32_767;
 /** Published ports in use in the cluster, and those that this plan allocates. They are read only when the first one is needed. */
 export class PublishedPorts {
   readonly #view: View;
+  /** By stack. */
+  readonly #reservedByOthers = new Map<string, Set<string>>();
   #used: Set<string> | undefined;
   #next = firstPort;
 
@@ -40,7 +43,11 @@ export class PublishedPorts {
 
   /** A free port for the protocol; 0 when all are in use. Those that other stacks have reserved come last. */
   allocate(protocol: string, stack: string): number {
-    const reserved = new Set(ClaimOwners.of(this.#view).reserved('port', (owner) => owner !== stack));
+    const reserved = getOrAdd(
+      this.#reservedByOthers,
+      stack,
+      () => new Set(ClaimOwners.of(this.#view).reserved('port', (owner) => owner !== stack)),
+    );
     return this.#take(protocol, reserved) || this.#take(protocol);
   }
 
