@@ -15,7 +15,7 @@ export async function applyTunnel<T extends ObservedTunnel & Partial<Pick<Observ
   { isResync, balancesPorts }: { isResync: boolean; balancesPorts: boolean },
   tools: KernelTools,
 ): Promise<T> {
-  const { ip, bridge } = diffCommands(desired, observed);
+  const { ip, bridge, ipAfterBridge = [] } = diffCommands(desired, observed);
   const settings = (observed.bypassing ?? []).map((setting) => `link set ${setting} 1`);
   // Devices first: IPv6 addresses can only be added once the settings below are made.
   await runBatch('ip', [...ip.filter(isOfDevice), ...settings], tools).catch((error) => {
@@ -30,6 +30,7 @@ export async function applyTunnel<T extends ObservedTunnel & Partial<Pick<Observ
     tools,
   );
   await runBatch('bridge', bridge, tools);
+  await runBatch('ip', ipAfterBridge, tools);
   return { ...observed, ...stateAfter(desired, observed), bypassing: [] };
 }
 

@@ -9,6 +9,7 @@ import type { DesiredTunnel, TunnelAddresses } from './desired-tunnels.js';
 export interface IPCommands {
   ip: string[];
   bridge: string[];
+  ipAfterBridge?: string[];
 }
 
 /** Turns `actual` into `desired`; empty when they are equal. Pure. */
@@ -28,6 +29,7 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
     found !== undefined &&
     found.mac === tunnel.mac &&
     (found.local === tunnel.local ||
+      found.local === '' ||
       found.local.startsWith(wireGuardPrefix) !== tunnel.local.startsWith(wireGuardPrefix)) &&
     found.port === tunnel.port &&
     (!tunnel.omitsChecksum || found.omitsChecksum === true);
@@ -45,10 +47,10 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
       neighbourProxies,
       directRoutes,
     };
-  } else {
-    if (found.mtu !== tunnel.mtu) ip.push(`link set ${device} mtu ${tunnel.mtu}`);
-    if (found.local !== tunnel.local) ip.push(`link set ${device} type vxlan local ${tunnel.local}`);
-  }
+  } else if (found.mtu !== tunnel.mtu) ip.push(`link set ${device} mtu ${tunnel.mtu}`);
+  // Peers drop packets whose source does not fit their path. So the kernel chooses it while the forwarding entries change.
+  const isMoving = isSame && found.local !== tunnel.local;
+  if (isMoving) ip.push(`link set ${device} type vxlan local 0.0.0.0`);
   const addresses = tunnelAddresses(tunnel).map(inCIDR);
   for (const address of now.tunnel?.addresses ?? []) {
     if (!addresses.includes(address)) ip.push(`addr del ${address} dev ${device}`);
@@ -77,6 +79,7 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
   return {
     ip: [...ip, ...tunnelCommands, ...replyCommands],
     bridge: [...forwardingCommands(desired, now), ...hairpinCommands(now)],
+    ...(isMoving && { ipAfterBridge: [`link set ${device} type vxlan local ${tunnel.local}`] }),
   };
 }
 
