@@ -1,6 +1,7 @@
 import * as features from '../../features/daemon.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
+import { wireGuardPort } from '../../model/network/data-path.js';
 import { isLoopback } from '../../model/network/ip.js';
 import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { defaultDiskReserve } from '../../model/node/disks.js';
@@ -175,6 +176,7 @@ export function startLocalWorker(
   const ownRoutes = () => {
     const tunnelPort = kernel?.underlay.dataPathPort;
     const udpPorts = [gatewayDnsPort, ...(tunnelPort === undefined ? [] : [tunnelPort])];
+    if (tunnelPort !== undefined && requiresTunnel()) udpPorts.push(wireGuardPort(tunnelPort));
     return [...[...ownPorts, gatewayDnsPort].map((own) => `tcp/${own}`), ...udpPorts.map((own) => `udp/${own}`)];
   };
   const isInKernel = kernelPlane !== undefined && kernel !== undefined;

@@ -12,20 +12,21 @@ export function nodeEncryptionEffects(view: View, { Labels }: SwarmSpec): Cluste
   const [cluster, members] = [view.cluster(), membersOf(view)];
   const value = overrideOf('node-encryption', Labels);
   const warnings: string[] = [];
-  if (value === overrideOf('node-encryption', cluster?.Spec?.Labels)) return { changes: [], warnings };
-  if (value === 'off' && sendsEncrypted(cluster) && members.some(hasPublicAddress))
+  const isSwitched =
+    value !== overrideOf('node-encryption', cluster?.Spec?.Labels) &&
+    value === (sendsEncrypted(cluster) ? 'off' : 'on');
+  if (!isSwitched) return { changes: [], warnings };
+  const [unable, down] = [members.filter(cannotEncrypt), members.filter((node) => !isUp(node))];
+  if (value === 'on' && unable.length > 0)
+    throw new ShoalError(
+      'failed-precondition',
+      `node-encryption was not changed. First fix or remove the nodes that cannot use WireGuard: ${describeUnable(unable)}`,
+    );
+  if (value === 'off' && members.some(hasPublicAddress))
     warnings.push("Nodes have public addresses: anyone on the path between them can read your visitors' requests.");
-  if (value === 'on' && !sendsEncrypted(cluster)) {
-    const [unable, down] = [members.filter(cannotEncrypt), members.filter((node) => !isUp(node))];
-    if (unable.length > 0)
-      throw new ShoalError(
-        'failed-precondition',
-        `node-encryption was not changed. First fix or remove the nodes that cannot use WireGuard: ${describeUnable(unable)}`,
-      );
-    if (down.length > 0)
-      warnings.push(
-        `Nodes that are down are not checked, and need WireGuard when they return: ${abbreviatedNodeList(down)}.`,
-      );
-  }
+  if (down.length > 0)
+    warnings.push(
+      `Nodes that are down are not checked, and cannot reach the tasks of other nodes until they reach a manager: ${abbreviatedNodeList(down)}.`,
+    );
   return { changes: [], warnings };
 }

@@ -51,7 +51,14 @@ export function wantsEncryption(cluster: Cluster, members: readonly Node[]): boo
   return isPublic && (members.length === 1 || !members.some(cannotEncrypt));
 }
 
-const hasApplied = ({ Description }: Node, phase: Phase) => Description?.WireGuard?.Phase === phase;
+/** The nodes with a tunnel that have not applied the cluster's phase yet. */
+export const nodesBehind = ({ NodeEncryption }: Cluster, nodes: readonly Node[]): Node[] =>
+  nodes.filter(
+    ({ Description }) =>
+      wireGuardKeyOf({ Description }) &&
+      !Description!.Tunnel?.Absent &&
+      Description!.WireGuard!.Phase !== NodeEncryption,
+  );
 
 /** The paths between these nodes on which no encrypted probe has arrived lately. */
 export function* unconfirmedPaths(nodes: readonly Node[]): Generator<[from: Node, to: Node]> {
@@ -70,8 +77,7 @@ export function nextPhase(view: View): Phase {
   if (phase === target || members.length === 1) return target;
   if (phase === undefined) return 'checking';
   const nodes = members.filter(isUp);
-  const awaited = nodes.filter((node) => wireGuardKeyOf(node) !== undefined && !node.Description!.Tunnel?.Absent);
-  if (!awaited.every((node) => hasApplied(node, phase))) return phase;
+  if (nodesBehind(cluster, nodes).length > 0) return phase;
   if (phase === 'checking' && target === 'on' && (nodes.length < 2 || !unconfirmedPaths(nodes).next().done))
     return phase;
   return phases[phases.indexOf(phase) + (target === 'on' ? 1 : -1)];

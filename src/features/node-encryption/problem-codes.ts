@@ -9,7 +9,7 @@ declare module '../../model/status/problem-codes.js' {
      */
     'node-traffic-unencrypted': 'problem';
     /**
-     * Node encryption is being turned on, and has not confirmed every path between nodes. Traffic continues in clear text.
+     * Node encryption is being switched, and waits for a node or for the check of a path. Traffic continues meanwhile.
      * @fix This usually takes a few seconds. If it lasts, run `shoal doctor`.
      */
     'node-encryption-blocked': 'problem';

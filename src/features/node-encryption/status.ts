@@ -5,6 +5,7 @@ import { dataPathPortOf } from '../../model/network/data-path.js';
 import {
   encryptionCommand,
   nodeEncryptionLabel,
+  requiresEncryption,
   sendsEncrypted,
   wireGuardProblemOf,
 } from '../../model/network/node-encryption.js';
@@ -19,6 +20,7 @@ import {
   hasPublicAddress,
   isUp,
   membersOf,
+  nodesBehind,
   unconfirmedPaths,
   wantsEncryption,
 } from './phases.js';
@@ -26,9 +28,10 @@ import type {} from './problem-codes.js';
 
 const paths_max = 6;
 
-/** A problem would make `shoal status` fail in a cluster that has only been upgraded, or whose owner has decided. */
+/** A problem would make `shoal status` fail on a single server, in a cluster that has only been upgraded, or in one whose owner has decided. */
 const isOnlyNoted = (view: View) =>
-  clusterSetting(nodeEncryptionLabel, view.cluster()) === 'off' && !sendsEncrypted(view.cluster());
+  view.count('Node') === 1 ||
+  (clusterSetting(nodeEncryptionLabel, view.cluster()) === 'off' && !view.cluster()?.NodeEncryption);
 
 export const nodeEncryptionStatus = {
   problems: (view) => (isOnlyNoted(view) ? [] : findProblems(view)),
@@ -37,16 +40,27 @@ export const nodeEncryptionStatus = {
 
 function findProblems(view: View): Problem[] {
   const [cluster, members] = [view.cluster(), membersOf(view)];
-  if (cluster === undefined || members.length < 2 || !isEnabled('node-encryption', cluster)) return [];
-  if (!wantsEncryption(cluster, members)) return sendsEncrypted(cluster) ? [] : clearTextProblems(members);
-  const failed = members.filter((node) => isUp(node) && wireGuardProblemOf(node) !== '');
-  if (failed.length > 0 || sendsEncrypted(cluster)) return failed.map((node) => failedProblem(cluster, node));
-  return [blockedProblem(cluster, members.filter(isUp))];
+  if (cluster === undefined || !isEnabled('node-encryption', cluster)) return [];
+  if (!cluster.NodeEncryption) return clearTextProblems(members);
+  const [nodes, isWanted] = [members.filter(isUp), wantsEncryption(cluster, members)];
+  const failed = nodes.filter((node) => isWanted && wireGuardProblemOf(node) !== '');
+  if (failed.length > 0 || (isWanted && requiresEncryption(cluster)))
+    return failed.map((node) => failedProblem(cluster, node, members.length === 1));
+  const behind = nodesBehind(cluster, nodes);
+  if (behind.length > 0) return [waitingProblem(behind)];
+  return isWanted && !sendsEncrypted(cluster) ? [blockedProblem(cluster, nodes)] : [];
 }
+
+const waitingProblem = (nodes: readonly Node[]): Problem =>
+  newProblem('node-encryption-blocked', '', {
+    Severity: 'warning',
+    Message: `The switch of node encryption waits for ${abbreviatedNodeList(nodes)}`,
+    Remedy: 'If this lasts, run "shoal network verify" there, and restart the Shoal daemon.',
+  });
 
 function clearTextProblems(members: readonly Node[]): Problem[] {
   const [exposed, unable] = [members.filter(hasPublicAddress), members.filter(cannotEncrypt)];
-  if (exposed.length === 0) return [];
+  if (exposed.length === 0 || members.length === 1) return [];
   return [
     newProblem('node-traffic-unencrypted', '', {
       Severity: 'warning',
@@ -61,14 +75,14 @@ function clearTextProblems(members: readonly Node[]): Problem[] {
   ];
 }
 
-function failedProblem(cluster: Cluster, node: Node): Problem {
+function failedProblem(cluster: Cluster, node: Node, isAlone: boolean): Problem {
   const name = nodeDisplayName(node);
   const effect = sendsEncrypted(cluster)
     ? 'its tasks and ports may be cut off from other nodes'
     : 'traffic between nodes is not encrypted yet';
   return newProblem('node-encryption-failed', node.ID, {
-    Severity: sendsEncrypted(cluster) ? 'error' : 'warning',
-    Message: `${name} cannot use WireGuard, so ${effect}`,
+    Severity: sendsEncrypted(cluster) && !isAlone ? 'error' : 'warning',
+    Message: `${name} cannot use WireGuard, so ${isAlone ? 'no other node can join' : effect}`,
     Details: `Cause: ${wireGuardProblemOf(node)}.`,
     Remedy: `Fix that on ${name}. Encryption then starts by itself.`,
     Facts: { node: name, nodeID: node.ID },

@@ -228,12 +228,21 @@ export function userSpaceSourceRules(self: NetworkPeer | undefined, ingress: Ing
   // Without routes, peers do not send replies back through the tunnel.
   if (ingress.routes.length === 0 && !ingress.otherRoutes?.length) return [];
   // Tasks on the host's network have any port. With encryption they see the tunnel's address: without our rules they would reply in clear text.
-  const first = sendsEncrypted(self) ? taskPortRanges.public.first : peerProbePort.tunnel + 1;
-  const { last } = taskPortRanges.public;
+  const [first, last] = [peerProbePort.tunnel + 1, taskPortRanges.public.last];
+  const onHosts = sendsEncrypted(self) ? hostNetworkPorts(ingress) : [];
+  const except = onHosts.length > 0 ? ` th dport != ${oneOrSet(onHosts)}` : '';
   return [
-    `oifname "${tunnelDevice}" ip daddr @nodes meta l4proto { tcp, udp } th dport ${first}-${last}`,
+    `oifname "${tunnelDevice}" ip daddr @nodes meta l4proto { tcp, udp } th dport ${first}-${last}${except}`,
     `oifname != "${portsNetwork.device}" ip daddr . meta l4proto . th dport @public_tasks`,
   ].map((toTask) => `${notRedirected} ${toTask} fib saddr type local snat to ${self.Address}`);
+}
+
+/** Such a task is reached at the port at which it listens. */
+function hostNetworkPorts({ routes, otherRoutes = [] }: IngressConfig): string[] {
+  const onHosts = [...routes, ...otherRoutes].flatMap((route) =>
+    route.Endpoints.filter(({ Port, TargetPort = route.TargetPort }) => Port === TargetPort && Port < 65_536),
+  );
+  return [...new Set(onHosts.map(({ Port }) => `${Port}`))].sort();
 }
 
 /** Ports that are published at certain addresses; only packets for addresses of this node count. */

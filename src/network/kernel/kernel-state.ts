@@ -182,6 +182,7 @@ export class KernelState {
     if (isResync) await this.hostIPv6.update(tunnel.bridges6.length > 0, topology, observed.foreign);
     if (isResync) await this.wireGuard.apply(planned);
     const tunnelState = await applyTunnel(this.wireGuard.carry(planned), observed, { isResync, balancesPorts }, tools);
+    if (!observed.tunnel?.isUp) await this.applyRules({ ...planned, observed: tunnelState }, false);
     const encrypted = await this.encrypted.apply(
       this.overlayInputs(topology, observed, localNetworks),
       observed,
@@ -226,13 +227,19 @@ export class KernelState {
     return { ...desired, rules: this.traffic.withWaitingRules(rules) };
   }
 
-  private desiredPolicies({ topology, localNetworks, rules }: Omit<PlannedState, 'destinations'>): ForwardPolicy[] {
+  private desiredPolicies({
+    topology,
+    observed,
+    localNetworks,
+    rules,
+  }: Omit<PlannedState, 'destinations'>): ForwardPolicy[] {
     const { nodeID } = this.options;
     const tasks = rules.ipv4.sets.get('task_addresses')?.elements.keys() ?? [];
     const guarded = [...tasks, ...guardedPeerAddresses(topology, nodeID)];
     return [
       ...forwardPolicies(localNetworks, guarded, this.hostIPv6.isAvailable ? [4, 6] : [4]),
-      ...tunnelPolicies(topology, nodeID),
+      // A tunnel that cannot start must not close the port of the program that is in its way.
+      ...(observed.tunnel?.isUp ? tunnelPolicies(topology, nodeID) : []),
     ];
   }
 

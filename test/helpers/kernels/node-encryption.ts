@@ -3,7 +3,7 @@ import type { NetworkPeer } from '../../../src/model/types.js';
 import { eventually } from '../eventually.js';
 import { type KernelCluster, proxyUser } from './kernel-cluster.js';
 import { clientAddress, nodeAddress } from './namespace-network.js';
-import { service, virtualIPs } from './topology.js';
+import { route, service, virtualIPs } from './topology.js';
 import { isUnpacked } from './tunnel-filter.js';
 
 const marker = 'session=readable ';
@@ -78,6 +78,14 @@ export function nodeEncryptionContract(cluster: () => KernelCluster, isInKernel:
     assert.deepEqual(await captured(), { readable: 0, fragments: 0, ports: [4789] });
     if (cluster().hasIPsec) assert.equal(await cluster().reach('vault1', '10.0.2.3', 80), 'vault2 from 10.0.2.2');
     for (const node of cluster().nodes) assert.deepEqual(await node.verify(), []);
+  });
+
+  it("shows its tunnel address to a task on the host's network, whose replies then need no rule", async () => {
+    const onHost = { ...route(0, [2]).Endpoints[0]!, ContainerAddress: nodeAddress(2), Port: 50_051 };
+    const ports = [route(8087, [2]), route(8088, [2], { UsesSourceNat: true })];
+    await cluster().machine.call('node2', 'listen', onHost.Port);
+    await cluster().publish(...ports, route(8094, [], { TargetPort: onHost.Port, Endpoints: [onHost] }));
+    assert.equal(await cluster().reach('node1', '246.196.0.2', onHost.Port), 'node2 from 246.196.0.1');
   });
 
   it("leads another node's forwarded clients to the HTTP proxy", async () => {

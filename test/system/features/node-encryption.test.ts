@@ -80,7 +80,7 @@ describe('node encryption', () => {
     assert.throws(join('no wg'), /no wg\. Fix that and join again\..* shoal swarm update --node-encryption off$/);
     faults.n1 = { Problem: 'no wg' };
     settle();
-    assert.doesNotMatch((await cluster.shoal('status')).out, /WireGuard/);
+    assert.match((await cluster.shoal('status')).out, /note: n1 cannot use WireGuard, so no other node can join/);
     assert.throws(join(''), /its manager n1 cannot use WireGuard: no wg/);
     assert.equal((await turn('off')).code, 0);
     join()();
@@ -126,6 +126,7 @@ describe('node encryption', () => {
     faults.n3 = { Phase: 'checking' };
     settle();
     assert.equal(phase(), 'sending');
+    assert.match((await cluster.shoal('status')).out, /node encryption waits for n3\n/);
     setNode('n3', 'n3', '203.0.113.3', 'down');
     settle();
     assert.equal(phase(), 'on');

@@ -1,5 +1,6 @@
 import { groupBy } from '../../../model/collections.js';
 import { hostPart } from '../../../model/network/ip.js';
+import { sendsEncrypted } from '../../../model/network/node-encryption.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import { encryptedPort } from '../../../network/encryption/encrypting-peers.js';
@@ -134,7 +135,9 @@ function judgeTunnel(pair: NodePair): Outcome {
     Code: 'tunnel-broken',
     traffic: 'Packets inside the VXLAN tunnel',
     Cause: `${port} is open, but encapsulated packets are dropped or damaged`,
-    Fix: "Allow outgoing traffic on shv0 in the sender's firewall. On virtual machines, especially VMware, turn off transmit checksum offloading with ethtool.",
+    Fix: sendsEncrypted(pair[1].peer)
+      ? `Allow ${port} on the WireGuard interface shw0 in the firewalls of both nodes, and check that "wg show shw0" has a recent handshake.`
+      : "Allow outgoing traffic on shv0 in the sender's firewall. On virtual machines, especially VMware, turn off transmit checksum offloading with ethtool.",
   };
 }
 

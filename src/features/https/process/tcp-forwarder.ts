@@ -66,7 +66,10 @@ export class TcpForwarder implements ConnectionServer {
     // A proxy's address also changes with node encryption, and connections to the former one go on.
     const departed = (this.#settings?.Proxies ?? []).filter(
       (former) =>
-        !settings.Proxies.some(({ NodeID, Address }) => NodeID === former.NodeID || Address === former.Address),
+        !settings.Proxies.some(
+          ({ NodeID, Address, IsInTunnel = former.IsInTunnel }) =>
+            (IsInTunnel && NodeID === former.NodeID) || Address === former.Address,
+        ),
     );
     this.#settings = settings;
     const addresses = settings.Proxies.map(({ Address }) => Address);

@@ -81,7 +81,7 @@ function proxyNodes(view: View): ProxyNode[] {
   if (!sendsEncrypted(view.cluster())) return proxies.map(proxyNode);
   return proxies
     .flatMap((node) => peerOf(node, view.cluster()) ?? [])
-    .map((peer) => ({ NodeID: peer.ID, Address: tunnelAddress(peer) }));
+    .map((peer) => ({ NodeID: peer.ID, Address: tunnelAddress(peer), IsInTunnel: true }));
 }
 
 /** A node of 0.3.0, also one that is down: it forwards without managers. Earlier versions forward nothing. */

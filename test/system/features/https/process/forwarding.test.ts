@@ -58,12 +58,12 @@ describe('connections to the entrance', () => {
       connections_max,
       sendProbe: ({ host }, done) => clock.after(1, () => dead.has(host) || done('answered')),
     });
-    const setProxies = (addresses: string[]) =>
+    const setProxies = (addresses: string[], IsInTunnel?: true) =>
       server.configure({
         settings: complete('HttpSettings', {
           PlainPort: port,
           ForwardingKey: key,
-          Proxies: addresses.map((Address, at) => ({ NodeID: `${at}`, Address })),
+          Proxies: addresses.map((Address, at) => ({ NodeID: `${at}`, Address, IsInTunnel })),
         }),
       });
     setProxies(proxies);
@@ -265,13 +265,13 @@ describe('connections to the entrance', () => {
     await server.retire();
   });
 
-  it('go on when their proxy gets another address, as with node encryption', async () => {
+  it('go on when their proxy moves into the tunnel', async () => {
     await listen('127.0.0.2', echo);
     const { setProxies } = await forwarder('127.0.0.1', ['127.0.0.2']);
     const { socket, chunks, all } = open();
     socket.write('GET');
     await eventually(() => chunks.length > 0);
-    setProxies(['127.0.0.3']);
+    setProxies(['127.0.0.3'], true);
     await clock.advance(30_000);
     socket.end(' more');
     assert.equal(await all, '127.0.0.9 GET more');
