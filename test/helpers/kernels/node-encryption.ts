@@ -88,6 +88,10 @@ export function nodeEncryptionContract(cluster: () => KernelCluster, isInKernel:
     assert.equal(await cluster().reach('node1', '246.196.0.2', onHost.Port), 'node2 from 246.196.0.1');
   });
 
+  it("still lets a container connect to another node's own address", async () => {
+    assert.equal(await cluster().reach('app1', nodeAddress(2), 50_051), `node2 from ${nodeAddress(1)}`);
+  });
+
   it("leads another node's forwarded clients to the HTTP proxy", async () => {
     await cluster().machine.call('node3', 'listen', 443);
     assert.equal((await cluster().connect('node2', '246.196.0.3', 443, proxyUser)).task, 'node3');

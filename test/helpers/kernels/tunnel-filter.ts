@@ -58,7 +58,7 @@ export function tunnelFilterContract(cluster: () => KernelCluster): void {
   it('accepts tunnel packets only from nodes while its rules are missing, and none on a single node', async () => {
     await nft('node1', 'delete table ip shoal');
     assert.equal(await isUnpacked(cluster(), 'client'), false);
-    assert.equal(await cluster().reach('app2', '10.0.1.2', 80), 'app1 from 10.0.1.3');
+    await cluster().assertRefused('node2', '246.196.0.1', 9);
     const topology = cluster().topologyWith(service('app'));
     await cluster().nodes[0]!.apply({ ...topology, peers: new Map([...topology.peers].slice(0, 1)) });
     assert.equal(await isUnpacked(cluster(), 'client'), false);
