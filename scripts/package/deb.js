@@ -72,14 +72,17 @@ const maintainerOf = (changelog) => /^ -- (.*>) /m.exec(changelog)[1];
 
 function controlFile({ architecture, changelog, debianVersion, size_KiB }) {
   // docs/reference/networking.md#requirements. The engine is only recommended: it may also come from elsewhere, and be exchanged.
+  // So is wireguard-tools: a new dependency would fail upgrades with `dpkg -i`, or without a mirror. It recommends wireguard-modules, for
+  // which apt would install a real-time kernel on a machine without one of Debian's kernel metapackages.
   return `Package: shoal
 Version: ${debianVersion}
 Architecture: ${architecture.name}
 Maintainer: ${maintainerOf(changelog)}
 Installed-Size: ${size_KiB}
 Depends: libc6 (>= 2.28), libgcc-s1 | libgcc1, libstdc++6 (>= 8), init-system-helpers (>= 1.54), iproute2, nftables, iptables, conntrack
-Recommends: docker.io (>= 20.10) | docker-ce (>= 5:20.10) | moby-engine
-Suggests: bash-completion
+Recommends: docker.io (>= 20.10) | docker-ce (>= 5:20.10) | moby-engine, wireguard-tools
+Suggests: bash-completion, wireguard-go
+Provides: wireguard-modules (= 1.0.0)
 Section: admin
 Priority: optional
 Description: ${JSON.parse(readFileSync('package.json', 'utf8')).description}

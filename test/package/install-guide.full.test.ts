@@ -53,6 +53,7 @@ describe('the guide from three bare machines to a service that answers', functio
     }
 
     await Promise.all(machines.map((machine) => machine.shell(`cd && yes | { ${install}; }`)));
+    await first.run('wg', '--version');
     const archive = await buildImageArchive(folder);
     const images = new Map([['nginx:latest', 'v1']]); // in place of a registry
     for (const machine of machines) await importImage(archive, machine.path('/run/docker.sock'), images);

@@ -30,6 +30,8 @@ const allPackages = [
   'setcap:libcap2-bin',
   'setfacl:acl',
   'tinyproxy:tinyproxy-bin',
+  'wg:wireguard-tools',
+  'wireguard-go:wireguard-go',
   '/usr/lib/python3/dist-packages/docker:python3-docker',
   '/usr/share/bash-completion/bash_completion:bash-completion',
 ];

@@ -8,6 +8,8 @@ const suite = 'bookworm';
 const included = ['systemd-sysv', 'dbus', 'iproute2', 'procps', 'ca-certificates', 'curl', 'openssl'];
 /** Not installed. The tree has the files of their packages, so that apt can install them without a network. */
 const downloaded = ['docker.io', 'nftables', 'iptables', 'conntrack', 'libstdc++6'];
+/** Downloaded too, but `withEngine` leaves them out: Shoal must install and upgrade without them. */
+const optional = ['wireguard-tools', 'wireguard-go'];
 /** Recommended by those packages, but not downloaded. Nothing needs them. */
 const unavailable = ['apparmor', 'cgroupfs-mount', 'criu', 'git', 'needrestart', 'xz-utils', 'dns-root-data'];
 
@@ -18,7 +20,7 @@ export function hideUnavailablePackages(root: string): void {
 }
 
 /** Trees are made once for all tests of the machine. A changed recipe needs another name. */
-const tree = `/var/cache/shoal/debian/${suite}-2`;
+const tree = `/var/cache/shoal/debian/${suite}-3`;
 
 /** A fresh Debian without Docker Engine and Node.js. Returns its folder, which must stay as it is. Throws with what is missing. */
 export async function installDebian(): Promise<string> {
@@ -38,7 +40,15 @@ export async function installDebian(): Promise<string> {
 }
 
 async function install(directory: string): Promise<void> {
-  const download = ['apt-get', 'install', '-qq', '--download-only', '--no-install-recommends', ...downloaded];
+  const download = [
+    'apt-get',
+    'install',
+    '-qq',
+    '--download-only',
+    '--no-install-recommends',
+    ...downloaded,
+    ...optional,
+  ];
   const args = [
     '--mode=root',
     '--variant=minbase',
