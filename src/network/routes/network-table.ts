@@ -81,6 +81,8 @@ export class NetworkTable implements NetworkTopology {
   readonly networks = new Map<string, Network>();
   nonPeerAddresses: readonly string[] | undefined;
   private readonly nonPeers = new Map<string, string[]>();
+  /** Nodes learn each phase of node encryption from their peers, even without services. It stays true, so that they also learn of its end. */
+  hasUsedEncryption = false;
   private readonly serviceTable = new NetworkServiceTable();
   private readonly owners = new Map<string, Owner>();
 
@@ -129,6 +131,7 @@ export class NetworkTable implements NetworkTopology {
 
   private setPeer(id: string, node: Node | undefined, changes: NetworkChanges): void {
     put(this.peers, id, node && peerOf(node, this.view.cluster()), changes.peers);
+    this.hasUsedEncryption ||= Boolean(this.view.cluster()?.NodeEncryption);
     const reported = this.peers.has(id) ? [] : (node?.Description?.HostNetwork?.Addresses ?? []);
     const addresses = reported.filter((address) => parseIPv4(address) !== undefined);
     if (isDeepStrictEqual(addresses, this.nonPeers.get(id) ?? [])) return;

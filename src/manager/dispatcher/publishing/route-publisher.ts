@@ -31,7 +31,7 @@ export class RoutePublisher {
    * message to every other one, and an answer.
    */
   private get needsPeers(): boolean {
-    return this.routes.size > 0 || this.networks.networks.size > 0;
+    return this.routes.size > 0 || this.networks.networks.size > 0 || this.networks.hasUsedEncryption;
   }
 
   /** The entries of each node's tables. */
