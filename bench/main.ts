@@ -20,6 +20,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   'many-services': () => import('./fleet/many-services.js'),
   memory: () => import('./memory.js'),
   move: () => import('./move.js'),
+  'node-encryption': () => import('./node-encryption.js'),
   place: () => import('./placement.js'),
   'project-files': () => import('./project-files.js'),
   rebalance: () => import('./rebalance.js'),

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { type Packet, parsePackets } from './pcap.js';
 
@@ -26,11 +26,18 @@ export class PacketCapture {
     throw new Error(`no capture of ${device} in ${namespace}: ${complaints.join('; ')}`);
   }
 
+  /** tcpdump gets packets up to a second late, and loses those when it ends. */
+  hasRecorded(text: string): boolean {
+    return readFileSync(this.file).includes(text);
+  }
+
   /** Ends it. */
   async packets(): Promise<Packet[]> {
     const ended = once(this.child, 'exit');
     this.child.kill('SIGINT');
     await ended;
-    return parsePackets(readFileSync(this.file));
+    const recorded = readFileSync(this.file);
+    rmSync(this.file);
+    return parsePackets(recorded);
   }
 }
