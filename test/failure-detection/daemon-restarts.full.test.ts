@@ -233,6 +233,10 @@ describe('a restart of the daemons', function () {
       dockerOutput(one, 'service', 'ps', '-q', '--no-trunc', '-f', 'desired-state=shutdown', 'slow');
     await eventually(async () => (await stopping()).includes(task!.ID), 'the task leaves rotation');
     await three.startDaemon();
+    // The request could be for any task that drains at the node's first report.
+    const verified = async () =>
+      (await three.exec(shoalCommand('-H', `unix://${three.apiSocket}`, 'network', 'verify'))).stdout;
+    await eventually(async () => /revision [1-9]/.test(await verified()), 'node3 has reported its routes');
     // Tasks of `web` stop only after every node has reported later routes.
     await dockerOutput(one, 'service', 'update', '-d', '--force', 'web');
     await converged(one, 'web', 3, ({ Spec }) => Spec.ForceUpdate === 1);
