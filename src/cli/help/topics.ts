@@ -45,7 +45,7 @@ export const swarmTopics: HelpTopics = {
   'HTTP proxy': 'http-access-log http-trusted-proxies http-* http-labels http-traefik-*',
   Deployments: 'connection-hold rebalance task-history-limit',
   Volumes: 'volume-* accept-data-loss',
-  Networking: 'data-path-* default-addr-pool* tunnel-subnet',
+  Networking: 'data-path-* default-addr-pool* node-encryption tunnel-subnet',
   Security: 'autolock cert-expiry ca-* external-ca',
   'Node failures': 'dispatcher-heartbeat mass-silence-period confirm-outage',
   Raft: 'snapshot-interval max-snapshots',

@@ -30,7 +30,7 @@ const paths_max = 6;
 
 /** A problem would make `shoal status` fail on a single server, in a cluster that has only been upgraded, or in one whose owner has decided. */
 const isOnlyNoted = (view: View) =>
-  view.count('Node') === 1 ||
+  membersOf(view).length === 1 ||
   (clusterSetting(nodeEncryptionLabel, view.cluster()) === 'off' && !view.cluster()?.NodeEncryption);
 
 export const nodeEncryptionStatus = {
