@@ -89,8 +89,9 @@ describe('a new cluster on public addresses, whose ufw allows only two ports bet
   });
 
   it('warns in status and doctor while encryption is off, with the command that turns it on', async () => {
+    assert.match((await first.exec(['shoal', 'doctor'])).stdout, /tunnel +ok .*encrypted with WireGuard/);
     await switchEncryption(first, 'off');
-    assert.match((await first.exec(['shoal', 'doctor'])).stdout, /node-traffic-unencrypted/);
+    assert.match((await first.exec(['shoal', 'doctor'])).stdout, /node-traffic-unencrypted.*On a manager/s);
     const { stdout } = await shoal(first, 'status');
     await shoalOutput(first, ...argumentsIn(stdout, 'swarm update --node-encryption'));
     await staysEncrypted(async () => {});

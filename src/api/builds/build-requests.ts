@@ -69,7 +69,10 @@ const objectIn = (query: URLSearchParams, name: string): Record<string, unknown>
 function stackOfBuild(caller: Caller, query: URLSearchParams): string {
   const stack = objectIn(query, 'labels')[buildLabel] ?? caller.stack;
   if (typeof stack === 'string' && !/[*?]/.test(stack) && matchesStack(caller.stack, stack)) return stack;
-  throw limitedError(caller, `a build needs the label ${buildLabel} with one of them`);
+  throw limitedError(
+    caller,
+    `a build needs the label ${buildLabel} with one of them, but this one is for the stack ${JSON.stringify(stack)}`,
+  );
 }
 
 /** For the caller, only the images that were built for its stacks exist. */

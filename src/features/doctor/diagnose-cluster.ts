@@ -202,11 +202,11 @@ function judgeClusterState(
     if (results.diagnosis.Findings.some((one) => one.Node === Node && causes[Code]?.test(one.Code))) return [];
     return { Code, Severity, Node, Message, Cause: Details || Message, Fix };
   });
-  const ofEncryption = ({ Code, Severity, Message, Details: Cause, Remedy: Fix, Command }: Problem) => ({
+  const ofEncryption = ({ Code, Severity, Message, Details, Remedy: Fix, Command }: Problem) => ({
     Code,
     Severity,
     Message,
-    Cause,
+    Cause: Details || Message,
     Fix,
     Command,
   });

@@ -5,6 +5,7 @@ import { dryRunFlag } from '../../cli/base/output/dry-run.js';
 import { describeProblem } from '../../cli/base/output/problem.js';
 import type { Swarm, SwarmSpec } from '../../model/api-types.js';
 import { encryptionCommand, nodeEncryptionLabel } from '../../model/network/node-encryption.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
 import type { StatusReport } from '../../model/status/report.js';
 import type {} from './problem-codes.js';
 
@@ -27,12 +28,12 @@ export const nodeEncryptionFlags: ClusterFlags = {
 async function awaitSwitch(context: CommandContext, value: 'on' | 'off'): Promise<void> {
   const { client, clock, out, err } = context;
   const isDone = async () => ((await client.get<Swarm>('/swarm')).NodeEncryption ?? 'off') === value;
+  const problems = async () => (await client.get<StatusReport>('/shoal/status')).Problems;
   const end_ms = clock.monotonic() + wait_ms_max;
   if (value === 'on' && !(await isDone())) err.write('Checking every path between the nodes...\n');
   while (!(await isDone())) {
     if (clock.monotonic() >= end_ms) {
-      const { Problems } = await client.get<StatusReport>('/shoal/status');
-      for (const problem of Problems)
+      for (const problem of await problems())
         if (problem.Code === 'node-encryption-blocked' || problem.Code === 'node-encryption-failed')
           err.write(`${describeProblem(problem)}\n`);
       const cancel = encryptionCommand(value === 'on' ? 'off' : 'on');
@@ -41,4 +42,6 @@ async function awaitSwitch(context: CommandContext, value: 'on' | 'off'): Promis
     await context.sleep(poll_ms);
   }
   out.write(`Node encryption is ${value}.\n`);
+  const down = (await problems()).flatMap(({ Code, Facts }) => (Code === 'node-down' ? (Facts.node ?? []) : []));
+  if (down.length > 0) err.write(`Down, and switched only on their return: ${abbreviatedList(down)}\n`);
 }

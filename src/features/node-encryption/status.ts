@@ -99,7 +99,6 @@ function blockedProblem(cluster: Cluster, nodes: readonly Node[]): Problem {
     Severity: 'warning',
     Message: 'Traffic between nodes is not encrypted yet: the paths between them are being checked',
     Details: paths.length > 0 ? `No encrypted probe has arrived ${paths.join(', ')}.` : others,
-    Remedy: `If this lasts, allow ${dataPathPortOf(cluster)}/udp between the nodes, also on their interface ${wireGuardDevice}. Encryption then starts by itself. To find a closed port:`,
-    Command: 'shoal doctor',
+    Remedy: `If this lasts, allow ${dataPathPortOf(cluster)}/udp between the nodes, also on their interface ${wireGuardDevice}. Encryption then starts by itself. The tunnel check of "shoal doctor" finds a closed port.`,
   });
 }

@@ -128,7 +128,7 @@ describe('node encryption', () => {
     assert.equal(phase(), 'sending');
     assert.match((await cluster.shoal('status')).out, /node encryption waits for n3\n/);
     setNode('n3', 'n3', '203.0.113.3', 'down');
-    settle();
+    assert.match((await turn('on')).err, /switched only on their return: n3\n/);
     assert.equal(phase(), 'on');
   });
 

@@ -38,6 +38,6 @@ function describeChecks(checks: readonly DoctorCheck[]): string {
 }
 
 function describeFinding({ Severity, Code, Node, Message, Cause, Fix, Command }: DoctorFinding): string {
-  const command = Command === '' ? [] : [`On ${Node}, as root:`, `$ ${Command}`];
+  const command = Command === '' ? [] : [`On ${Node || 'a manager'}, as root:`, `$ ${Command}`];
   return [`${Severity}: ${Message} [${Code}]`, `Cause: ${Cause}`, `Fix: ${Fix}`, ...command].map(oneLine).join('\n  ');
 }

@@ -126,7 +126,8 @@ function judgeTunnel(pair: NodePair): Outcome {
   const gap = gapOf(pair);
   if (gap) return gap;
   if (wasCounted(pair, 'Arrived', unknownSource)) return unknownSourceFault(pair);
-  if (wasCounted(pair, 'Arrived', probeKinds.tunnel)) return { state: 'ok' };
+  if (wasCounted(pair, 'Arrived', probeKinds.tunnel))
+    return { state: 'ok', ...(sendsEncrypted(pair[0].peer) && { reason: 'encrypted with WireGuard' }) };
   const port = `${pair[1].peer!.DataPathPort}/udp`;
   const loss = locateLoss(pair, probeKinds.port, port);
   if (loss) return { Code: 'tunnel-blocked', traffic: `VXLAN packets (${port})`, ...loss };
