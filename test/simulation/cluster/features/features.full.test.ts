@@ -24,5 +24,8 @@ describe('services with random combinations of all features', function () {
   it("roll a release back when a node's stop interrupts the job that it waits for", () =>
     simulateEach('features', [73040427], '0.5'));
 
+  it("do not run a job again when a stack's rollback restores its definition", () =>
+    simulateEach('features', [74160101], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

@@ -1,4 +1,5 @@
 import { serviceLacks } from '../../invariants/convergence.js';
+import { isSkippedByRollback } from '../../invariants/release-jobs.js';
 import {
   cannotRun,
   failureActionOf,
@@ -83,9 +84,8 @@ export const updatePromises: readonly GuidePromise[] = [
       if (isScheduled(service) || cannotRun(image) || awaitsUser) return false;
       if (replicasOf(service) === 0 && service.CanaryStatus?.State === 'starting')
         return tasks.some(isWanted) && 'it has tasks while its canaries wait for replicas';
-      const stale = tasks.some(isUnplaced)
-        ? undefined
-        : tasks.find((task) => isWanted(task) && imageOf(task.Spec) !== image);
+      const mayBeStale = tasks.some(isUnplaced) || isSkippedByRollback(service);
+      const stale = mayBeStale ? undefined : tasks.find((task) => isWanted(task) && imageOf(task.Spec) !== image);
       return serviceLacks(view, service) ?? (stale && `${stale.Name} has ${imageOf(stale.Spec)}, not ${image}`);
     },
   },
