@@ -15,9 +15,8 @@ import { backupLabels } from './labels.js';
 import { whyTooOld } from './old-nodes.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
-import { backupLabelsOf, type RunSettings, settingsOf, usesClusterSettings } from './settings.js';
+import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
 import { isDumpOnly, Subjects } from './subjects.js';
-import { isRetentionSuspended } from './verification/checks.js';
 
 /** What is undefined comes from the labels of the volume's service. */
 export interface BackupRequest {
@@ -27,8 +26,6 @@ export interface BackupRequest {
   command?: string[] | undefined;
   keep?: Record<string, number> | undefined;
   isAccepted?: boolean;
-  /** Such a caller has no other way to remove snapshots from the cluster's repository, so its retention always applies there. */
-  isByStackToken?: boolean;
 }
 
 /**
@@ -55,15 +52,7 @@ export function requestBackup(
     );
   const isUsual =
     labelled !== undefined && request.repository === undefined && isDeepStrictEqual(Command, usualCommand);
-  const isInClusterRepository = labelled && !request.repository && usesClusterSettings(labelled.service.Spec);
-  const hasRetention =
-    isUsual ||
-    (request.isByStackToken && isInClusterRepository && !isRetentionSuspended(view, recordOf(view, labelled.subject)));
-  const settings = {
-    Repository,
-    Command,
-    Keep: request.keep ?? (hasRetention ? backupLabels.keep.read(labels) : {}) ?? {},
-  };
+  const settings = { Repository, Command, Keep: request.keep ?? (isUsual ? backupLabels.keep.read(labels) : {}) ?? {} };
   const known = isUsual ? withLabels(recordOf(view, labelled.subject), labels, now_ms) : recordOf(view, subject);
   const IsAccepted = request.isAccepted ?? false;
   if (known.Run?.IsAccepted === IsAccepted && isSame(known.Run, settings)) return { record: known, operations: [] };

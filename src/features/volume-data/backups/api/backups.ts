@@ -55,7 +55,7 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
     }
     const { record, operations } = requestBackup(
       all,
-      { volume, repository, command, keep, isAccepted: body.boolean('Accept'), isByStackToken: caller.stack !== '' },
+      { volume, repository, command, keep, isAccepted: body.boolean('Accept') },
       api.clock.now(),
       api.random,
     );
