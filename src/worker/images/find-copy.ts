@@ -12,10 +12,11 @@ export async function findCopy(store: ImageStore, image: string): Promise<[strin
 }
 
 /** A team's own registry can report the ID of any image as a digest. Docker Hub, which also stands for names without a registry, is no team's. */
-async function mayBeOfRegistry(store: ImageStore, { id, builtFor }: StoredImage, registry: string): Promise<boolean> {
+async function mayBeOfRegistry(store: ImageStore, image: StoredImage, registry: string): Promise<boolean> {
   if (registry === 'docker.io') return true;
-  const { names = [], digests = [] } = (await store.list()).find((one) => one.id === id) ?? {};
+  const { names = [], digests = [] } = (await store.list()).find(({ id }) => id === image.id) ?? {};
   const registries = [...names, ...digests].map(registryOf);
   // A manual build loses its name to the next one, while services still run it. That of a stack keeps its `copyName`.
-  return registries.length === 0 ? !builtFor : registries.includes(registry);
+  const isManualBuild = !image.builtFor && (image.isLocal || registries.length === 0);
+  return isManualBuild || registries.includes(registry);
 }

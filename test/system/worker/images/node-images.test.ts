@@ -47,20 +47,22 @@ describe('images between nodes', () => {
     assert.deepEqual(reader.store.images.get('app'), source.store.images.get('app'));
   });
 
-  it('are not found by an ID that another registry reports as a digest, unless a manual build has lost its name', async () => {
+  it('are found by an ID as the digest of another registry only if they were built by hand', async () => {
     const { store, images } = nodes[0]!;
     const id = store.add('bank.test/api:2', [Buffer.from('private')]);
-    const find = async (name: string) => [
-      await images.findCopy(`${name}@${id}`),
-      (await images.locate(`${name}@${id}`))?.id,
-    ];
-    assert.deepEqual(await find('shop.test/api:2'), [undefined, undefined]);
-    for (const name of ['bank.test/api:1', 'api:1']) assert.deepEqual(await find(name), [id, id]);
+    const manual = (await store.find(id))!;
+    async function find(name: string, fields: object) {
+      store.find = async (reference) => (reference === id ? { ...manual, ...fields } : undefined);
+      return [await images.findCopy(`${name}@${id}`), (await images.locate(`${name}@${id}`))?.id];
+    }
+    assert.deepEqual(await find('shop.test/api:2', {}), [id, id]);
+    for (const fields of [{ isLocal: false }, { builtFor: 'bank' }]) {
+      assert.deepEqual(await find('shop.test/api:2', fields), [undefined, undefined]);
+      for (const name of ['bank.test/api:1', 'api:1']) assert.deepEqual(await find(name, fields), [id, id]);
+    }
     store.list = async () => [{ id, names: [] }];
-    assert.deepEqual(await find('bank.test/api:1'), [id, id]);
-    const built = { ...(await store.find(id))!, builtFor: 'bank' };
-    store.find = async (name) => (name === id ? built : undefined);
-    assert.deepEqual(await find('shop.test/api:2'), [undefined, undefined]);
+    assert.deepEqual(await find('bank.test/api:1', { isLocal: false }), [id, id]);
+    assert.deepEqual(await find('shop.test/api:2', { builtFor: 'bank' }), [undefined, undefined]);
   });
 
   it('are backed up from the node where their tag has moved, and restored although other snapshots fail to load', async () => {
