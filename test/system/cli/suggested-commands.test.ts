@@ -316,6 +316,26 @@ describe('the command that is suggested', () => {
     });
   }
 
+  /** As a real manager does. */
+  function checkRemovals(): void {
+    const manager = cluster.api.backend.manager()!;
+    const { removeNode } = manager;
+    manager.removeNode = (node, force) => {
+      checkRemoval(node, force);
+      return removeNode(node, force);
+    };
+  }
+
+  it('for the removal of a worker that is up shows when it is down', async () => {
+    checkRemovals();
+    const { code, err } = await cluster.shoal('node rm third');
+    assert.equal(code, 1);
+    assert.match(err, /is not down and can't be removed\nRun "shoal swarm leave" on that node/);
+    reportNode({ ID: 'third', Status: { State: 'down' } });
+    assert.match(await follow(err, 'node ls'), /node3 +Down/);
+    await cluster.run('node rm third');
+  });
+
   for (const role of ['worker', 'manager']) {
     it(`by the plan of an upgrade removes a ${role} that is down`, async () => {
       const IsManager = role === 'manager';
@@ -323,12 +343,7 @@ describe('the command that is suggested', () => {
         await cluster.run(`node promote ${id}`);
         cluster.api.backend.raftMembers.set(id, { leader: false, reachable: id === 'second', address: '' });
       }
-      const manager = cluster.api.backend.manager()!;
-      const { removeNode } = manager;
-      manager.removeNode = (node, force) => {
-        checkRemoval(node, force); // as a real manager does
-        return removeNode(node, force);
-      };
+      checkRemovals();
       reportNode({ ID: 'third', Status: { State: 'down' } });
       const node: KnownNode = {
         ID: 'third',
