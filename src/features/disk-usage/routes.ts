@@ -7,6 +7,7 @@ import { isDryRun } from '../../api/objects/dry-run.js';
 import { resolveReference } from '../../api/objects/resolve-reference.js';
 import { recordActivity } from '../../api/system/record-activity.js';
 import { nodeDiskClient } from '../../manager/images/node-disk-client.js';
+import { membersOf } from '../../manager/membership/rejoin.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { levelOf, shoalVersionOf, supportedLevelOf, versionOfLevel } from '../../model/feature-level.js';
@@ -56,10 +57,7 @@ async function askNodes(
   const references = context.query.get('nodes')?.split(',') ?? [];
   if (references.includes('')) throw new ShoalError('invalid-argument', 'the name of a node is empty');
   const named = references.map((reference) => resolveReference(view, 'Node', reference));
-  const nodes =
-    named.length > 0
-      ? [...new Map(named.map((node) => [node.ID, node])).values()]
-      : [...view.list('Node')].filter(({ SuccessorID }) => !SuccessorID);
+  const nodes = named.length > 0 ? [...new Map(named.map((node) => [node.ID, node])).values()] : membersOf(view);
   const limiter = new Limiter(concurrentNodes_max);
   const results = nodes.map(async (node): Promise<NodeResult<object>> => {
     const report = limiter.run(async () => {

@@ -195,24 +195,21 @@ function judgeClusterState(
     'node-disk-low': /^disk-(low|read-only)$/,
   };
   const problems = findClusterProblems(view, { ...facts, backup: undefined }, clock.now());
-  const findings = problems.flatMap(({ Code, Severity, Message, Details, Remedy: Fix, Facts }) => {
+  const findings = problems.flatMap((problem) => {
+    const { Code, Facts } = problem;
     const node = view.get('Node', Facts.nodeID ?? '');
     if (focus && node && node.ID !== focus.ID) return [];
     const Node = node ? nodeReference(view, node) : '';
     if (results.diagnosis.Findings.some((one) => one.Node === Node && causes[Code]?.test(one.Code))) return [];
-    return { Code, Severity, Node, Message, Cause: Details || Message, Fix };
+    return { ...findingOf(problem), Node, Command: '' };
   });
-  const ofEncryption = ({ Code, Severity, Message, Details, Remedy: Fix, Command }: Problem) => ({
-    Code,
-    Severity,
-    Message,
-    Cause: Details || Message,
-    Fix,
-    Command,
-  });
-  results.addVerdict('cluster', '', [...findings, ...nodeEncryptionStatus.problems(view).map(ofEncryption)]);
+  results.addVerdict('cluster', '', [...findings, ...nodeEncryptionStatus.problems(view).map(findingOf)]);
   for (const notice of nodeEncryptionStatus.notices(view))
-    results.addFinding('', { ...ofEncryption(notice), Severity: 'note' });
+    results.addFinding('', { ...findingOf(notice), Severity: 'note' });
+}
+
+function findingOf({ Code, Severity, Message, Details, Remedy: Fix, Command }: Problem) {
+  return { Code, Severity, Message, Cause: Details || Message, Fix, Command };
 }
 
 /** Where traffic did not reach a node, asks it for the firewall rule. If it names none, the finding keeps its general advice. */

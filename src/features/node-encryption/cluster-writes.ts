@@ -1,11 +1,12 @@
 import type { ClusterEffects } from '../../api/objects/cluster-effects.js';
+import { membersOf } from '../../manager/membership/rejoin.js';
 import { overrideOf } from '../../model/defaults/settings.js';
 import { ShoalError } from '../../model/errors.js';
 import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import type { SwarmSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { cannotEncrypt, describeUnable, hasPublicAddress, isUp, membersOf } from './phases.js';
+import { cannotEncrypt, describeUnable, hasPublicAddress, isUp } from './phases.js';
 
 /** Refuses to turn on encryption that cannot work, and warns of what a switch leaves open. */
 export function nodeEncryptionEffects(view: View, { Labels }: SwarmSpec): ClusterEffects {

@@ -1,3 +1,4 @@
+import { membersOf } from '../../manager/membership/rejoin.js';
 import { overrideOf } from '../../model/defaults/settings.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
@@ -27,9 +28,6 @@ export function hasPublicAddress(node: Node): boolean {
   const address = parseIP(dataPathAddressOf(node));
   return address !== undefined && !nonPublicBlocks.some((block) => contains(block, address));
 }
-
-/** Without the former entries of machines that have joined again. */
-export const membersOf = (view: View): Node[] => [...view.list('Node')].filter(({ SuccessorID }) => !SuccessorID);
 
 /** A node that is down is not waited for: it gets the phase before it works again. */
 export const isUp = ({ Status }: Node) => Status?.State !== 'down';

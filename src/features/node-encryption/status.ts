@@ -1,3 +1,4 @@
+import { membersOf } from '../../manager/membership/rejoin.js';
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
@@ -19,7 +20,6 @@ import {
   describeUnable,
   hasPublicAddress,
   isUp,
-  membersOf,
   nodesBehind,
   unconfirmedPaths,
   wantsEncryption,

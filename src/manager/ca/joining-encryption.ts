@@ -3,6 +3,7 @@ import { encryptionCommand, predatesWireGuard, wireGuardProblemOf } from '../../
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { JoinRequest } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { membersOf } from '../membership/rejoin.js';
 
 /** Throws `failed-precondition` if node encryption would cut the joining machine off from all others, or would wait for it for ever. */
 export function checkJoiningEncryption({ WireGuardProblem = predatesWireGuard }: JoinRequest, view: View): void {
@@ -14,7 +15,7 @@ export function checkJoiningEncryption({ WireGuardProblem = predatesWireGuard }:
         `To allow clear text instead, run on a manager: ${encryptionCommand('off')}`,
     );
   if (WireGuardProblem !== '') throw refusal('this machine', WireGuardProblem.slice(0, 1_000), '');
-  const [first, second] = view.list('Node');
+  const [first, second] = membersOf(view);
   if (first && !second && wireGuardProblemOf(first) !== '')
     throw refusal(`its manager ${nodeDisplayName(first)}`, wireGuardProblemOf(first), ' a minute later');
 }

@@ -34,3 +34,6 @@ export function succeedNode(store: ReplicatedStore, clock: Clock, formerID: stri
     return true;
   });
 }
+
+/** Without the former entries of machines that have joined again. */
+export const membersOf = (view: View): Node[] => [...view.list('Node')].filter(({ SuccessorID }) => !SuccessorID);

@@ -16,6 +16,7 @@ import {
   virtualIPFlag,
 } from '../kernel/identifiers.js';
 import { anyTunnel, oneOrSet, ourConnections, preroutingHook, virtualIPRule } from '../kernel/nft-expressions.js';
+import { otherPeers } from '../routes/network-table.js';
 import { formatMark, type RuleChain } from '../tools/nft-ruleset.js';
 import { balancingElements } from './balancing-rules.js';
 import type { DirectRoutingRules } from './direct-routing/direct-routing-rules.js';
@@ -99,7 +100,7 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
   const balanced = balancingElements(ingress.routes, { ...nodes, peers: ingress.reachablePeers ?? nodes.peers });
   const { ports, portsAt, counters, refused, plain } = balanced;
   const chains = new Map<string, RuleChain>([...starting.chains, ...ending.chains, ...balanced.chains]);
-  const others = [...nodes.peers.values()].filter(({ ID }) => ID !== nodes.nodeID);
+  const others = otherPeers(nodes, nodes.nodeID);
   const pairs = pairAddressNumbers(nodes.direct);
   const setOf = (type: string, elements: Map<string, string>) =>
     ({ kind: 'set', type: `type ${type}`, elements }) as const;

@@ -6,7 +6,7 @@ import type { ShadowedPorts } from '../data-plane.js';
 import type { Diversion } from '../dns/local-clients.js';
 import { needsTunnel } from '../overlay/desired-tunnels.js';
 import { TunnelSubnetReport } from '../overlay/tunnel-subnet-report.js';
-import { isSameTopology, type NetworkTopology } from '../routes/network-table.js';
+import { isSameTopology, type NetworkTopology, otherPeers } from '../routes/network-table.js';
 import type { KernelTraffic } from '../traffic/kernel-traffic.js';
 import type { WireGuard } from '../wireguard/wireguard.js';
 import { ChangeMonitor } from './change-monitor.js';
@@ -135,9 +135,9 @@ export class KernelNetworks {
 
   /** The addresses of the other nodes, and the UDP port of the tunnel, if this node needs one. */
   get underlay(): { peers: string[]; dataPathPort: number | undefined } {
-    const peers = [...(this.topology?.peers.values() ?? [])];
-    const self = peers.find(({ ID }) => ID === this.options.nodeID);
-    const others = peers.filter((peer) => peer !== self).map(({ Address }) => Address);
+    const [topology, { nodeID }] = [this.topology, this.options];
+    const self = topology?.peers.get(nodeID);
+    const others = topology ? otherPeers(topology, nodeID).map(({ Address }) => Address) : [];
     return { peers: others, dataPathPort: this.isNeeded ? self?.DataPathPort : undefined };
   }
 

@@ -176,7 +176,7 @@ export function sharedChains(family: AddressFamily, { before, after, admitted }:
 
 export const admitPacket = `meta mark & ${formatMark(markMask)} != ${formatMark(acceptMark)} meta mark set ${formatMark(acceptMark)}`;
 
-const notAdmitted = `meta mark ${formatMark(acceptMark)} meta mark set 0x0`;
+export const notAdmitted = `meta mark ${formatMark(acceptMark)} meta mark set 0x0`;
 
 const answerProbe = `iifname "${tunnelDevice}" tcp dport ${peerProbePort.tunnel} reject with tcp reset`;
 

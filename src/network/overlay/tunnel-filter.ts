@@ -23,7 +23,7 @@ export function withTunnelFilter(
 ): Ruleset {
   const self = peers.get(nodeID);
   if (!self?.AcceptsOnlyNodes) return rules;
-  const uplink = foreignBridgeOf(localAddress ?? self?.Address ?? '');
+  const uplink = foreignBridgeOf(localAddress ?? self.Address);
   const engineBridges = foreign.flatMap(({ name }) => (isEngineBridge(name) && name !== uplink ? quoted(name) : []));
   const sets = new Map(rules.sets)
     .set('tunnel_sources', setOf('ipv4_addr', otherPeers({ peers }, nodeID).flatMap(tunnelSourcesOf)))

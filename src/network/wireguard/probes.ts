@@ -5,14 +5,6 @@ import { once } from 'node:events';
 
 /** Used by no tunnel of Shoal or Docker. */
 export const probeVNI = 4092;
-const ipAndUDP_bytes = 28;
-
-export function probeDatagram(packet_bytes: number): Buffer {
-  const datagram = Buffer.alloc(packet_bytes - ipAndUDP_bytes);
-  datagram.writeUInt32BE(0x08000000);
-  datagram.writeUInt32BE(probeVNI << 8, 4);
-  return datagram;
-}
 
 /** Never rejects: a datagram that cannot be sent counts as lost. */
 export async function sendDatagram(datagram: Buffer, address: string, port: number): Promise<void> {

@@ -3,7 +3,6 @@ import { requiresEncryption, sendsEncrypted } from '../../model/network/node-enc
 import type { NetworkPeer } from '../../model/types.js';
 import { repliesThroughPeers } from '../ingress/ingress-rules.js';
 import {
-  acceptMark,
   peerTunnelSubnets,
   tunnelAddresses,
   tunnelDevice,
@@ -12,9 +11,9 @@ import {
 } from '../kernel/identifiers.js';
 import { acceptPacket, filterChain, oneOrSet, ourConnections } from '../kernel/nft-expressions.js';
 import { encryptedSegment_bytes } from '../overlay/mtu.js';
-import { admitPacket } from '../overlay/network-rules.js';
+import { admitPacket, notAdmitted } from '../overlay/network-rules.js';
 import { type NetworkTopology, otherPeers } from '../routes/network-table.js';
-import { formatMark, type RuleChain, type Ruleset } from '../tools/nft-ruleset.js';
+import type { RuleChain, Ruleset } from '../tools/nft-ruleset.js';
 import type { Rulesets } from '../tools/nft-tables.js';
 import { probeVNI } from './probes.js';
 
@@ -55,7 +54,7 @@ function withTransport(rules: Ruleset, topology: NetworkTopology, self: NetworkP
       -305,
       `${decrypted} ip daddr ${wireGuardAddress(self)} udp dport ${port} notrack accept`,
       `${decrypted} drop`,
-      `iifname "${tunnelDevice}" meta mark ${formatMark(acceptMark)} meta mark set 0x0`,
+      `iifname "${tunnelDevice}" ${notAdmitted}`,
     ),
     /** The host's firewall sees the nodes' own addresses, as it does without encryption. */
     wireguard_input: filterChain(

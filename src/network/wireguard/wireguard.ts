@@ -8,11 +8,12 @@ import type { ObservedState } from '../kernel/observed-state.js';
 import { runBatch } from '../overlay/apply-tunnel.js';
 import type { DesiredTunnel } from '../overlay/desired-tunnels.js';
 import { wireGuardMTU } from '../overlay/mtu.js';
+import { vxlanDatagram } from '../overlay/vxlan-datagram.js';
 import { type NetworkTopology, otherPeers } from '../routes/network-table.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
 import { diffConfig, generateKeys, parseConfig, type WireGuardKeys } from './config.js';
 import { createInterface } from './interface.js';
-import { probeDatagram, sendDatagram } from './probes.js';
+import { probeVNI, sendDatagram } from './probes.js';
 import { probedSet } from './rules.js';
 
 export interface WireGuardOptions {
@@ -126,7 +127,7 @@ export class WireGuard {
 
     // A new peer may have begun a handshake before it was known here, and would repeat that only after five seconds.
     const probed = sendsEncrypted(self) ? added : otherPeers(inputs.topology, self.ID);
-    const probe = probeDatagram(mtuFor(inputs));
+    const probe = vxlanDatagram(probeVNI, mtuFor(inputs));
     for (const peer of probed) await send(probe, wireGuardAddress(peer), self.DataPathPort);
     if (sendsEncrypted(self)) return [];
     const heard = new Set((await tools.run('nft', ['list', 'set', 'ip', tableName, probedSet])).split(/[\s,]+/));

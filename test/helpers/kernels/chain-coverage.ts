@@ -46,6 +46,7 @@ export class ChainCoverage {
       /((?:goto|jump) \w+)['`$]/g,
       /(\w+)(?::|',) \{\s+hook:/g,
       /chains\.set\('(\w+)'/g,
+      /(\w+)(?::|',) filterChain\(/g,
     ];
     const names = patterns.flatMap((pattern) => [...source.matchAll(pattern)].map(([, name]) => name!));
     return [...new Set(names)].filter((name) => !this.#scripts.includes(name));

@@ -2,6 +2,7 @@
 // Its payload is a VXLAN header, the ID of the run, and its key: the number of the sender and the kind.
 import type { ProbeRun } from '../../../model/types.js';
 import { ourIDs } from '../../../network/encryption/xfrm-config.js';
+import { vxlanDatagram } from '../../../network/overlay/vxlan-datagram.js';
 
 /** `port`, `esp` and `fullSize` go to the peer's own address, the others through a tunnel. Each of `probeSizes` is a kind too. */
 export const probeKinds = { port: 1, esp: 2, tunnel: 3, encrypted: 4, fullSize: 5 } as const;
@@ -15,7 +16,6 @@ export const discardPort = 9;
 export const probeTablePrefix = 'shoal_doctor_';
 /** Used by no tunnel of Shoal or Docker. */
 const vni = 4093;
-const ipAndUDP_bytes = 28;
 
 export const probeKey = (sender: number, kind: number) => sender * 0x10000 + kind;
 
@@ -44,10 +44,7 @@ export function espProbeCommands(
 
 /** The UDP payload of a probe whose IP packet has `size_bytes`. */
 export function probePayload({ ID, Number: sender }: ProbeRun, kind: number, size_bytes = 100): Buffer {
-  const payload = Buffer.alloc(size_bytes - ipAndUDP_bytes);
-  for (const [at, word] of [0x08000000, vni << 8, ID, probeKey(sender, kind)].entries())
-    payload.writeUInt32BE(word, at * 4);
-  return payload;
+  return vxlanDatagram(vni, size_bytes, ID, probeKey(sender, kind));
 }
 
 /** The nftables table that counts the probes of a run, before and after all firewall rules. It matches no other traffic. */
