@@ -1,11 +1,15 @@
 import { itInFull } from '../../helpers/seeds.js';
-import { simulateSeeds } from '../run-seeds.js';
+import { simulateEach, simulateSeeds } from '../run-seeds.js';
 
 describe('a cluster with jobs, constraints, reservations, rollbacks and failing specs', function () {
   this.timeout(3_600_000);
 
   it('respects parallelism and placement, and converges', () =>
     simulateSeeds('services', { short: 2, full: 140 }, ['acknowledged', 'handovers', 'steps', 'drains', 'faults']));
+
+  itInFull('converges when a manager learns from a snapshot that a job was adopted', () =>
+    simulateEach('services', [74010142], '0.4'),
+  );
 
   it('converges while its daemons are upgraded one by one, and has the newest feature level then', () =>
     simulateSeeds('upgrades', { short: 1, full: 30 }, ['acknowledged']));

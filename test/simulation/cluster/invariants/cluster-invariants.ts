@@ -171,8 +171,9 @@ export class ClusterInvariants {
       assert.ok(!(wasInterrupted && isOwnEnd), `entry ${index}: task ${id} is ${to}, but its engine has stopped it`);
       const isOfTakeover = [...view.list('ComposeTakeover')].some((one) => one.ServiceIDs.includes(is.ServiceID));
       const isHeldAsItIsPlaced = was.NodeID === '' && (is.AwaitedTaskIDs.length > 0 || isOfTakeover); // no node has heard of it before
+      // An adoption changes the desired state alone, but a snapshot joins that with the reports around it.
       assert.ok(
-        isHeldAsItIsPlaced || !isLaterState(was.DesiredState, is.DesiredState),
+        isHeldAsItIsPlaced || commit.origin === 'snapshot' || !isLaterState(was.DesiredState, is.DesiredState),
         `entry ${index}: ${id} is wanted again`,
       );
       assert.ok(was.NodeID === '' || was.NodeID === is.NodeID, `entry ${index}: ${id} moves between nodes`);
