@@ -103,7 +103,7 @@ const rows: readonly LabelRow[] = Object.values(resolverRows);
 export const legoImageLabel = labelRow('shoal.acme.lego-image', matching(/^\w[\w.:/@-]{0,511}$/, 'an image'), {
   ...onCluster,
   flag: 'acme-lego-image',
-  help: 'Image of lego 4, the ACME client used for DNS providers',
+  help: 'Image of lego 4 or 5, the ACME client used for DNS providers',
   default: 'goacme/lego:v4.35.2',
   namesImage: true,
 });

@@ -15,7 +15,8 @@ export interface LegoOrder {
 
 /** The line of JSON that lego-program.ts reads. */
 export interface LegoJob {
-  args: string[];
+  /** By lego's major version: the arguments of each call, in order. */
+  calls: Record<number, string[][]>;
   variables: Record<string, string>;
   /** In base64, by path. */
   files: Record<string, string>;
@@ -48,23 +49,39 @@ export function legoJob({ signingRequest, settings, provider, account }: LegoOrd
       type: 'sec1',
     }),
   };
+  const general = [
+    ...['--path=.', '--csr=request.der', `--email=${accountName}`, `--server=${settings.directory}`],
+    '--eab', // the account is bound already, but lego wants the flag for a CA that requires a binding
+    '--cert.timeout=300', // ZeroSSL often needs more than the default of 30 s
+    `--dns=${provider.code}`,
+    ...provider.nameServers.map((server) => `--dns.resolvers=${server}`),
+  ];
+  const ofRun = [
+    // The CA would reuse the authorization, and a forced renewal would succeed with any credentials.
+    '--always-deactivate-authorizations=true',
+    ...(settings.profile === '' ? [] : [`--profile=${settings.profile}`]),
+  ];
+  const unlessChecked = (flag: string) => (provider.checksPropagation ? [] : [flag]);
   return {
-    args: [
-      ...['--path=.', '--csr=request.der', `--email=${accountName}`, `--server=${settings.directory}`],
-      '--eab', // the account is bound already, but lego wants the flag for a CA that requires a binding
-      '--cert.timeout=300', // ZeroSSL often needs more than the default of 30 s
-      `--dns=${provider.code}`,
-      ...provider.nameServers.map((server) => `--dns.resolvers=${server}`),
-      ...(provider.checksPropagation ? [] : ['--dns.disable-cp']),
-      'run',
-      // The CA would reuse the authorization, and a forced renewal would succeed with any credentials.
-      '--always-deactivate-authorizations=true',
-      ...(settings.profile === '' ? [] : [`--profile=${settings.profile}`]),
-    ],
+    calls: {
+      4: [[...general, ...unlessChecked('--dns.disable-cp'), 'run', ...ofRun]],
+      5: [
+        ['migrate', '--path=.', '--account-only'], // the files above are those of lego 4
+        // As in lego 4, recursive servers are not asked: they cache that the record was missing.
+        [
+          'run',
+          ...general,
+          ...ofRun,
+          '--dns.propagation.disable-rns',
+          ...unlessChecked('--dns.propagation.disable-ans'),
+        ],
+      ],
+    },
     variables: {
       SSL_CERT_DIR: '/etc/ssl/certs:extra-roots',
       // Dumps of requests have session tokens, which no redaction could know.
       ...Object.fromEntries(Object.entries(provider.variables).filter(([name]) => !/_DEBUG(?:_|$)/.test(name))),
+      LEGO_LOG_FORMAT: 'text', // without the colours of lego 5
       ...(settings.rootsPEM.length > 0 && { LEGO_CA_CERTIFICATES: 'roots.pem' }),
     },
     files: Object.fromEntries(

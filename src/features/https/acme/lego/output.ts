@@ -22,6 +22,10 @@ export function redactorOf({ variables, files }: Pick<DNSProvider, 'variables' |
 
 const causes: readonly (readonly [RegExp, string])[] = [
   [/spawn lego E[A-Z]+/, 'the image has no working "lego" executable. Change --acme-lego-image'],
+  [
+    /^unsupported major version of lego: (\d+)$/,
+    'the image has lego $1, but only lego 4 and 5 are supported. Change --acme-lego-image',
+  ],
   [/flag provided but not defined/, 'this version of lego lacks an option that is needed. Change --acme-lego-image'],
   [/unrecognized DNS provider/, 'lego does not know the DNS provider. Change --acme-dns-provider'],
   [
@@ -39,7 +43,7 @@ const causes: readonly (readonly [RegExp, string])[] = [
   ],
   [/acme:error:caa/, 'a CAA record forbids this CA to issue for the name. Add the CA to that record'],
   [
-    /^\[\S+\] .{0,200}acme:error:(?:dns|unauthorized|incorrectResponse)/m,
+    /(?:^\[\S+\] |had a problem: \[).{0,200}acme:error:(?:dns|unauthorized|incorrectResponse)/m,
     'the CA did not find the TXT record. Raise --acme-dns-delay',
   ],
   [/get directory at/, 'lego cannot reach the CA'],
