@@ -9,7 +9,9 @@ import {
   type LocalAddresses,
 } from '../addresses/local-addresses.js';
 import { splitHostPort } from '../addresses/node-addresses.js';
+import { findSingleNodeMove } from '../addresses/single-node-address.js';
 import type { NodeStateFile } from '../state/node-state-file.js';
+import type { NodeState } from '../state/state-directory.js';
 
 /** The addresses of a member. They are fixed while it runs: when the machine gets others, the member is started again. */
 export class MemberAddresses {
@@ -36,7 +38,7 @@ export class MemberAddresses {
   /** Takes the machine's current addresses. `requested` replaces the advertised one; throws if that cannot be used. */
   async adopt(requested = ''): Promise<void> {
     const { stateFile, configured, log } = this;
-    const { nodeID, listenAddress, advertiseAddress: before } = stateFile.state;
+    const { listenAddress, advertiseAddress: before } = stateFile.state;
     const { advertised: address, local } = await this.#find(requested);
     this.#local = local;
     if (address !== before) log.info('the address of this node has changed', { before, address });
@@ -46,9 +48,10 @@ export class MemberAddresses {
         ...(requested !== '' && {
           advertiseSource: addressSource(requested, splitHostPort(listenAddress, 0, '')),
           ownAddresses: [],
+          lostAddress: undefined,
         }),
         overriddenAddress: await overriddenAddress(address, { requested, configured }),
-        managers: stateFile.state.managers.map((one) => (one.NodeID === nodeID ? { ...one, Addr: address } : one)),
+        managers: this.#managersWith(address),
       });
     }
     await this.#rememberOwn();
@@ -67,9 +70,22 @@ export class MemberAddresses {
   }
 
   /** Whether the machine has other addresses by now. */
-  async haveChanged(): Promise<boolean> {
+  async haveChanged(isOnlyNode: boolean): Promise<boolean> {
+    const { stateFile, log } = this;
+    const before = stateFile.state.advertiseAddress;
     const { advertised, local } = await this.#find('');
-    return advertised !== this.stateFile.state.advertiseAddress || !isDeepStrictEqual(local, this.local);
+    if (advertised !== before || !isDeepStrictEqual(local, this.local)) return true;
+    const move = isOnlyNode ? await findSingleNodeMove(stateFile.state) : undefined;
+    if (move === undefined) return false;
+    // Saved here: when the member starts again, it does not know yet that it is alone.
+    await stateFile.update({ ...move, managers: this.#managersWith(move.advertiseAddress) });
+    log.info('the address of this node has changed', { before, address: move.advertiseAddress });
+    return true;
+  }
+
+  #managersWith(Addr: string): NodeState['managers'] {
+    const { nodeID, managers } = this.stateFile.state;
+    return managers.map((one) => (one.NodeID === nodeID ? { ...one, Addr } : one));
   }
 
   /** The current addresses; the former ones while no others are found. */

@@ -56,7 +56,7 @@ export class RoleChanges {
       dependencies,
       checkRunning,
     } = this.parts;
-    if (await addresses.haveChanged()) dependencies.onAddressChange?.();
+    if (await addresses.haveChanged(side.manager?.view.count('Node') === 1)) dependencies.onAddressChange?.();
     if (!(await recovery.recover())) return recovery.retryIn_ms;
     const isOther = (this.desiredRole ?? certificate.role) !== certificate.role;
     await certificate.adoptTrust();

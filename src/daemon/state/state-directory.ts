@@ -22,6 +22,8 @@ export interface NodeState {
   advertiseSource?: string;
   /** The daemon's --advertise-addr when a command gave an address behind NAT in its place. */
   overriddenAddress?: string | undefined;
+  /** The given host:port that a single node has lost, and returns to when it is back. */
+  lostAddress?: string | undefined;
   /** Advertised addresses that the machine has had itself. While one is gone, as that of a VPN may be, it is not taken for that of a NAT. */
   ownAddresses?: readonly string[];
   /** Address for the data plane between nodes; that of `resolveAdvertiseAddress` when ''. */
@@ -154,6 +156,7 @@ function parse(text: string): NodeState {
     advertiseAddress: string('advertiseAddress'),
     ...(fields.advertiseSource !== undefined && { advertiseSource: string('advertiseSource') }),
     ...(fields.overriddenAddress !== undefined && { overriddenAddress: string('overriddenAddress') }),
+    ...(fields.lostAddress !== undefined && { lostAddress: string('lostAddress') }),
     ...(Array.isArray(fields.ownAddresses) && { ownAddresses: fields.ownAddresses.map(String) }),
     dataPathAddress: string('dataPathAddress'),
     raftID: Number(raftID),

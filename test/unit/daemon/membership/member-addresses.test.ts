@@ -39,10 +39,20 @@ describe('a member that was given its addresses', () => {
   it('does not move to another address while the device of its own is away', async () => {
     const member = await start(onGoneDevice);
     assert.deepEqual(member.local, { address: gone, dataPathAddress: gone });
-    assert.equal(await member.haveChanged(), false);
+    assert.equal(await member.haveChanged(false), false);
     assert.deepEqual(await saved(), [gone]);
     const withDataPath = await start({ dataPathAddress: gone, ownAddresses: [gone] });
     assert.deepEqual(withDataPath.local, { address: '127.0.0.4', dataPathAddress: gone });
+  });
+
+  it('returns to the address that it had lost, but not once other nodes know the new one', async () => {
+    const member = await start({ lostAddress: '127.0.0.9:2377' });
+    assert.deepEqual([await member.haveChanged(false), await member.haveChanged(true)], [false, true]);
+    const { advertiseAddress, lostAddress, managers } = (await directory.load())!;
+    assert.deepEqual(
+      [advertiseAddress, lostAddress, managers[0]?.Addr],
+      ['127.0.0.9:2377', undefined, '127.0.0.9:2377'],
+    );
   });
 
   it('takes a former address of its own for that of a NAT when a command gives it again', async () => {
