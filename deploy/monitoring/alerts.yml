@@ -38,7 +38,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The disk of the manager {{ $labels.instance }} is full"}
       - alert: ShoalReplicasMissing
-        expr: max by (service) (shoal_service_up) == 0  # covers the problem replicas-missing
+        expr: max by (service) (shoal_service_up) == 0  # covers the problems replicas-missing and services-interrupted
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "Service {{ $labels.service }} has fewer running tasks than desired, or its requests fail"}
@@ -104,6 +104,10 @@ groups:
         expr: max(shoal_problems{code="root-certificate-ends"})
         labels: {severity: warning}
         annotations: {summary: "The cluster's root certificate expires soon"}
+      - alert: ShoalTokenExpires
+        expr: max(shoal_problems{code="token-expires"})
+        labels: {severity: warning}
+        annotations: {summary: "An access token expires soon: see shoal status"}
       - alert: ShoalBackupFailed
         expr: max by (instance) (shoal_problems{code="backup-failed"})
         for: 15m

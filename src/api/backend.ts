@@ -132,6 +132,10 @@ export interface ManagerBackend extends Proposer {
   readonly view: View;
   /** Why this manager can store nothing. `view` and `watch` stand still meanwhile; `read` does not. */
   readonly diskProblem?: string | undefined;
+  /** Nodes that count as ready, but have not said which tasks run since their daemon, their engine or this manager started. */
+  unconfirmedNodeIDs?(): string[];
+  /** See RaftNode. Undefined without a disk. */
+  openReserve?(): Promise<void>;
   /** Every commit from now on, in order; the result stops it. */
   watch(call: (commit: Commit) => void): () => void;
   /** Of all stacks, so a caller's restricted backend does not have it. */

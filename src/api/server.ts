@@ -241,6 +241,7 @@ async function handleRequest(
   try {
     const match = resolveRoute(context, router);
     const admitted = await admit(api, context, match, access, context.response);
+    if (match?.freesDisk) await api.backend.manager()?.openReserve?.();
     if (match !== undefined) return await match.handle(admitted, context);
     if (await serveImageLookup(admitted, context)) return;
     await proxyRequest(admitted, context, await api.engines.engineFor(context.path));

@@ -31,11 +31,17 @@ export interface RaftNode {
   /** Hands leadership to `id`, or to the most advanced voter; resolves when this node is not the leader any more. */
   transferLeadership(id?: number): Promise<void>;
 
+  /**
+   * Lets the log use more of its reserve for a while, for a change that frees disk space. If the disk is full, it resolves once this member takes
+   * proposals again, or has waited a few seconds for that.
+   */
+  openReserve(): Promise<void>;
+
   /** Changes the given settings. */
   setSnapshotPolicy(policy: Partial<SnapshotSettings>): void;
 
   status(): RaftStatus;
-  /** Calls back after every change of leader, term, membership or `isBehind`; the returned function unsubscribes. */
+  /** Calls back after every change of leader, term, membership, `diskProblem` or `isBehind`; the returned function unsubscribes. */
   onStatus(call: (status: RaftStatus) => void): () => void;
 
   /** Flushes and stops; there are no callbacks afterwards. With `handOver` a leader transfers its leadership first. */

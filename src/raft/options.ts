@@ -44,6 +44,8 @@ export interface RaftOptions extends Runtime {
   defer?: (call: () => void) => void;
   /** Limits of messages between members; see defaultLimits in core/context.ts. */
   limits?: Partial<Omit<CoreOptions, 'id' | 'random' | 'electionTicks'>>;
+  /** Disk space that is held for the log: see log/reserve.ts. None when absent. */
+  reserveBytes?: number;
   /** Size of a log segment in bytes. 16 MiB when absent. */
   segmentBytes?: number;
 }

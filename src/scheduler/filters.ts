@@ -2,7 +2,7 @@ import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
 import { levelOf, oldestLevel, supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
 import { canEncrypt } from '../model/network/encrypted-networks.js';
 import { constraintMatcher } from '../model/node/constraints.js';
-import { isLowOnDisk } from '../model/node/disks.js';
+import { diskTroubleOf, isLowOnDisk } from '../model/node/disks.js';
 import { isPlatform } from '../model/node/platforms.js';
 import { reason } from '../model/reasons/reasons.js';
 import {
@@ -69,6 +69,11 @@ export function eligibilityFilters(spec: TaskSpec, nodePool: PoolProperties): Pl
   return placementFilters(spec, nodePool).filter((filter) => filter.isStatic && filter !== ready);
 }
 
+/** The filters for a node that has the task's image already. A container needs only kilobytes, so its disk only has to be writable. */
+export function restartFilters(spec: TaskSpec, nodePool: PoolProperties): PlacementFilter[] {
+  return placementFilters(spec, nodePool).map((filter) => (filter === diskSpace ? writableDisk : filter));
+}
+
 export function exclusionFilters(exclusions: readonly NodeExclusion[] = []): PlacementFilter[] {
   return exclusions.map(({ nodeIDs, why }) => ({
     isStatic: true,
@@ -96,6 +101,8 @@ const diskSpace: PlacementFilter = {
   text: (nodes) => `insufficient disk space on ${nodesOf(nodes)}`,
   reasons: (nodes) => [reason('disk-space', {}, nodes)],
 };
+
+const writableDisk: PlacementFilter = { ...diskSpace, passes: ({ node }) => diskTroubleOf(node) !== 'read-only disk' };
 
 function resources(spec: TaskSpec): PlacementFilter | undefined {
   const demand = demandOf(spec);

@@ -1,4 +1,5 @@
 import { getOrAdd } from '../model/collections.js';
+import { isLowOnDisk } from '../model/node/disks.js';
 import { nodeDisplayName } from '../model/node/node-names.js';
 import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
 import { namespaceService } from '../model/service/container-options/shared-namespaces.js';
@@ -10,6 +11,7 @@ import {
   exclusionFilters,
   type PlacementFilter,
   placementFilters,
+  restartFilters,
 } from './filters.js';
 import { type NodeClass, staticRequirementsKey } from './node-class.js';
 import type { Candidate, NodePool } from './nodes.js';
@@ -215,7 +217,17 @@ export class GroupPlacement implements GroupState {
     return preferred !== undefined && this.#nodeClass.has(preferred) ? preferred : undefined;
   }
 
-  #placeTask(request: PlacementRequest, chosen: Candidate | undefined, placement: Placement): void {
+  /** The node on which the replica ran, if only its low disk keeps it out of the class. */
+  #formerLowDiskNode(request: PlacementRequest): Candidate | undefined {
+    const former = this.#nodePool.get(request.formerNodeID ?? '');
+    if (!former || !isLowOnDisk(former.node) || this.#onlyNodes(request)?.includes(former) === false) return undefined;
+    const { spec, exclusions } = this.#group;
+    const filters = [...restartFilters(spec, this.#nodePool), ...exclusionFilters(exclusions)];
+    return filters.every((filter) => filter.passes(former, this.#presentOn(former))) ? former : undefined;
+  }
+
+  #placeTask(request: PlacementRequest, picked: Candidate | undefined, placement: Placement): void {
+    const chosen = picked ?? this.#formerLowDiskNode(request);
     if (chosen !== undefined) {
       const generic = chosen.allocate(this.#demand);
       this.#recordPlaced(request, { chosen, generic }, placement);

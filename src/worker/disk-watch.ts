@@ -1,4 +1,5 @@
 import type { Logger } from 'winston';
+import { exponentialDelay } from '../model/async/backoff.js';
 import type { Clock } from '../model/async/clock.js';
 import { waitAtMost } from '../model/async/pause.js';
 import { messageOf } from '../model/errors.js';
@@ -18,6 +19,8 @@ export interface NodeDisks {
 export interface DiskWatchOptions extends NodeDisks {
   /** The engine's data directory; undefined while it is not known. */
   engineDirectory(): string | undefined;
+  /** See NodeFeature.relieveDisk. */
+  relieve?(): Promise<string | undefined>;
   onChange(): void;
   clock: Clock;
   log: Logger;
@@ -32,6 +35,8 @@ const inodeReserve = { count: 10_000, share: 0.05 };
 const recovery = 1.25;
 /** After a write that failed on a disk that cannot be seen from here, only another attempt shows whether there is room. */
 const retry_ms = 60_000;
+/** Between attempts to free space, doubling. Each measures all volumes. */
+const relief_ms = { first: 60_000, max: 3_600_000 };
 
 /** Finds out whether the disks of the engine and of the state directory are full, or nearly, or read-only. */
 export class DiskWatch {
@@ -43,6 +48,8 @@ export class DiskWatch {
   #hasFailedWrite = false;
   #suspectsReadOnly = false;
   #distrustedUntil_ms = Number.NEGATIVE_INFINITY;
+  /** Of the engine's present shortage. */
+  #relief: { attempts: number; due_ms: number; Consumers?: string | undefined } | undefined;
   #cancel = () => {};
   #isStopped = false;
 
@@ -104,10 +111,32 @@ export class DiskWatch {
     const isSuspected = this.#suspectsReadOnly;
     this.#suspectsReadOnly = false;
     const engine = await this.#measure('engine', Directory, isSuspected);
+    this.#relieve(engine[0]);
     if (engine.length > 0) this.#distrustedUntil_ms = Number.NEGATIVE_INFINITY;
     else if (hasFailedWrite) this.#distrustedUntil_ms = clock.monotonic() + retry_ms;
     if (clock.monotonic() < this.#distrustedUntil_ms) engine.push({ Use: 'engine', Directory, Lacks: 'writes' });
     return [...engine, ...(await this.#measure('state', stateDirectory, isSuspected))];
+  }
+
+  /** Frees space in the background when that is due, and adds the last measurement to the shortage. */
+  #relieve(shortage: DiskShortage | undefined): void {
+    const { relieve, clock, log } = this.options;
+    if (!relieve || !shortage || shortage.Lacks === 'read-only') {
+      this.#relief = undefined;
+      return;
+    }
+    this.#relief ??= { attempts: 0, due_ms: clock.monotonic() };
+    const relief = this.#relief;
+    if (relief.Consumers) shortage.Consumers = relief.Consumers;
+    if (clock.monotonic() < relief.due_ms) return;
+    relief.due_ms = Number.POSITIVE_INFINITY;
+    void relieve()
+      .catch((error) => void log.warn('disk use could not be measured', { reason: messageOf(error) }))
+      .then((Consumers) => {
+        const delay_ms = exponentialDelay(++relief.attempts, relief_ms.first, relief_ms.max);
+        Object.assign(relief, { Consumers, due_ms: clock.monotonic() + delay_ms });
+        void this.#look();
+      });
   }
 
   /** A directory that cannot be seen, as from a container, has no shortage. */

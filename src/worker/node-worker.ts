@@ -71,7 +71,8 @@ export class NodeWorker {
       ...runtimeOf(options, 'volumes'),
     });
     const engineDirectory = () => this.#agent.engineDirectory;
-    const watching = { engineDirectory, onChange: () => this.#reportNode(), ...runtimeOf(options, 'disks') };
+    const relieve = async () => this.#agent.features.find((feature) => feature.relieveDisk)?.relieveDisk?.();
+    const watching = { engineDirectory, relieve, onChange: () => this.#reportNode(), ...runtimeOf(options, 'disks') };
     this.#disks = options.disks && new DiskWatch({ ...options.disks, ...watching });
     this.#agent = startAgent({
       engine: options.engine,

@@ -25,6 +25,8 @@ export interface CliEnvironment {
   input?: string;
   /** The width of the terminal; undefined when standard output is no terminal. */
   columns?: number;
+  /** Where the clock starts, instead of `now_ms`. */
+  start_ms?: number;
   /** Called instead of waiting; the clock advances by the delay. */
   onSleep?: (delay_ms: number) => unknown;
   /** Receives a function that simulates Ctrl-C. */
@@ -66,7 +68,11 @@ export async function cli(
       input:
         environment.input === undefined ? new PassThrough().end() : Readable.from([Buffer.from(environment.input)]),
       env: environment.env ?? {},
-      clock: { now: () => now_ms + elapsed_ms, monotonic: () => elapsed_ms, after: () => () => undefined },
+      clock: {
+        now: () => (environment.start_ms ?? now_ms) + elapsed_ms,
+        monotonic: () => elapsed_ms,
+        after: () => () => undefined,
+      },
       client,
       async readFile(path) {
         const content = environment.files?.[path];

@@ -97,6 +97,7 @@ function restrictManager(
       }
     },
     managers: () => manager.managers(),
+    unconfirmedNodeIDs: () => manager.unconfirmedNodeIDs?.() ?? [],
     images: manager.images,
     uploads: manager.uploads,
     outside: manager.outside,

@@ -12,6 +12,8 @@ export interface Route {
   handle: Handler;
   /** Supports `?dryRun=true`: see dry-run.ts. */
   supportsDryRun?: true;
+  /** It can free disk space, or stop what fills a disk. So it works on a manager whose disk is full, from the reserve of the Raft log. */
+  freesDisk?: true;
   /** For work between requests. Called when this node becomes a manager, and with undefined when that ends or the server closes. */
   attachTo?(manager: ManagerBackend | undefined, api: Api): void;
   /** An endpoint of the engine, to which the handler passes the request on. */

@@ -47,7 +47,7 @@ export const networkRoutes: readonly Route[] = [
   { method: 'POST', pattern: '/networks/create', access: 'operators', handle: create },
   { method: 'POST', pattern: '/networks/prune', access: 'admins', handle: pruneNetworks },
   { method: 'GET', pattern: '/networks/{id}', access: 'viewers', handle: inspect },
-  { method: 'DELETE', pattern: '/networks/{id}', access: 'operators', handle: remove },
+  { method: 'DELETE', pattern: '/networks/{id}', access: 'operators', handle: remove, freesDisk: true },
   { method: 'GET', pattern: '/shoal/networks/verify', access: 'viewersOfAll', handle: verify }, // not in Docker's API
 ];
 

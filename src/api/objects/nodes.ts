@@ -27,7 +27,14 @@ import { reviewChange } from './review-change.js';
 export const nodeRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/nodes', access: 'viewers', handle: list },
   { method: 'GET', pattern: '/nodes/{id}', access: 'viewers', handle: inspect },
-  { method: 'POST', pattern: '/nodes/{id}/update', access: 'operatorsOfAll', handle: update, supportsDryRun: true },
+  {
+    method: 'POST',
+    pattern: '/nodes/{id}/update',
+    access: 'operatorsOfAll',
+    handle: update,
+    supportsDryRun: true,
+    freesDisk: true,
+  },
   { method: 'DELETE', pattern: '/nodes/{id}', access: 'admins', handle: remove },
 ];
 

@@ -33,7 +33,7 @@ export function secretOrConfigRoutes(kind: Kind): readonly Route[] {
       handle: ofKind(update),
       supportsDryRun: true,
     },
-    { method: 'DELETE', pattern: `${base}/{id}`, access: 'operators', handle: ofKind(remove) },
+    { method: 'DELETE', pattern: `${base}/{id}`, access: 'operators', handle: ofKind(remove), freesDisk: true },
   ];
 }
 

@@ -59,8 +59,22 @@ export const serviceRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/services', access: 'viewers', handle: list },
   { method: 'POST', pattern: '/services/create', access: 'operators', handle: create, supportsDryRun: true },
   { method: 'GET', pattern: '/services/{id}', access: 'viewers', handle: inspect },
-  { method: 'POST', pattern: '/services/{id}/update', access: 'operators', handle: update, supportsDryRun: true },
-  { method: 'DELETE', pattern: '/services/{id}', access: 'operators', handle: remove, supportsDryRun: true },
+  {
+    method: 'POST',
+    pattern: '/services/{id}/update',
+    access: 'operators',
+    handle: update,
+    supportsDryRun: true,
+    freesDisk: true,
+  },
+  {
+    method: 'DELETE',
+    pattern: '/services/{id}',
+    access: 'operators',
+    handle: remove,
+    supportsDryRun: true,
+    freesDisk: true,
+  },
 ];
 
 async function list(api: Api, context: RequestContext): Promise<void> {

@@ -1,7 +1,9 @@
 import { judgeRollout } from '../../manager/status/judge-service.js';
 import { judgeRelease } from '../../manager/status/release-progress.js';
+import { pause } from '../../model/async/pause.js';
 import { ShoalError } from '../../model/errors.js';
 import { stackLabel } from '../../model/service/stack-label.js';
+import type { ManagerBackend } from '../backend.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
 import { sendJSON, sendJSONList } from '../http/response.js';
 import type { Route } from '../http/router.js';
@@ -14,9 +16,12 @@ export const statusRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/status/node', access: 'viewersOfAll', handle: nodeStatus },
 ];
 
+const confirmation_ms_max = 3_000;
+
 /** Without a leader it answers by what this manager has, and says so. */
 async function status(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
+  await awaitConfirmations(api, manager, context.closed);
   const current = await manager.read().catch((thrown: unknown) => {
     if (!(thrown instanceof ShoalError && ['no-leader', 'unavailable', 'overloaded'].includes(thrown.code)))
       throw thrown;
@@ -30,6 +35,13 @@ async function status(api: Api, context: RequestContext): Promise<void> {
   if (booleanParameter(context, 'singlePointsOfFailure'))
     report.SinglePointsOfFailure = await findSinglePointsOfFailure(current ?? manager.view);
   sendJSON(context, 200, report);
+}
+
+/** After a restart, the stored state of tasks may be months old. Nodes usually report within a second. */
+async function awaitConfirmations({ clock }: Api, manager: ManagerBackend, signal: AbortSignal): Promise<void> {
+  const deadline_ms = clock.monotonic() + confirmation_ms_max;
+  while (manager.unconfirmedNodeIDs?.().length && clock.monotonic() < deadline_ms && !signal.aborted)
+    await pause(clock, 100, signal);
 }
 
 async function rollouts(api: Api, context: RequestContext): Promise<void> {

@@ -39,6 +39,7 @@ export function managerFacts({ lastBackup }: Backend, manager: ManagerBackend, n
   return {
     managers: manager.managers(),
     diskProblem: manager.diskProblem,
+    unconfirmedNodeIDs: manager.unconfirmedNodeIDs?.(),
     rootCertificateEnd_ms: root ? endOf(root) : undefined,
     backup: lastBackup && { ...lastBackup, since_ms: Date.parse(lastBackup.time) || now_ms - process.uptime() * 1000 },
   };

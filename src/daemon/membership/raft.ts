@@ -10,6 +10,9 @@ import { initialiseFromState, initialiseLog, startRaft } from '../../raft/start-
 import { GrpcTransport } from '../../raft/transport/grpc-transport.js';
 import type { RaftMemberOptions } from '../dependencies.js';
 
+/** An entry about one task takes a few kilobytes, so each half lasts for thousands. */
+const logReserve_bytes = 16 * 1024 ** 2;
+
 /** To be done before a node knows itself as a member of the group: see initialiseLog. */
 export async function prepareRaft(directory: string, sealer: RecordCipher): Promise<void> {
   await initialiseLog(await nodeDisk(directory), sealer);
@@ -54,6 +57,7 @@ export async function openRaft(
       metrics,
       ...(isFirst && { bootstrap: [self] }),
       electionTimeout_ms,
+      reserveBytes: logReserve_bytes,
       defer: setImmediate,
       isRestart: !isFirst,
       forceNewCluster,

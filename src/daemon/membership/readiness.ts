@@ -11,7 +11,7 @@ export async function readinessOf(member: ClusterMember): Promise<NodeReadiness>
 async function pendingReason(member: ClusterMember): Promise<string> {
   const { taskAdoption: tasks, manager } = member;
   if (member.rejection !== '') return member.rejection;
-  if (!member.hasSession) return 'this node is not connected to a manager';
+  if (!member.hasSession) return manager?.diskProblem ?? 'this node is not connected to a manager';
   if (!member.hasJoined) return 'this manager does not count towards quorum yet';
   if (manager?.raft.status().isBehind) return manager.diskProblem!;
   try {

@@ -6,12 +6,13 @@ import type { ImageStore } from '../../worker/images/image-store.js';
 import type { StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import { type MeasuredNode, measureNode } from './measure-node.js';
 import { pruneNode } from './prune-node.js';
+import { relieveDisk } from './relieve-disk.js';
 
 export const startDiskService: StartNodeFeature = ({ nodeID, engine, host, images }) => {
   if (!host?.engineAccess || !images?.unused) return undefined;
-  const handlers = nodeDiskHandlers({ nodeID, engine, unused: images.unused }, host.engineAccess.images);
-  host.clusterPort.addService(serviceDefinition('NodeDisk'), handlers);
-  return {};
+  const [node, store] = [{ nodeID, engine, unused: images.unused }, host.engineAccess.images];
+  host.clusterPort.addService(serviceDefinition('NodeDisk'), nodeDiskHandlers(node, store));
+  return { relieveDisk: () => relieveDisk({ ...node, disk: store.disk }) };
 };
 
 export function nodeDiskHandlers(node: Omit<MeasuredNode, 'disk'>, store: ImageStore): NodeDiskHandlers {

@@ -20,7 +20,14 @@ import type { NodeResult } from './responses.js';
 
 export const diskRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/system/df', access: 'viewersOfAll', handle: measure },
-  { method: 'POST', pattern: '/shoal/system/prune', access: 'operatorsOfAll', handle: prune, supportsDryRun: true },
+  {
+    method: 'POST',
+    pattern: '/shoal/system/prune',
+    access: 'operatorsOfAll',
+    handle: prune,
+    supportsDryRun: true,
+    freesDisk: true,
+  },
   { method: 'POST', pattern: '/build', access: 'admins', handle: forwardBuild, isProxied: true },
   { method: 'DELETE', pattern: '/images/{name}', access: 'admins', handle: forwardImageRemoval, isProxied: true },
 ];

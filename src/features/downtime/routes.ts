@@ -62,6 +62,7 @@ export const downtimeRoutes: readonly Route[] = Object.entries(actions).map(([na
   pattern: `/shoal/stacks/{name}/${name}`,
   access: 'operators',
   handle: changeStack(action),
+  ...(name === 'stop' && { freesDisk: true }),
 }));
 
 /** Changes all services of the stack in one transaction, and none of their specs. */

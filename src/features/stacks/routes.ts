@@ -26,7 +26,14 @@ export const stackRoutes: readonly Route[] = [
   { method: 'GET', pattern: `${path}/history`, access: 'viewers', handle: sendHistory },
   { method: 'GET', pattern: `${path}/history/diff`, access: 'viewers', handle: sendComparison },
   { method: 'POST', pattern: `${path}/deploy`, access: 'operators', handle: deploy, supportsDryRun: true },
-  { method: 'POST', pattern: `${path}/rollback`, access: 'operators', handle: rollBack, supportsDryRun: true },
+  {
+    method: 'POST',
+    pattern: `${path}/rollback`,
+    access: 'operators',
+    handle: rollBack,
+    supportsDryRun: true,
+    freesDisk: true,
+  },
 ];
 
 async function sendComposeFile(api: Api, context: RequestContext): Promise<void> {

@@ -17,7 +17,7 @@ export const volumeDataRoutes = withPathsInErrors([
   { method: 'GET', pattern: '/shoal/volume-moves/{id}', access: 'viewers', handle: inspectMove },
   { method: 'POST', pattern: '/shoal/volume-moves/{id}/cancel', access: 'operators', handle: cancelMove },
   { method: 'GET', pattern: '/shoal/volume-copies', access: 'viewers', handle: listCopies },
-  { method: 'DELETE', pattern: '/shoal/volume-copies/{id}', access: 'operators', handle: discardCopy },
+  { method: 'DELETE', pattern: '/shoal/volume-copies/{id}', access: 'operators', handle: discardCopy, freesDisk: true },
   {
     method: 'POST',
     pattern: '/shoal/nodes/{id}/drain',

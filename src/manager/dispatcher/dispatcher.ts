@@ -9,7 +9,7 @@ import type { Commit } from '../../store/view.js';
 import { ImageIndex } from '../images/image-index.js';
 import type { DispatcherFeature, DispatcherFeatureClass } from './dispatcher-feature.js';
 import type { DispatcherOptions } from './dispatcher-options.js';
-import { AbsentNodes } from './draining/absent-nodes.js';
+import { AbsentNodes, isAbsent } from './draining/absent-nodes.js';
 import { connectedTasks } from './draining/connected-tasks.js';
 import { DrainCoordinator } from './draining/drain-coordinator.js';
 import { NetworkAttachments } from './network-attachments.js';
@@ -174,11 +174,20 @@ export class Dispatcher {
   /** Must be called after every change of leader or membership. */
   leadershipChanged(): void {
     if (this.stopped) return;
-    const { hasLeader, isBehind = false, managers, lostLeaderSilence_ms = 0 } = this.options.leadership();
+    const {
+      hasLeader,
+      isDiskFull,
+      isBehind = false,
+      leads,
+      managers,
+      lostLeaderSilence_ms = 0,
+    } = this.options.leadership();
     this.isBehind = isBehind;
-    if (isBehind) {
+    if (isDiskFull) {
       this.cancelLeaderlessEnd?.();
-      this.endLeaderlessSessions('the disk of this manager is full');
+      // Without a session a node restarts its own tasks, but kills those under a lease, whose renewal needs no write.
+      const mayRenewLeases = leads && !isBehind;
+      this.endLeaderlessSessions('the disk of this manager is full', (one) => mayRenewLeases && one.holdsLeases);
     } else if (hasLeader) {
       this.cancelLeaderlessEnd?.();
       this.cancelLeaderlessEnd = undefined;
@@ -207,12 +216,24 @@ export class Dispatcher {
   }
 
   /** No leader was elected in time. Other managers may have one. */
-  private endLeaderlessSessions(why = 'this manager knows of no leader'): void {
+  private endLeaderlessSessions(why = 'this manager knows of no leader', stays = (_session: Session) => false): void {
     this.cancelLeaderlessEnd = undefined;
     this.hadLeader = false;
     this.hasEndedSessions = true;
-    this.statusReports.clear();
-    this.endAllSessions(new ShoalError('no-leader', why));
+    const ending = [...this.sessions()].filter((session) => !stays(session));
+    if (ending.length === this.nodeSessions.size) this.statusReports.clear();
+    for (const session of ending) this.endSession(session, new ShoalError('no-leader', why));
+  }
+
+  /** See ManagerBackend. None without a leader, which is the greater problem. */
+  unconfirmedNodeIDs(): string[] {
+    const { self, store, leadership } = this.options;
+    if (!leadership().hasLeader) return [];
+    const currentEpoch = (nodeID: string) => this.nodeSessions.get(nodeID)?.session.epoch;
+    return [...store.list('Node')]
+      .filter((node) => isAbsent(node, { self, currentEpoch }) || node.Status?.HasUncheckedTasks)
+      .filter(({ ID, Status }) => Status?.State === 'ready' && this.failureDetector.runsTasks(ID))
+      .map(({ ID }) => ID);
   }
 
   /** Ends every session. The nodes connect to other managers. */
@@ -225,7 +246,8 @@ export class Dispatcher {
     this.failureDetector.stop();
     this.heartbeats.stop();
     this.heartbeatPeriod.stop();
-    this.endAllSessions(new ShoalError('unavailable', 'this manager is stopping'));
+    for (const session of [...this.sessions()])
+      this.endSession(session, new ShoalError('unavailable', 'this manager is stopping'));
     this.statusReports.stop();
     this.drains.peers.close();
   }
@@ -246,8 +268,9 @@ export class Dispatcher {
 
   private checkServing(): void {
     if (this.stopped) throw new ShoalError('unavailable', 'this manager is stopping');
-    if (this.isBehind) throw new ShoalError('no-leader', 'the disk of this manager is full');
-    if (!this.options.leadership().hasLeader) throw new ShoalError('no-leader', 'this manager knows of no leader');
+    const { hasLeader, isDiskFull } = this.options.leadership();
+    if (isDiskFull) throw new ShoalError('no-leader', 'the disk of this manager is full');
+    if (!hasLeader) throw new ShoalError('no-leader', 'this manager knows of no leader');
   }
 
   // ------------------------------------------------------------ sessions
@@ -301,10 +324,6 @@ export class Dispatcher {
     this.failureDetector.sessionEnded(session, isClosedByNode);
     this.absentNodes.sessionEnded(session, isClosedByNode);
     this.scheduleFlush();
-  }
-
-  private endAllSessions(error: ShoalError): void {
-    for (const session of [...this.sessions()]) this.endSession(session, error);
   }
 
   // ------------------------------------------------------------ messages of nodes

@@ -319,6 +319,14 @@ export class ManagerRuntime {
     return this.raft.status().diskProblem;
   }
 
+  unconfirmedNodeIDs(): string[] {
+    return this.#dispatcher?.unconfirmedNodeIDs() ?? [];
+  }
+
+  openReserve(): Promise<void> {
+    return this.raft.openReserve();
+  }
+
   /** This manager's store, which may be behind the leader's. */
   get view(): View {
     return this.#store;

@@ -38,7 +38,8 @@ export function managerStates(
 export function dispatcherLeadership(status: RaftStatus): Leadership {
   const nodeIDs = new Map(status.members.map(({ id, nodeID }) => [id, nodeID]));
   return {
-    hasLeader: status.leader !== 0 && !status.isBehind,
+    hasLeader: status.leader !== 0 && status.diskProblem === undefined,
+    ...(status.diskProblem !== undefined && { isDiskFull: true }),
     ...(status.isBehind && { isBehind: true }),
     leads: status.role === 'leader',
     managers: status.members.map(({ nodeID, address }) => ({ nodeID, address })),

@@ -1,11 +1,12 @@
 import { levelOf, shoalVersionOf, supportedLevelOf } from '../../model/feature-level.js';
 import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
-import { nodeDisplayName, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
-import { hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
+import { abbreviatedList, nodeDisplayName, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
+import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Node } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
+import { certificateProblem, rootProblem, tokenProblem } from './expiry-problems.js';
 import { newProblem } from './judgement.js';
 
 /** What a manager knows beside the replicated state. Times are milliseconds since 1970. */
@@ -14,14 +15,12 @@ export interface ManagerFacts {
   managers: ReadonlyMap<string, { leader: boolean; reachable: boolean }>;
   /** Why this manager can store nothing. */
   diskProblem?: string | undefined;
+  /** See ManagerBackend. */
+  unconfirmedNodeIDs?: readonly string[] | undefined;
   rootCertificateEnd_ms?: number | undefined;
   /** Of this manager's scheduled backups. `since_ms`: the last good one, or else the start of the daemon. */
   backup?: { since_ms: number; interval_ms: number; failure: string } | undefined;
 }
-
-const day_ms = 24 * 60 * 60 * 1000;
-const nodeCertificate_days = 10;
-const rootCertificate_days = 90;
 
 /** What is wrong with the cluster itself. */
 export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: number, isUpgrading = false): Problem[] {
@@ -29,9 +28,11 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
   return [
     managerProblem(view, facts),
     ownDiskProblem(facts),
-    ...nodes.map((node) => downProblem(view, node) ?? certificateProblem(node, now_ms)),
+    unconfirmedProblem(view, facts),
+    ...nodes.map((node) => downProblem(view, node) ?? certificateProblem(view, node, now_ms)),
     ...nodes.map((node) => diskProblem(view, node)),
-    rootProblem(facts, now_ms),
+    rootProblem(facts.rootCertificateEnd_ms, now_ms),
+    ...Array.from(view.list('AccessToken'), (token) => tokenProblem(token, now_ms)),
     ...backupProblems(facts, now_ms),
     isUpgrading ? undefined : versionProblem(nodes),
   ].filter((problem) => problem !== undefined);
@@ -86,12 +87,32 @@ function managerProblem(view: View, { managers }: ManagerFacts): Problem | undef
 
 function ownDiskProblem({ diskProblem }: ManagerFacts): Problem | undefined {
   if (diskProblem === undefined) return undefined;
-  return newProblem('manager-disk-full', '', {
+  const problem = newProblem('manager-disk-full', '', {
     Severity: 'error',
     Message: 'The disk of this manager is full: it refuses changes',
     Details: 'The manager does not count towards quorum, and its dashboard, events and metrics are not updated.',
     Remedy: 'Free disk space, but do not delete anything in the state directory. The manager resumes automatically.',
     Command: 'df -h',
+  });
+  const fromReserve = {
+    Remedy: 'You can still remove, stop or update services, and run "shoal system prune". To see what takes the space:',
+    Command: 'shoal system df --verbose',
+  };
+  return { ...problem, Alternatives: [fromReserve] };
+}
+
+function unconfirmedProblem(view: View, { unconfirmedNodeIDs = [] }: ManagerFacts): Problem | undefined {
+  const names = unconfirmedNodeIDs
+    .flatMap((id) => view.get('Node', id) ?? [])
+    .map(nodeDisplayName)
+    .sort();
+  if (names.length === 0) return undefined;
+  return newProblem('nodes-unconfirmed', '', {
+    Severity: 'warning',
+    Message: `The state of the tasks on ${abbreviatedList(names)} is unknown`,
+    Details: 'A daemon, engine or machine has just restarted. Tasks that are shown as running may have stopped.',
+    Remedy: 'Check again in a few seconds. A node that does not report is marked as down.',
+    Facts: { nodes: names.join(',') },
   });
 }
 
@@ -124,10 +145,11 @@ function diskProblem(view: View, node: Node): Problem | undefined {
   const [isEngine, isReadOnly] = [isLowOnDisk(node), trouble === 'read-only disk'];
   const canPrune = !isReadOnly && supportedLevelOf(node) >= levelOf('disk-usage');
   const reference = nodeReference(view, node);
+  const consumers = factsOf(node.Status, 'disk-low')?.consumers;
   const problem = newProblem('node-disk-low', node.ID, {
     Severity: 'warning',
     Message: `${nodeDisplayName(node)} ${isReadOnly ? 'has a' : 'is'} ${trouble}${isEngine ? ', and gets no new tasks' : ''}`,
-    Details: node.Status!.Message,
+    Details: node.Status!.Message + (consumers ? `. Largest consumers: ${consumers}` : ''),
     Remedy: isEngine
       ? 'Free disk space on the node. It then accepts tasks again automatically. The daemon flag --min-free-disk sets the threshold.'
       : 'Free disk space on the node, but do not delete anything in the state directory. A manager with a full disk refuses changes.',
@@ -144,34 +166,6 @@ function diskProblem(view: View, node: Node): Problem | undefined {
     Command: `shoal system prune ${reference}`,
   };
   return canPrune ? { ...problem, Alternatives: [prune] } : problem;
-}
-
-function certificateProblem(node: Node, now_ms: number): Problem | undefined {
-  const days = (Date.parse(node.CertificateExpiry) - now_ms) / day_ms;
-  if (Number.isNaN(days) || days >= nodeCertificate_days) return undefined;
-  return newProblem('node-certificate-ends', node.ID, {
-    Severity: days < 1 ? 'error' : 'warning',
-    Message: `The certificate of ${nodeDisplayName(node)} ${endsIn(days)}`,
-    Remedy: 'The node could not renew its certificate. Check its log for the cause.',
-    Command: 'journalctl -u shoal',
-    Facts: { ...factsOfNode(node), end: node.CertificateExpiry },
-  });
-}
-
-function rootProblem({ rootCertificateEnd_ms: end_ms }: ManagerFacts, now_ms: number): Problem | undefined {
-  if (end_ms === undefined || end_ms - now_ms >= rootCertificate_days * day_ms) return undefined;
-  const days = (end_ms - now_ms) / day_ms;
-  return newProblem('root-certificate-ends', '', {
-    Severity: days < nodeCertificate_days ? 'error' : 'warning',
-    Message: `The cluster's root certificate ${endsIn(days)}`,
-    Remedy: 'Rotate the root CA. Rotation does not interrupt connections.',
-    Command: 'shoal swarm ca --rotate',
-    Facts: { end: new Date(end_ms).toISOString() },
-  });
-}
-
-function endsIn(days: number): string {
-  return days < 0 ? 'has expired' : days < 1 ? 'expires today' : `expires in ${countOf(Math.floor(days), 'day')}`;
 }
 
 export function* backupProblems({ backup }: ManagerFacts, now_ms: number): Iterable<Problem> {

@@ -10,6 +10,7 @@ import type { Service } from '../../model/types.js';
 import { isUpdating } from '../reconcile/policy.js';
 import { adviceByReason } from './advice.js';
 import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
+import { findOutage } from './outages.js';
 import { retriedStepProblem } from './retried-steps.js';
 import { closedPortWarning, rolloutProblems } from './rollout-problems.js';
 import {
@@ -105,8 +106,10 @@ function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgeme
     finalFailure ? finalProblem(slots, finalFailure) : failureProblem(slots, health),
     retriedStepProblem(slots, health.IsUp),
   ].filter((problem) => problem !== undefined);
+  const outage = findOutage(slots, lacking);
   const overdue = health.IsUp ? stalledUpdateProblem(slots, health) : overdueProblem(slots, health, lacking);
-  if (overdue && problems.length + waiting.length === 0) problems.push(overdue);
+  if (overdue && problems.length + waiting.length === 0)
+    problems.push(outage ? { ...overdue, Severity: 'error' } : overdue);
   const past = [rolledBackProblem(slots, health.Update), taskWarningProblem(slots)];
   const found: Judgement = {
     health: overdue && health.State === 'starting' ? { ...health, State: 'waiting' } : health,
@@ -114,6 +117,7 @@ function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgeme
     notices: problems.length === 0 ? healthCheckNotices(slots) : [],
     finalFailure,
     waiting,
+    outage,
     runningTasks: [...view.tasksOfService(service.ID)].filter((task) => runsOnLiveNode(view, task)).length,
     validUntil_ms: slots.validUntil_ms,
   };

@@ -15,6 +15,8 @@ export interface Judgement {
   finalFailure?: Rollout['FinalFailure'];
   /** Its tasks that cannot get a node. Those of all services that lack the same are one problem. */
   waiting: readonly Task[];
+  /** It is to have running tasks, and has none. `interrupted`: since a restart of a machine or engine. */
+  outage?: 'interrupted' | 'other' | undefined;
   /** Tasks that run, of any spec and also those that are to stop. */
   runningTasks: number;
   /** From this time on it may be otherwise, although neither the service nor its tasks and their nodes have changed. */

@@ -13,6 +13,7 @@ import { flappingProblems } from './flapping-nodes.js';
 import { featureStatuses, judgeService } from './judge-service.js';
 import type { Judgement } from './judgement.js';
 import { limitationProblems } from './limited-nodes.js';
+import { interruptionProblems } from './outages.js';
 import { waitingProblems } from './waiting-tasks.js';
 
 /** Answers what is up, and what needs attention. Remembers what it has found of each service, and judges again only what `forget` was told of. */
@@ -87,6 +88,7 @@ export class StatusBoard {
         ...limitationProblems(view, nodes, services),
         ...judgements.flatMap(({ problems }) => problems),
         ...waitingProblems(view, judgements),
+        ...interruptionProblems(judgements),
         ...featureStatuses.flatMap(({ problems }) => problems?.(view, now_ms) ?? []),
       ])
         .map((problem) => withShownPaths(view, problem))

@@ -10,17 +10,18 @@ import { type Judgement, newProblem } from './judgement.js';
 
 /** Tasks of any services that wait for the same reason have the same remedy. */
 export function waitingProblems(view: View, judgements: readonly Judgement[]): Problem[] {
-  const groups = new Map<string, { count: number; services: Map<string, Task> }>();
-  for (const { health, waiting } of judgements) {
+  const groups = new Map<string, { count: number; services: Map<string, Task>; isOutage: boolean }>();
+  for (const { health, waiting, outage } of judgements) {
     for (const task of waiting) {
       const reason = reasonCodeOf(task.Status) ?? 'unknown';
-      const group = groups.get(reason) ?? { count: 0, services: new Map() };
+      const group = groups.get(reason) ?? { count: 0, services: new Map(), isOutage: false };
       groups.set(reason, group);
       group.count++;
+      group.isOutage ||= outage !== undefined;
       group.services.set(health.Name, task);
     }
   }
-  return Array.from(groups, ([reason, { count, services }]) => {
+  return Array.from(groups, ([reason, { count, services, isOutage }]) => {
     const names = [...services.keys()].sort();
     const first = services.get(names[0]!)!;
     const isAlike = [...services.values()].every(({ Status }) => Status?.Err === first.Status?.Err);
@@ -28,7 +29,7 @@ export function waitingProblems(view: View, judgements: readonly Judgement[]): P
     const tasks = `${countOf(count, 'task')} of ${abbreviatedList(names)}`;
     const silence = factsOf(first.Status, 'mass-silence');
     return newProblem('tasks-waiting', reason, {
-      Severity: 'warning',
+      Severity: isOutage ? 'error' : 'warning',
       Message: `${tasks} cannot be scheduled`,
       Details: isAlike ? (first.Status?.Err ?? '') : causes.join('. '),
       Remedy: adviceFor(view, first),

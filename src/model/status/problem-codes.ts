@@ -25,8 +25,8 @@ export interface ProblemCodes {
    */
   'two-managers': 'problem';
   /**
-   * The disk of the manager that you queried is full. The manager refuses changes and does not count towards the quorum.
-   * @fix Free disk space, but remove nothing from the state directory. The manager recovers automatically.
+   * The disk of the manager that you queried is full. The manager refuses most changes and does not count towards the quorum.
+   * @fix Remove or stop services, run `shoal system prune`, or delete files outside the state directory. The manager recovers automatically.
    */
   'manager-disk-full': 'problem';
   /**
@@ -34,6 +34,11 @@ export interface ProblemCodes {
    * @fix Run `shoal swarm ca --rotate`.
    */
   'root-certificate-ends': 'problem';
+  /**
+   * An access token expires within 14 days. Tokens that were created for 14 days or less are not reported. Only administrators see this problem.
+   * @fix Create a successor with the suggested command, give it to the token's users, and remove the old token with `shoal token rm`.
+   */
+  'token-expires': 'problem';
   /**
    * The last scheduled backup of the cluster state failed on the manager that you queried.
    * @fix Fix the reported cause. To back up immediately, run `shoal swarm backup FILE`.
@@ -52,12 +57,17 @@ export interface ProblemCodes {
    */
   'node-down': 'problem';
   /**
+   * After a restart, nodes have not yet told the manager that you queried which of their tasks still run. No notification is sent.
+   * @fix Check again in a few seconds.
+   */
+  'nodes-unconfirmed': 'problem';
+  /**
    * A node has been marked as down repeatedly.
    * @fix Check its network, load and engine. If the machine sometimes stalls, raise `--dispatcher-heartbeat` with `shoal swarm update`.
    */
   'node-flaps': 'problem';
   /**
-   * A node's disk is nearly full or read-only. If this is the engine's disk, the node gets no new tasks.
+   * A node's disk is nearly full or read-only. If this is the engine's disk, the node gets no new tasks, but restarts its own unless the disk is read-only.
    * @fix Check the usage with `shoal system df`, and free space with `shoal system prune`. Repair a read-only file system.
    */
   'node-disk-low': 'problem';
@@ -67,7 +77,7 @@ export interface ProblemCodes {
    */
   'node-limited': 'problem';
   /**
-   * A node's certificate expires within 10 days.
+   * A node's certificate expires within 14 days. For a short-lived certificate, the limit is a sixth of its lifetime.
    * @fix Check the node's log for the reason why renewal fails.
    */
   'node-certificate-ends': 'problem';
@@ -84,6 +94,11 @@ export interface ProblemCodes {
    * @fix Follow the advice for the reported [reason](reasons.md): for example, change a constraint or add capacity.
    */
   'tasks-waiting': 'problem';
+  /**
+   * Services have no running task, because a restart of a machine or engine has interrupted their tasks.
+   * @fix Wait for the new tasks. `shoal service ps NAME` shows their progress.
+   */
+  'services-interrupted': 'problem';
   /**
    * A replica is missing after a task failed, or tasks failed three times in 15 minutes.
    * @fix Read the task's output with `shoal service logs`, and fix the cause.

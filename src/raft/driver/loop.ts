@@ -1,6 +1,7 @@
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { RaftCore } from '../core/core.js';
 import type { Entry, Membership, Message } from '../core/types.js';
+import { LogReserve } from '../log/reserve.js';
 import type { RaftStorage } from '../log/storage.js';
 import type { SnapshotSettings } from '../node.js';
 import type { RaftOptions } from '../options.js';
@@ -32,6 +33,7 @@ export class Loop {
   readonly barriers: ReadBarriers;
   readonly waiters = new ConditionWaiters();
   readonly statuses: StatusPublisher;
+  readonly reserve: LogReserve;
   private readonly applier: Applier;
   private readonly persister: Persister;
   private readonly sender: SnapshotSender;
@@ -69,8 +71,11 @@ export class Loop {
     );
     this.sender = new SnapshotSender(core, storage, send, log, options.snapshotChunkBytes ?? 1024 * 1024);
     this.receiver = new SnapshotReceiver(core, storage, send, log);
+    this.reserve = new LogReserve(options.disk, { size_bytes: options.reserveBytes ?? 0, clock, log });
+    this.reserve.open(); // after a reboot, no container runs until the log has taken its task
     this.persister = new Persister(
       storage,
+      this.reserve,
       this.receiver,
       stateMachine,
       clock,
@@ -249,7 +254,7 @@ export class Loop {
     for (const id of core.takeSnapshotRequests()) this.background(this.sender.start(id));
     if (this.applier.snapshotDue && persister.diskProblem === undefined) this.startSnapshot();
     this.sendMessages();
-    this.statuses.publishChanges(this.isBehind);
+    this.statuses.publishChanges(this.isBehind ? 'behind' : persister.diskProblem ? 'full' : 'writable');
     this.waiters.checkAll();
     this.ticks.update();
   }
@@ -333,6 +338,7 @@ export class Loop {
     await this.writing;
     await this.snapshotting;
     await this.receiver.close();
+    await this.reserve.close();
   }
 }
 

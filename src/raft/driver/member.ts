@@ -10,6 +10,8 @@ import { noLeader } from './proposals.js';
 const maxProposalBytes = 16 * 1024 * 1024;
 /** For requests that were sent before this member stops: another manager may lead by then and complete them. */
 const stopGrace_ms = 1_000;
+/** For the next attempt to write, and an election. */
+const reserveWait_ms = 4_000;
 
 /** The public interface of one member. Requests become work for its loop. */
 export class RaftMember implements RaftNode {
@@ -90,6 +92,13 @@ export class RaftMember implements RaftNode {
     if (!this.loop.isStopped) await this.changes.transfer(id);
   }
 
+  async openReserve(): Promise<void> {
+    const { loop, core } = this;
+    loop.reserve.open();
+    if (loop.diskProblem === undefined || loop.isStopped) return;
+    await this.awaitCondition(reserveWait_ms, () => loop.diskProblem === undefined && core.leader !== 0);
+  }
+
   setSnapshotPolicy(policy: Partial<SnapshotSettings>): void {
     this.loop.setSnapshotPolicy(policy);
   }
@@ -117,7 +126,7 @@ export class RaftMember implements RaftNode {
       });
     }
     const running = !this.loop.isStopped;
-    if (running) await this.completeRequests();
+    if (running) await this.awaitCondition(stopGrace_ms, () => this.loop.isIdle);
     this.loop.shutDown();
     await this.loop.close();
     if (running) {
@@ -128,13 +137,13 @@ export class RaftMember implements RaftNode {
     await this.storage.close();
   }
 
-  private async completeRequests(): Promise<void> {
+  private async awaitCondition(limit_ms: number, holds: () => boolean): Promise<void> {
     let isLate = false;
-    const cancel = this.options.clock.after(stopGrace_ms, () => {
+    const cancel = this.options.clock.after(limit_ms, () => {
       isLate = true;
       this.loop.wake();
     });
-    await this.loop.waiters.until(() => isLate || this.loop.isIdle).catch(() => {}); // it may fail meanwhile
+    await this.loop.waiters.until(() => isLate || holds()).catch(() => {}); // it may fail meanwhile
     cancel();
   }
 }

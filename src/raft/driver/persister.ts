@@ -2,20 +2,24 @@ import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf } from '../../model/errors.js';
 import type { Ready } from '../core/core.js';
+import type { LogReserve } from '../log/reserve.js';
 import type { RaftStorage } from '../log/storage.js';
 import { isDiskFull } from '../log/write-ahead-log.js';
 import type { StateMachine } from '../node.js';
 import type { SnapshotReceiver } from './snapshot-receiver.js';
 
 const retry_ms = 500;
+/** Two blocks, which most writes fit in. It doubles until the write succeeds. */
+const release_bytes_first = 8 * 1024;
 
-/** Writes one Ready after the other to disk. It retries while the disk is full; any other failure is final. */
+/** Writes one Ready after the other to disk. While the disk is full it takes space from the reserve, and then retries; any other failure is final. */
 export class Persister {
   /** Why nothing can be written at the moment. */
   diskProblem: string | undefined;
 
   constructor(
     private readonly storage: RaftStorage,
+    private readonly reserve: LogReserve,
     private readonly receiver: SnapshotReceiver,
     private readonly stateMachine: StateMachine,
     private readonly clock: Clock,
@@ -42,6 +46,7 @@ export class Persister {
   }
 
   private async untilDone(write: () => Promise<void>): Promise<boolean> {
+    let release_bytes = release_bytes_first;
     for (;;) {
       try {
         await write();
@@ -53,6 +58,9 @@ export class Persister {
         return true;
       } catch (error) {
         if (!isDiskFull(error)) throw error;
+        const isReleased = await this.reserve.release(release_bytes);
+        release_bytes = isReleased ? 2 * release_bytes : release_bytes_first;
+        if (isReleased) continue;
         if (this.diskProblem === undefined) {
           this.diskProblem = `the disk of this manager is full: ${messageOf(error)}; free disk space for its state directory`;
           this.log.error('the disk is full', { reason: messageOf(error) });

@@ -2,6 +2,8 @@ import type { Clock } from '../../model/async/clock.js';
 import type { RaftCore } from '../core/core.js';
 import type { RaftStatus } from '../node.js';
 
+/** `behind`: it is full, and the other members go on. */
+type DiskState = 'writable' | 'full' | 'behind';
 type PublishedStatus = Pick<RaftCore, 'role' | 'leader' | 'term' | 'membership'>;
 
 /** Reports the status of this member, and its changes to listeners. */
@@ -14,7 +16,7 @@ export class StatusPublisher {
   /** Whether that was the last leader of all. */
   private hasFollowed = false;
   private published: PublishedStatus;
-  private wasBehind = false;
+  private publishedDisk: DiskState = 'writable';
 
   constructor(
     private readonly core: RaftCore,
@@ -55,12 +57,12 @@ export class StatusPublisher {
     return { role, leader, term, membership };
   }
 
-  /** Calls the listeners if role, leader, term, membership or `isBehind` changed since the last time. */
-  publishChanges(isBehind = false): void {
+  /** Calls the listeners if role, leader, term, membership or the state of the disk changed since the last time. */
+  publishChanges(disk: DiskState): void {
     const { published, core } = this;
     const same = published.role === core.role && published.leader === core.leader && published.term === core.term;
-    if (same && published.membership === core.membership && isBehind === this.wasBehind) return;
-    this.wasBehind = isBehind;
+    if (same && published.membership === core.membership && disk === this.publishedDisk) return;
+    this.publishedDisk = disk;
     this.published = this.snapshot();
     if (core.leader !== 0) this.hasFollowed = core.leader !== core.id;
     if (core.leader !== 0 && core.leader !== core.id) this.lastLeader = core.leader;

@@ -14,6 +14,8 @@ export interface Disk {
   /** Fails when the name does not exist. Open files of that name stay readable. */
   remove(name: string): Promise<void>;
   syncDirectory(): Promise<void>;
+  /** By how much files can still grow. */
+  freeBytes(): Promise<number>;
 }
 
 export interface OpenOptions {

@@ -1,5 +1,5 @@
 import { constants, fdatasync, ftruncate, read, write } from 'node:fs';
-import { type FileHandle, mkdir, open, readdir, rename, unlink } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readdir, rename, statfs, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Disk, DiskFile } from './disk.js';
@@ -77,6 +77,7 @@ export function readOnlyDisk(path: string): Disk {
     rename: refuse,
     remove: refuse,
     syncDirectory: refuse,
+    freeBytes: async () => 0,
   };
 }
 
@@ -92,6 +93,7 @@ export async function nodeDisk(path: string): Promise<Disk> {
     },
     rename: (from, to) => rename(join(path, from), join(path, to)),
     remove: (name) => unlink(join(path, name)),
+    freeBytes: () => statfs(path).then(({ bavail, bsize }) => bavail * bsize),
     async syncDirectory() {
       const directory = await open(path, 'r');
       try {

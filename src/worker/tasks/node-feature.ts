@@ -66,6 +66,8 @@ export interface NodeFeature {
   /** The last chance to read a container before its removal, also one whose task this node does not know. Never rejects. */
   salvage?(container: Pick<ContainerSummary, 'id' | 'labels'>): Promise<void>;
   recordStatus?(taskID: string, status: TaskStatus): void;
+  /** The engine's disk is nearly full. Frees what it may, and resolves with the largest consumers of the rest. */
+  relieveDisk?(): Promise<string>;
   /** Every message of the node's manager. */
   receive?(message: ToNode): void;
   /** The daemon is about to stop, and another one is expected. The session is still open. */

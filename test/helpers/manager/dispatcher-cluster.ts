@@ -48,6 +48,7 @@ export class TestManager {
   dispatcher!: Dispatcher;
   address = '';
   hasLeader = true;
+  isDiskFull = false;
   leads = false;
   lostLeaderSilence_ms: number | undefined;
   readonly silence_ms = new Map<string, number>();
@@ -86,6 +87,7 @@ export class TestManager {
       proposer: { propose: (...args) => member.proposer.propose(...args), read: async () => member.store },
       leadership: () => ({
         hasLeader: this.hasLeader,
+        isDiskFull: this.isDiskFull,
         leads: this.leads,
         managers: cluster.managerAddresses(),
         silence_ms: this.silence_ms,

@@ -93,6 +93,7 @@ export class RaftGroup {
         needLeader();
         this.#catchUp(running);
       },
+      openReserve: async () => {},
       addMember: async (member) => {
         needLead();
         this.#members = [...this.#members.filter((other) => other.id !== member.id), member];

@@ -126,6 +126,7 @@ export class SimulatedDisk {
         find(name);
         this.change({ remove: name });
       },
+      freeBytes: async () => Math.max(0, this.faults.capacity - this.used()),
       syncDirectory: async () => {
         const count = this.pendingNames.length;
         await alive();
@@ -178,7 +179,7 @@ export class SimulatedDisk {
     };
   }
 
-  private used(): number {
+  used(): number {
     let bytes = 0;
     for (const inode of this.names.values()) bytes += inode.live.length;
     return bytes;

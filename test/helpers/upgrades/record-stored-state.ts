@@ -6,6 +6,7 @@ import { run } from '../../../src/lab/run.js';
 import { composeLabels } from '../../../src/model/service/compose-labels.js';
 import type { Service } from '../../../src/model/types.js';
 import { shoalVersion } from '../../../src/model/version.js';
+import { reserveName } from '../../../src/raft/log/reserve.js';
 import { eventually } from '../eventually.js';
 import { api, docker, dockerOutput, formCluster, relaxedHeartbeat, startClient, useTestLab } from '../lab.js';
 import { loadImage } from '../real-programs/images.js';
@@ -24,6 +25,8 @@ import {
   missingKinds,
   objectsFileOf,
 } from './stored-state.js';
+
+const isState = (path: string) => basename(path) !== reserveName;
 
 // Records the fixture of each release that has none: see test/data/stored-state/README.md. Mocha runs it, for the hooks that remove the lab.
 
@@ -123,7 +126,7 @@ function record(release: Release): void {
     await shoal(`swarm restore --force --repository ${repository} --password-file ${password}`);
     cpSync(join(stateDirectory(), 'raft'), logBaseOf(stateDirectory()), {
       recursive: true,
-      filter: (path) => !basename(path).startsWith('wal-'),
+      filter: (path) => !basename(path).startsWith('wal-') && isState(path),
     });
     const token = (await shoal('swarm join-token -q worker')).trim();
     await dockerOutput(lab().host('2'), 'swarm', 'join', '--token', token, `${manager().address}:2377`);
@@ -244,7 +247,7 @@ function record(release: Release): void {
         : undefined;
     const store = await loadStore(stateDirectory(), 'snapshot and log', new Store(undefined, undefined, history));
     for (const name of ['node.json', 'certificates', 'raft', ...(release.featureLevel >= 6 ? ['uploads'] : [])]) {
-      cpSync(join(stateDirectory(), name), join(fixtureOf(release), name), { recursive: true });
+      cpSync(join(stateDirectory(), name), join(fixtureOf(release), name), { recursive: true, filter: isState });
     }
     writeFileSync(objectsFileOf(release), `${dumpObjects(store, release).join('\n')}\n`);
     if (release.featureLevel < 5) return;

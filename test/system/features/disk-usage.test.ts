@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import winston from 'winston';
 import { nodeDiskHandlers } from '../../../src/features/disk-usage/node.js';
+import { relieveDisk } from '../../../src/features/disk-usage/relieve-disk.js';
 import { findUnusedImages } from '../../../src/manager/images/needed-images.js';
 import { newestDefaults } from '../../../src/model/defaults/versions.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
@@ -33,6 +34,7 @@ describe('the disk space of a node', () => {
   let clock: ManualClock;
   let unused: UnusedImages;
   let server: grpc.Server;
+  let node: Parameters<typeof nodeDiskHandlers>[0];
 
   const host = () => ({ host: `unix://${api.socket}` });
   const shoal = (...args: string[]) => cli(host(), args);
@@ -80,7 +82,8 @@ describe('the disk space of a node', () => {
       info: async () => parseEngineInfo({ DockerRootDir: api.folder }),
       list: async () => [container as ListedContainer],
     };
-    server.addService(serviceDefinition('NodeDisk'), nodeDiskHandlers({ nodeID: nodeID(2), engine, unused }, store));
+    node = { nodeID: nodeID(2), engine, unused };
+    server.addService(serviceDefinition('NodeDisk'), nodeDiskHandlers(node, store));
     const port = await new Promise((resolve) =>
       server.bindAsync('127.0.0.1:0', grpc.ServerCredentials.createInsecure(), (_error, bound) => resolve(bound)),
     );
@@ -122,6 +125,19 @@ describe('the disk space of a node', () => {
     assert.match(out, /^worker +10KiB +0B +0B +0B +unknown +unknown +\d/m);
     assert.match(err, /worker: the size of task logs is unknown/);
     assert.equal(code, 1);
+  });
+
+  it('is freed of what would expire when it runs low, and its largest consumers are named', async () => {
+    await pull(version(1));
+    add('own:1');
+    writeFileSync(join(api.folder, 'containers/c/c-json.log'), Buffer.concat([base, base]));
+    const consumers = await relieveDisk({ ...node, disk: store.disk });
+    assert.deepEqual(present(), ['own:1']);
+    assert.match(consumers, /^host directories and other files \(.*\), task logs \(16KiB\), images \(9KiB\)$/);
+    await must('swarm', 'update', '--image-expiry', 'builds');
+    await pull(version(2));
+    await relieveDisk({ ...node, disk: store.disk });
+    assert.deepEqual(present(), ['own:1', version(2)]);
   });
 
   it('is pruned only after a confirmation, as the dry run said, and with an event', async () => {

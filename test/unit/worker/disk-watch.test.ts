@@ -22,7 +22,7 @@ const disk = (size_MiB: number, free_MiB: number, files = 1e6, ffree = files): D
   ffree,
 });
 
-async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = defaultDiskReserve) {
+async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = defaultDiskReserve, relieves = false) {
   const clock = new ManualClock();
   const disks = new Map([
     ['/engine', engine],
@@ -33,7 +33,12 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
   const readOnly = new Map<string, 'plain' | 'hidden'>();
   const found = () => watch.shortages.map(({ Use, Lacks }) => `${Use} ${Lacks}`).join();
   const limitations = new NodeLimitations(clock);
+  /** The minutes at which space was to be freed. */
+  const reliefs: number[] = [];
+  const began_ms = clock.monotonic();
+  const relieve = async () => `logs ${reliefs.push(Math.floor((clock.monotonic() - began_ms) / 60_000))}`;
   const watch = new DiskWatch({
+    ...(relieves && { relieve }),
     limitations,
     reserve,
     stateDirectory: '/state',
@@ -48,7 +53,7 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
   await watch.refresh();
   const fail = (code: 'create-failed' | 'image-unavailable', Err = '') =>
     watch.recordStatus(complete('TaskStatus', { Err, Reasons: [reason(code, { image: '' }), reason('no-space', {})] }));
-  return { clock, disks, readOnly, reported, found, fail, watch, limitations };
+  return { clock, disks, readOnly, reported, found, fail, watch, limitations, reliefs };
 }
 
 describe('the disks of a node', () => {
@@ -119,6 +124,17 @@ describe('the disks of a node', () => {
     readOnly.set('/state', 'plain');
     await clock.advance(5_000);
     assert.deepEqual(reported, ['engine read-only', 'state read-only']);
+  });
+
+  it('are freed and measured at once when they are low, and then ever more rarely', async () => {
+    const { clock, disks, reliefs, watch } = await watching(disk(100_000, 400), defaultDiskReserve, true);
+    await clock.advance(8 * 60_000);
+    assert.deepEqual([reliefs, watch.shortages[0]?.Consumers], [[0, 1, 3, 7], 'logs 4']);
+    disks.set('/engine', disk(100_000, 50_000));
+    await clock.advance(12 * 60_000);
+    disks.set('/engine', disk(100_000, 400));
+    await clock.advance(10_000);
+    assert.deepEqual(reliefs.slice(4), [20]);
   });
 
   it('are read-only by the options of their file system, not of a mount of it', () => {

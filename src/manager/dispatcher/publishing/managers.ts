@@ -10,7 +10,9 @@ export interface ManagerAddress {
 /** The state of Raft as far as sessions depend on it. */
 export interface Leadership {
   hasLeader: boolean;
-  /** A full disk keeps this manager from following the log. It counts as having no leader. */
+  /** This manager can store nothing, which counts as having no leader. */
+  isDiskFull?: boolean;
+  /** It cannot follow the log either, so it cannot renew leases. */
   isBehind?: boolean;
   leads: boolean;
   managers: readonly ManagerAddress[];

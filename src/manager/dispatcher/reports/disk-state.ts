@@ -9,12 +9,17 @@ const wordsByLack: ReadonlyMap<string, string> = new Map([
   ['writes', 'ran out of space for a container'],
 ]);
 
-/** What the status of a ready node says of its disks. It has no figures, so that it changes only when a shortage begins or ends. */
+/** What the status of a ready node says of its disks. It has no free space, so that it changes only with a shortage and its rare measurements. */
 export function diskState(shortages: readonly DiskShortage[]): Pick<NodeStatus, 'Message' | 'Reasons'> {
   const found = (['engine', 'state'] as const).flatMap((use) => {
     const shortage = shortages.find(({ Use, Lacks }) => Use === use && wordsByLack.has(Lacks));
     if (shortage === undefined) return [];
-    const facts = { directory: truncate(shortage.Directory), lacks: shortage.Lacks };
+    const { Directory, Lacks, Consumers } = shortage;
+    const facts = {
+      directory: truncate(Directory),
+      lacks: Lacks,
+      consumers: truncate(Consumers ?? ''),
+    };
     const owner = use === 'engine' ? 'the engine' : 'the state directory';
     return {
       text: `the disk of ${owner} (${facts.directory}) ${wordsByLack.get(facts.lacks)}`,

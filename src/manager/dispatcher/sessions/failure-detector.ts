@@ -70,7 +70,7 @@ export class FailureDetector {
   }
 
   /** Of services or jobs. A node that leaves the cluster has stopped its tasks before. */
-  private runsTasks(nodeID: string): boolean {
+  runsTasks(nodeID: string): boolean {
     for (const { DesiredState, Status } of this.options.store.tasksOfNode(nodeID)) {
       if (!isLaterState(DesiredState, 'complete') && Status?.State === 'running') return true;
     }

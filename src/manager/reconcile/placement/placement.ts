@@ -34,6 +34,7 @@ import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
 import { nodeOfTakeover, takeoverOf } from './compose-takeover.js';
 import { awaitedDependency } from './dependencies.js';
+import { nodeWithImage } from './former-node.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { isBeingMoved } from './rebalancing.js';
 import { recentFailures } from './recent-failures.js';
@@ -216,6 +217,7 @@ function groupsOf(
             nodeOfTakeover(reconciler, slot.number) ??
             nodeOfWrittenFile(reconciler, task)),
         preferredNodeID: newTask?.preferredNodeID ?? nodeBeforeStop(reconciler, slot),
+        formerNodeID: nodeWithImage(slot, spec),
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)
           ? { awaitsDownNodes: awaitsNodeUntil(task) > reconciler.now }

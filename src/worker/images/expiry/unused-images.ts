@@ -53,6 +53,8 @@ const pullsPerCheck = 5;
 /** Each deployment adds records, also an unchanged one, and also where nothing expires. The cache that a forgotten build has created stays. */
 const builds_max = 2_000;
 
+const expiryScopeOf = ({ expiry }: ImageSurvey): RemovalScope => (expiry === 'all' ? 'all' : 'builds');
+
 /** Removes the images and the build cache that the cluster put on this node, once managers confirm that nothing needs them. */
 export class UnusedImages {
   private readonly records: ImageRecords;
@@ -97,6 +99,15 @@ export class UnusedImages {
     const { builds } = this.records;
     await builds.add(build);
     await builds.forget((await builds.all()).slice(0, -builds_max));
+  }
+
+  /** Removes now what would expire later. Never rejects. */
+  expireEarly(): Promise<void> {
+    return this.inBackground(async (survey) => {
+      const plan = await this.plan(survey, expiryScopeOf(survey));
+      // Taking a mere name frees nothing, and a build that is about to be deployed still needs its own.
+      return this.remove({ ...plan, images: plan.images.filter(({ deletes }) => deletes) });
+    });
   }
 
   /** Calls `use` with what is here and unused now, one caller at a time. Throws if no manager with a quorum responds. */
@@ -170,7 +181,7 @@ export class UnusedImages {
   private async removeExpired(survey: ImageSurvey): Promise<Removed> {
     const unused = this.waiting;
     this.waiting = survey.unused;
-    return this.remove(await this.plan({ ...survey, unused }, survey.expiry === 'all' ? 'all' : 'builds'));
+    return this.remove(await this.plan({ ...survey, unused }, expiryScopeOf(survey)));
   }
 
   private removeSurplus(survey: ImageSurvey): Promise<Removed> {

@@ -5,12 +5,14 @@ import { ClusterState } from '../../../../src/dashboard/data/cluster-state.js';
 import { nodeState } from '../../../../src/manager/dispatcher/reports/node-state.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { packageRoot } from '../../../../src/model/package-root.js';
+import { reason } from '../../../../src/model/reasons/reasons.js';
 import { type StatusReport, worstFirst } from '../../../../src/model/status/report.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { type CliEnvironment, cli } from '../../../helpers/cli.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
 import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
 
 /** The real API and the real planner share a store, and time passes for them while a command sleeps. */
 describe('what is up, and what needs attention', () => {
@@ -47,8 +49,8 @@ describe('what is up, and what needs attention', () => {
 
   const shoal = (words: readonly string[], more: CliEnvironment = {}) =>
     cli({ host: `unix://${fixture.socket}` }, words, { onSleep: (delay_ms) => world.pass(delay_ms), ...more });
-  const deploy = (service: string, stack = 's') =>
-    shoal(['stack', 'deploy', '-q', '--resolve-image=never', '-c', '-', stack], {
+  const deploy = (service: string, stack = 's', ...flags: string[]) =>
+    shoal(['stack', 'deploy', '-q', ...flags, '--resolve-image=never', '-c', '-', stack], {
       input: `services: {web: {${service}}}`,
     });
 
@@ -206,6 +208,70 @@ describe('what is up, and what needs attention', () => {
       assert.match((await shoal(['status'])).out, problem);
       assert.match((await shoal(['node', 'inspect', '--pretty', 'node2'])).out, /\(\/d\) is .*; it was down 3 times/);
     }
+  });
+
+  it('is an error from a reboot until the tasks run again', async () => {
+    await start();
+    const dashboard = openDashboard();
+    await deploy(`image: web, deploy: {${quickly}}`);
+    world.unresponsiveNodes.add('node1').add('node2');
+    world.report(world.running('s_web')[0]!, 'shutdown', { Reasons: [reason('interrupted', { cause: 'engine' })] });
+    world.planAll();
+    assert.deepEqual(await agreedStatus(dashboard), ['starting', 'services-interrupted']);
+    const { out } = await shoal(['status']);
+    assert.match(out, /error: s_web has no running task/);
+    assert.match((await shoal(argumentsIn(out))).out, /s_web\.1/);
+    world.unresponsiveNodes.clear();
+    world.settle();
+    assert.deepEqual(await agreedStatus(dashboard), ['running']);
+  });
+
+  it('is an error if no task of a service gets a node, and a warning if only some do not', async () => {
+    await start();
+    await deploy(`image: web, deploy: {replicas: 3, placement: {max_replicas_per_node: 1}, ${quickly}}`, 's', '-d');
+    world.settle();
+    assert.match((await shoal(['status'])).out, /warning: 1 task of s_web cannot be scheduled/);
+    for (const node of ['node1', 'node2']) await shoal(['node', 'update', '--availability', 'drain', node]);
+    world.settle();
+    assert.match((await shoal(['status'])).out, /error: 3 tasks of s_web cannot be scheduled/);
+  });
+
+  it('waits for nodes to report after a restart, and gives no all-clear without them', async () => {
+    await start();
+    let [calls, reportsAt] = [0, 3];
+    fixture.backend.manager()!.unconfirmedNodeIDs = () => (++calls < reportsAt ? ['node2'] : []);
+    assert.match((await shoal(['status'])).out, /Nothing needs your attention/);
+    reportsAt = Number.POSITIVE_INFINITY;
+    const { code, out } = await shoal(['status']);
+    assert.match(out, /warning: The state of the tasks on node2 is unknown/);
+    assert.equal(code, 1);
+  });
+
+  it('tells administrators two weeks ahead that a token expires, until they have replaced it', async () => {
+    await start();
+    const create = async (line: string) => {
+      const [Name, days] = line.split(' ');
+      const ExpiresAt = new Date(world.now + Number(days) * 86_400_000).toISOString();
+      return (await fixture.call('POST', '/shoal/tokens/create', { Name, Role: 'operate', Stack: 'shop-*', ExpiresAt }))
+        .body;
+    };
+    const [{ Token }] = [await create('ci 30'), await create('brief 14')];
+    for (const days of [1, 14.9]) {
+      world.advanceClock(days * 86_400_000);
+      assert.equal((await shoal(['status'])).code, 0);
+    }
+    world.advanceClock(86_400_000);
+    const { out } = await shoal(['status']);
+    assert.match(out, /warning: The access token ci expires in 13 days/);
+    const { body } = await fixture.call('GET', '/shoal/status', undefined, { Authorization: `Bearer ${Token}` });
+    assert.deepEqual(body.Problems, []);
+    for (const verb of ['create', 'rm']) {
+      const { code, err } = await shoal(argumentsIn(out, `token ${verb}`), { start_ms: world.now });
+      assert.equal(code, 0, err);
+    }
+    const [successor] = [...world.store.list('AccessToken')].filter(({ Spec }) => Spec!.Name.startsWith('ci'));
+    assert.deepEqual([successor?.Spec?.Role, successor?.Spec?.Stack], ['operate', 'shop-*']);
+    assert.equal((await shoal(['status'])).code, 0);
   });
 
   it('changes on the dashboard by time alone', async () => {

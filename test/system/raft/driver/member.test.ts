@@ -102,6 +102,56 @@ describe('a single member', () => {
     assert.deepEqual(fatal, []);
   });
 
+  describe('with a reserve', () => {
+    const reserveBytes = 512 * 1024;
+    const reserve_bytes = () => (device.fileNames().includes('reserve') ? device.content('reserve').length : 0);
+    /** As a program that takes all space that is free. */
+    const fillDisk = () => (device.faults.capacity = device.used());
+    async function proposeUntilFull(): Promise<void> {
+      while (!node!.status().diskProblem) {
+        fillDisk();
+        let isDone = false;
+        void propose('x'.repeat(3_000)).then(
+          () => (isDone = true),
+          () => {},
+        );
+        await eventually(() => isDone || node!.status().diskProblem !== undefined, 'an outcome');
+      }
+    }
+    beforeEach(async () => {
+      await start({ reserveBytes });
+      await eventually(() => reserve_bytes() === reserveBytes, 'the reserve');
+      skipped_ms += 3_600_000;
+    });
+
+    it('writes from its first half, and from the second only after it was opened, a part at a time', async () => {
+      await proposeUntilFull();
+      assert.deepEqual([reserve_bytes(), machine.items.length], [reserveBytes / 2, 32]);
+      await node!.openReserve();
+      await propose('removal');
+      await proposeUntilFull();
+      assert.equal(reserve_bytes(), reserveBytes / 2 - reserveBytes / 16);
+      assert.deepEqual(fatal, []);
+    });
+
+    it('leads after a power cut on a full disk', async () => {
+      await proposeUntilFull();
+      device.crash(seededRandom(1));
+      fillDisk();
+      await start({ reserveBytes });
+      await propose('after');
+      assert.equal(machine.items.length, 33);
+    });
+
+    it('tells its listeners when it cannot write, and when it can again', async () => {
+      const seen: boolean[] = [];
+      node!.onStatus(({ diskProblem }) => seen.push(diskProblem !== undefined));
+      await proposeUntilFull();
+      await node!.openReserve();
+      await eventually(() => seen.join() === 'true,false', 'both changes');
+    });
+  });
+
   it('goes on without a snapshot that does not fit on its disk, and takes the next', async () => {
     await start({ snapshotEveryEntries: 10, trailingEntries: 0 });
     const snapshots = () => device.fileNames().filter((name) => name.startsWith('snapshot-'));

@@ -11,7 +11,7 @@ describe('the silence of other members', () => {
     const statuses = new StatusPublisher({ ...core, leader: 0 } as unknown as RaftCore, clock);
     const become = (change: Partial<typeof core>) => {
       Object.assign((statuses as unknown as { core: object }).core, change);
-      statuses.publishChanges();
+      statuses.publishChanges('writable');
     };
     become({ leader: 2 });
     statuses.recordActivity(3);

@@ -21,6 +21,10 @@ function contract(name: string, make: () => Promise<{ disk: Disk; close(): Promi
       assert.deepEqual(await disk.list(), []);
     });
 
+    it('has free space', async () => {
+      assert.ok((await disk.freeBytes()) > 1024 ** 2);
+    });
+
     it('reads what was written, as far as it goes', async () => {
       const file = await disk.open('a', { create: true });
       await file.write(0, Buffer.from('hello'));

@@ -494,6 +494,18 @@ describe('sessions of nodes with managers', () => {
     assert.equal(nodeStatus(node)?.State, 'ready');
   });
 
+  it('end at once when the disk of the leader is full, unless they renew leases', async () => {
+    const [plain, leasing] = [await cluster.connected(one), await cluster.connected(one)];
+    leasing.session.send({ LeaseRequest: { AskedAt: 1, Wishes: [] } });
+    await cluster.pass(500);
+    const states = leasing.states.length;
+    Object.assign(one, { leads: true, isDiskFull: true });
+    one.setLeader(false);
+    await cluster.until(() => plain.manager === two.nodeID);
+    await cluster.pass(5_000);
+    assert.deepEqual([leasing.manager, leasing.states.length], [one.nodeID, states]);
+  });
+
   it('end when no leader is elected', async () => {
     const node = await cluster.connected(one);
     one.setLeader(false);

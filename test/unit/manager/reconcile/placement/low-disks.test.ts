@@ -3,6 +3,7 @@ import { ReconcileQueue } from '../../../../../src/manager/controllers/services/
 import { diskState } from '../../../../../src/manager/dispatcher/reports/disk-state.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { explained, reason, reasonCodeOf } from '../../../../../src/model/reasons/reasons.js';
+import type { Task } from '../../../../../src/model/types.js';
 import { buildTaskStatus, initialStatus } from '../../../../../src/worker/tasks/task-status.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
@@ -13,8 +14,8 @@ describe('tasks and full disks', () => {
     world.addNodes(2);
   });
 
-  function setShortage(ID: string, Use?: 'engine' | 'state'): void {
-    const disks = Use === undefined ? [] : [complete('DiskShortage', { Use, Directory: '/data', Lacks: 'space' })];
+  function setShortage(ID: string, Use?: 'engine' | 'state', Lacks = 'space'): void {
+    const disks = Use === undefined ? [] : [complete('DiskShortage', { Use, Directory: '/data', Lacks })];
     world.commit([{ Action: 'observe', Node: { ID, Status: { ...world.node(ID).Status, ...diskState(disks) } } }]);
   }
   const idsOn = (nodeID: string) => world.running('web').flatMap(({ ID, NodeID }) => (NodeID === nodeID ? ID : []));
@@ -50,6 +51,63 @@ describe('tasks and full disks', () => {
     assert.ok(queue.recordChange({ kind: 'Node', id: 'node2', before, after: world.node('node2') }, world.store));
     world.settle();
     assert.deepEqual([world.images(world.running('web')), idsOn('node2').length], [['web:2'], 1]);
+  });
+
+  describe('a replica that has crashed', () => {
+    let crashed: Task;
+    beforeEach(() => {
+      world.create('web', 1);
+      world.settle();
+      crashed = world.running('web')[0]!;
+      setShortage(crashed.NodeID, 'engine');
+    });
+    const other = () => (crashed.NodeID === 'node1' ? 'node2' : 'node1');
+    function nodesAfterCrash(): string[] {
+      world.report(crashed, 'failed');
+      world.settle();
+      return world.running('web').map(({ NodeID }) => NodeID);
+    }
+
+    it('restarts on a node with room if there is one', () => assert.deepEqual(nodesAfterCrash(), [other()]));
+
+    it('restarts on its own node if all are low on disk, where no further replica starts', () => {
+      setShortage(other(), 'engine');
+      world.scale('web', 2);
+      assert.deepEqual(nodesAfterCrash(), [crashed.NodeID]);
+    });
+
+    it('restarts there although the history has only containers that could not be created', () => {
+      setShortage(other(), 'engine');
+      world.report(crashed, 'shutdown', { Reasons: [reason('interrupted', { cause: 'engine' })] });
+      for (let attempt = 0; attempt < 8; attempt++) {
+        world.planAll();
+        const [next] = world.desiredUp('web');
+        assert.equal(next?.NodeID, crashed.NodeID);
+        world.report(next, 'rejected', { Reasons: [reason('create-failed', {})] });
+        world.planAll();
+        world.advanceClock(600_000);
+      }
+      assert.equal(world.store.get('Task', crashed.ID), undefined);
+    });
+
+    it('does not restart on a read-only disk', () => {
+      setShortage(other(), 'engine');
+      setShortage(crashed.NodeID, 'engine', 'read-only');
+      assert.deepEqual(nodesAfterCrash(), []);
+    });
+  });
+
+  it('a rollback returns to a node that the new image has left low on disk', () => {
+    setShortage('node2', 'engine');
+    world.create('web', 1);
+    world.settle();
+    const before = world.images(world.running('web'));
+    world.setImage('web', 'web:2');
+    world.settle();
+    setShortage('node1', 'engine');
+    world.rollBack('web');
+    world.settle();
+    assert.deepEqual(world.images(world.running('web')), before);
   });
 
   it('one that found no space goes to another node at the first attempt', () => {
