@@ -17,6 +17,9 @@ describe('a simulated cluster', function () {
 
   it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
+  it('moves tasks with the parallelism of updates once a rollback has completed', () =>
+    simulateEach('canaries', [74010116], '0.5'));
+
   it('may scale down just after a rise of the load that no node has reported yet', () =>
     simulateEach('autoscaling', [10]));
 

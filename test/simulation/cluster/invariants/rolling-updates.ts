@@ -266,7 +266,8 @@ function graceOf(task: Task): number {
 }
 
 function parallelismOf({ Spec, UpdateStatus }: Service): number {
-  const config = (UpdateStatus?.State.startsWith('rollback') ? Spec?.RollbackConfig : Spec?.UpdateConfig) ?? null;
+  const isRollingBack = UpdateStatus?.State === 'rollback_started' || UpdateStatus?.State === 'rollback_paused';
+  const config = (isRollingBack ? Spec?.RollbackConfig : Spec?.UpdateConfig) ?? null;
   if (config === null) return 1;
   return config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;
 }
