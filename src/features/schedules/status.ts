@@ -6,12 +6,14 @@ import {
   type Judgement,
   serviceProblem,
 } from '../../manager/status/judgement.js';
+import { isTaskWanted } from '../../manager/status/service-slots.js';
+import { hasReason } from '../../model/reasons/reasons.js';
 import { isSuspended } from '../../model/service/downtime.js';
 import { scheduleOf } from '../../model/service/schedule.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem } from '../../model/status/report.js';
 import { describeNextRun, hasTaskFailed } from '../../model/status/rollout.js';
-import type { ScheduledRun } from '../../model/types.js';
+import type { ScheduledRun, Task } from '../../model/types.js';
 import type {} from './problem-codes.js';
 
 /** With the default restart policy a run whose tasks fail never ends. */
@@ -34,7 +36,8 @@ export const schedulesStatus: FeatureStatus = {
     const next_ms = schedule.isSuspended ? undefined : schedule.times.next(of.now_ms);
     const NextStart = next_ms === undefined ? undefined : new Date(next_ms).toISOString();
     const validUntil_ms = Math.min(found.validUntil_ms, next_ms ?? Number.POSITIVE_INFINITY);
-    const judged = { ...found, health: { ...found.health, NextStart }, finalFailure, problems, validUntil_ms };
+    const waiting = runs.at(-2)?.State === 'replaced' ? withDependencyWaits(of, found.waiting) : found.waiting;
+    const judged = { ...found, health: { ...found.health, NextStart }, finalFailure, problems, waiting, validUntil_ms };
     if (runs.some(({ State }) => State === 'running')) return withStartingAsUp(judged);
     if (!hasEnded || finalFailure) return judged;
     const resting = atRest(judged, 'scheduled', describeNextRun(NextStart));
@@ -60,6 +63,14 @@ const ofTasks = ['tasks-failing', 'service-failed', 'replicas-missing'];
 
 function runsOf({ view, service }: JudgedService): ScheduledRun[] {
   return service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID))) ?? [];
+}
+
+/** A wait for another service is usually reported once it has lasted. Runs that replace each other sooner would wait for ever unreported. */
+function withDependencyWaits({ view, service }: JudgedService, waiting: readonly Task[]): Task[] {
+  const isWaiting = (task: Task) =>
+    isTaskWanted(task) && task.Status?.State === 'pending' && hasReason(task.Status, 'dependency');
+  const known = new Set(waiting.map(({ ID }) => ID));
+  return [...waiting, ...[...view.tasksOfService(service.ID)].filter((task) => isWaiting(task) && !known.has(task.ID))];
 }
 
 /** To start its tasks is part of every run. */

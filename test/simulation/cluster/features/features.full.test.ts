@@ -27,5 +27,8 @@ describe('services with random combinations of all features', function () {
   it("do not run a job again when a stack's rollback restores its definition", () =>
     simulateEach('features', [74160101], '0.5'));
 
+  it('report a scheduled job whose runs are all replaced while they wait for a dependency', () =>
+    simulateEach('features', [74010114], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });
