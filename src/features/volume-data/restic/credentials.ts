@@ -99,7 +99,9 @@ function readSSH(text: string): RepositoryCredentials {
     throw refusal(`a repository on SFTP needs a secret with credentials that has ${wanted}`);
   const other = lines.find(([line]) => !knownHost.test(line));
   if (other) throw refusal(`line ${other[1]} of the credentials is not understood; they must have ${wanted}`);
-  return { ssh: { key: `${key.replace(/^[ \t]+/gm, '')}\n`, knownHosts: lines.map(([line]) => `${line}\n`).join('') } };
+  return {
+    ssh: { key: `${key.replace(/^[ \t]+|[ \t]+$/gm, '')}\n`, knownHosts: lines.map(([line]) => `${line}\n`).join('') },
+  };
 }
 
 /** The lines outside of `blocks` that are neither empty nor comments, with their numbers. */

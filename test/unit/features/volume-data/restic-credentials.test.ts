@@ -60,6 +60,7 @@ describe('the credentials of a repository', () => {
     const ssh = { key: `${key}\n`, knownHosts: `${host}\n` };
     assert.deepEqual(read('sftp', `# nas:2222 SSH-2.0\n${host}\n${key}`.replaceAll('\n', '\r\n')), { ssh });
     assert.deepEqual(read('sftp', `${key}\n${host}`), { ssh });
+    assert.deepEqual(read('sftp', `${key}\n${host}`.replaceAll('\n', ' \t\n')), { ssh });
     for (const text of ['', key, host]) assert.throws(() => read('sftp', text), /ssh-keyscan/);
     assert.throws(() => read('sftp', `${key}\nssh-ed25519 AAAAC3Nza me@laptop`), /line 4 /);
   });
