@@ -150,7 +150,7 @@ groups:
         annotations: {summary: "Nodes have run different versions of Shoal for a day"}
       - alert: ShoalNeedsAttention  # whatever has no rule above, such as service-failed
         expr: >-
-          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|no-http-proxy|http-entrance-failed|route-refused|certificate-missing|.*certificate-ends|backup-failed|backup-old|volume-backup-failed|volume-backup-old|backup-repository-damaged|volume-verify-failed|mixed-versions"})
+          max by (code, service, node) (shoal_problems{code!~"no-leader|managers-unreachable|node-down|node-disk-low|manager-disk-full|replicas-missing|services-interrupted|token-expires|tasks-waiting|tasks-failing|run-failed|update-paused|canaries-failed|no-http-proxy|http-entrance-failed|route-refused|certificate-missing|.*certificate-ends|backup-failed|backup-old|volume-backup-failed|volume-backup-old|backup-repository-damaged|volume-verify-failed|mixed-versions"})
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.code }} {{ $labels.service }}{{ $labels.node }}: see shoal status"}

@@ -37,7 +37,7 @@ import { type RouteMatch, Router } from './http/router.js';
 import { MetricsRegistry } from './metrics/metrics-registry.js';
 import { Monitoring } from './metrics/monitoring.js';
 import { createMonitoringServer } from './metrics/monitoring-server.js';
-import { rejectUnsupportedDryRun } from './objects/dry-run.js';
+import { isDryRun, rejectUnsupportedDryRun } from './objects/dry-run.js';
 import { routes } from './routes.js';
 import { serveImageLookup } from './services/image-lookup.js';
 import { EventLog } from './system/event-log.js';
@@ -241,7 +241,9 @@ async function handleRequest(
   try {
     const match = resolveRoute(context, router);
     const admitted = await admit(api, context, match, access, context.response);
-    if (match?.freesDisk) await api.backend.manager()?.openReserve?.();
+    // Not for tokens of stacks, which could use up what the owner needs.
+    if (match?.freesDisk && context.caller.stack === '' && !isDryRun(context))
+      await api.backend.manager()?.openReserve?.();
     if (match !== undefined) return await match.handle(admitted, context);
     if (await serveImageLookup(admitted, context)) return;
     await proxyRequest(admitted, context, await api.engines.engineFor(context.path));

@@ -82,6 +82,7 @@ describe('the only manager, on a disk that fills up', function () {
     await serves(worker(), 8082);
     await serves(manager(), 8080);
 
+    await shoalOutput(manager(), 'system', 'prune', '--force');
     await shoalOutput(manager(), 'service', 'rm', 'hog');
     await eventually(async () => {
       const free_MiB = Number(await onHost(manager(), `stat -f -c %f ${disk()}`)) / 256;

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
 import { joinHostPort } from '../../model/network/host-port.js';
 import type { NodeState } from '../state/state-directory.js';
-import { splitHostPort } from './node-addresses.js';
+import { isUnspecified, splitHostPort } from './node-addresses.js';
 import { isLocalAddress, sourceAddressFor } from './probe.js';
 
 /** Addresses for documentation, to which the default route leads. */
@@ -13,6 +13,7 @@ const outside = { 4: '203.0.113.1', 6: '2001:db8::1' };
  */
 export async function findSingleNodeMove({
   advertiseAddress,
+  listenAddress,
   lostAddress,
   ownAddresses = [],
 }: NodeState): Promise<Pick<NodeState, 'advertiseAddress' | 'lostAddress'> | undefined> {
@@ -20,6 +21,7 @@ export async function findSingleNodeMove({
     return { advertiseAddress: lostAddress, lostAddress: undefined };
   const { host, port } = splitHostPort(advertiseAddress, 0, '');
   if (!ownAddresses.includes(host) || (await isLocalAddress(host))) return undefined;
+  if (!isUnspecified(splitHostPort(listenAddress, 0, '').host)) return undefined; // it could not listen there
   const found = await sourceAddressFor(outside[isIPv6(host) ? 6 : 4]);
   if (found === undefined) return undefined;
   return { advertiseAddress: joinHostPort({ host: found, port }), lostAddress: lostAddress ?? advertiseAddress };

@@ -13,10 +13,15 @@ import { findSingleNodeMove } from '../addresses/single-node-address.js';
 import type { NodeStateFile } from '../state/node-state-file.js';
 import type { NodeState } from '../state/state-directory.js';
 
+/** A move restarts the member and replaces tasks with published ports, which the restart of a VPN is not worth. */
+const singleNodeMoveDelay_ms = 60_000;
+
 /** The addresses of a member. They are fixed while it runs: when the machine gets others, the member is started again. */
 export class MemberAddresses {
   #local: LocalAddresses | undefined;
   #problem = '';
+  /** When a single node last had no reason to move. One that starts without its address serves nothing, and does not wait. */
+  #settledAt_ms = Number.NEGATIVE_INFINITY;
 
   /** `configured`: the daemon's --advertise-addr. */
   constructor(
@@ -43,7 +48,7 @@ export class MemberAddresses {
     this.#local = local;
     if (address !== before) log.info('the address of this node has changed', { before, address });
     if (address !== before || requested !== '') {
-      await stateFile.update({
+      const saved = stateFile.update({
         advertiseAddress: address,
         ...(requested !== '' && {
           advertiseSource: addressSource(requested, splitHostPort(listenAddress, 0, '')),
@@ -53,32 +58,35 @@ export class MemberAddresses {
         overriddenAddress: await overriddenAddress(address, { requested, configured }),
         managers: this.#managersWith(address),
       });
+      await (requested === '' ? saved.catch(this.#warnUnsaved) : saved);
     }
     await this.#rememberOwn();
     if (local.address !== splitHostPort(address, 0, '').host)
       log.info('the advertised address is taken for that of a NAT', { advertised: address, local: local.address });
   }
 
-  /** Never rejects: a node starts on a full disk too. */
+  /** A node starts on a full disk too. */
+  readonly #warnUnsaved = (error: unknown) =>
+    void this.log.warn('the addresses of this node could not be saved', { reason: messageOf(error) });
+
   async #rememberOwn(): Promise<void> {
-    const { stateFile, log } = this;
+    const { stateFile } = this;
     const ownAddresses = await findOwnAddresses(stateFile.state);
     if (isDeepStrictEqual(ownAddresses, stateFile.state.ownAddresses ?? [])) return;
-    await stateFile
-      .update({ ownAddresses })
-      .catch((error) => log.warn('the addresses of this node could not be saved', { reason: messageOf(error) }));
+    await stateFile.update({ ownAddresses }).catch(this.#warnUnsaved);
   }
 
-  /** Whether the machine has other addresses by now. */
-  async haveChanged(isOnlyNode: boolean): Promise<boolean> {
+  /** Whether the machine has other addresses by now. `now_ms` is monotonic. */
+  async haveChanged(isOnlyNode: boolean, now_ms: number): Promise<boolean> {
     const { stateFile, log } = this;
     const before = stateFile.state.advertiseAddress;
     const { advertised, local } = await this.#find('');
     if (advertised !== before || !isDeepStrictEqual(local, this.local)) return true;
     const move = isOnlyNode ? await findSingleNodeMove(stateFile.state) : undefined;
-    if (move === undefined) return false;
-    // Saved here: when the member starts again, it does not know yet that it is alone.
-    await stateFile.update({ ...move, managers: this.#managersWith(move.advertiseAddress) });
+    if (move === undefined && this.#problem === '') this.#settledAt_ms = now_ms;
+    if (move === undefined || (move.lostAddress && now_ms - this.#settledAt_ms < singleNodeMoveDelay_ms)) return false;
+    // Decided here: when the member starts again, it does not know yet that it is alone.
+    await stateFile.update({ ...move, managers: this.#managersWith(move.advertiseAddress) }).catch(this.#warnUnsaved);
     log.info('the address of this node has changed', { before, address: move.advertiseAddress });
     return true;
   }

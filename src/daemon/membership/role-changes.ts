@@ -1,4 +1,5 @@
 import type { Logger } from 'winston';
+import { membersOf } from '../../manager/membership/rejoin.js';
 import { ShoalError } from '../../model/errors.js';
 import { newestLevel, oldestLevel } from '../../model/feature-level.js';
 import type { NodeRole } from '../../model/types.js';
@@ -56,7 +57,8 @@ export class RoleChanges {
       dependencies,
       checkRunning,
     } = this.parts;
-    if (await addresses.haveChanged(side.manager?.view.count('Node') === 1)) dependencies.onAddressChange?.();
+    const isOnlyNode = side.manager !== undefined && membersOf(side.manager.view).length === 1;
+    if (await addresses.haveChanged(isOnlyNode, dependencies.clock.monotonic())) dependencies.onAddressChange?.();
     if (!(await recovery.recover())) return recovery.retryIn_ms;
     const isOther = (this.desiredRole ?? certificate.role) !== certificate.role;
     await certificate.adoptTrust();

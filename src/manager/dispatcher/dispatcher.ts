@@ -186,8 +186,9 @@ export class Dispatcher {
     if (isDiskFull) {
       this.cancelLeaderlessEnd?.();
       // Without a session a node restarts its own tasks, but kills those under a lease, whose renewal needs no write.
-      const mayRenewLeases = leads && !isBehind;
-      this.endLeaderlessSessions('the disk of this manager is full', (one) => mayRenewLeases && one.holdsLeases);
+      const leases = leads && !isBehind ? [...this.options.store.list('Lease')] : [];
+      const holders = new Set(leases.map(({ NodeID }) => NodeID));
+      this.endLeaderlessSessions('the disk of this manager is full', ({ nodeID }) => holders.has(nodeID));
     } else if (hasLeader) {
       this.cancelLeaderlessEnd?.();
       this.cancelLeaderlessEnd = undefined;

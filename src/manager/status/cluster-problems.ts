@@ -28,7 +28,7 @@ export function findClusterProblems(view: View, facts: ManagerFacts, now_ms: num
   return [
     managerProblem(view, facts),
     ownDiskProblem(facts),
-    unconfirmedProblem(view, facts),
+    isUpgrading ? undefined : unconfirmedProblem(view, facts),
     ...nodes.map((node) => downProblem(view, node) ?? certificateProblem(view, node, now_ms)),
     ...nodes.map((node) => diskProblem(view, node)),
     rootProblem(facts.rootCertificateEnd_ms, now_ms),

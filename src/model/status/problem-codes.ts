@@ -95,7 +95,7 @@ export interface ProblemCodes {
    */
   'tasks-waiting': 'problem';
   /**
-   * Services have no running task, because a restart of a machine or engine has interrupted their tasks.
+   * Services have no running task, because a restart of a machine or engine has interrupted their tasks. No notification is sent.
    * @fix Wait for the new tasks. `shoal service ps NAME` shows their progress.
    */
   'services-interrupted': 'problem';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { settingSourcesOf } from '../../../model/defaults/settings.js';
-import { isLowOnDisk } from '../../../model/node/disks.js';
+import { diskTroubleOf } from '../../../model/node/disks.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
@@ -239,7 +239,7 @@ function claimsOf({ Spec }: Service): string {
 /** The fields that determine whether tasks may be placed on a node, and stay there. */
 function placementFields(node: Node): unknown {
   const { TLSInfo: _, Http: __, ...description } = node.Description ?? {};
-  return [node.Spec, description, node.Status?.State, node.Status?.Addr, isLowOnDisk(node), node.VolumeCheck];
+  return [node.Spec, description, node.Status?.State, node.Status?.Addr, diskTroubleOf(node), node.VolumeCheck];
 }
 
 function planningFields(cluster: Cluster | undefined): string {

@@ -39,7 +39,7 @@ describe('a member that was given its addresses', () => {
   it('does not move to another address while the device of its own is away', async () => {
     const member = await start(onGoneDevice);
     assert.deepEqual(member.local, { address: gone, dataPathAddress: gone });
-    assert.equal(await member.haveChanged(false), false);
+    assert.equal(await member.haveChanged(false, 0), false);
     assert.deepEqual(await saved(), [gone]);
     const withDataPath = await start({ dataPathAddress: gone, ownAddresses: [gone] });
     assert.deepEqual(withDataPath.local, { address: '127.0.0.4', dataPathAddress: gone });
@@ -47,12 +47,25 @@ describe('a member that was given its addresses', () => {
 
   it('returns to the address that it had lost, but not once other nodes know the new one', async () => {
     const member = await start({ lostAddress: '127.0.0.9:2377' });
-    assert.deepEqual([await member.haveChanged(false), await member.haveChanged(true)], [false, true]);
+    assert.deepEqual([await member.haveChanged(false, 0), await member.haveChanged(true, 0)], [false, true]);
     const { advertiseAddress, lostAddress, managers } = (await directory.load())!;
     assert.deepEqual(
       [advertiseAddress, lostAddress, managers[0]?.Addr],
       ['127.0.0.9:2377', undefined, '127.0.0.9:2377'],
     );
+  });
+
+  it('stays at a lost address at which it listens, also as the only node', async () => {
+    const member = await start({ ...onGoneDevice, listenAddress: `${gone}:2377` });
+    assert.equal(await member.haveChanged(true, 3_600_000), false);
+  });
+
+  it('starts at a new address although it cannot save that', async () => {
+    await start({ ...onGoneDevice, advertiseSource: '127.0.0.6' });
+    const file = new NodeStateFile(directory, { ...(await directory.load())!, ...onGoneDevice }, log);
+    directory.save = () => Promise.reject(new Error('ENOSPC'));
+    await new MemberAddresses(file, '', log).adopt();
+    assert.equal(file.state.advertiseAddress, '127.0.0.6:2377');
   });
 
   it('takes a former address of its own for that of a NAT when a command gives it again', async () => {

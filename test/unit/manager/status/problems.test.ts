@@ -101,7 +101,7 @@ describe('the status of a cluster', () => {
     const [alone] = problems();
     world.create('api', 1, { TaskTemplate });
     world.settle();
-    assert.deepEqual(titles(), ['warning: 3 tasks of api, web cannot be scheduled']);
+    assert.deepEqual(titles(), ['error: 3 tasks of api, web cannot be scheduled']);
     const [{ ID, Details, Remedy } = assert.fail()] = problems();
     assert.deepEqual([alone?.ID, ID], ['tasks-waiting:constraint', 'tasks-waiting:constraint']);
     assert.equal(Details, world.tasks('web')[0]?.Status?.Err);
@@ -187,7 +187,7 @@ describe('the status of a cluster', () => {
     world.advanceClock(9 * 60_000);
     assert.deepEqual(titles(), []);
     world.advanceClock(60_000);
-    assert.deepEqual(titles(), ['warning: web has been missing replicas for more than 10 minutes']);
+    assert.deepEqual(titles(), ['error: web has been missing replicas for more than 10 minutes']);
   });
 
   it('advises by the code of a reason, whatever its sentence is', () => {

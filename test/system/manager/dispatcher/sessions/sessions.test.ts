@@ -496,7 +496,9 @@ describe('sessions of nodes with managers', () => {
 
   it('end at once when the disk of the leader is full, unless they renew leases', async () => {
     const [plain, leasing] = [await cluster.connected(one), await cluster.connected(one)];
-    leasing.session.send({ LeaseRequest: { AskedAt: 1, Wishes: [] } });
+    await one.member.proposer.propose({
+      Operations: [{ Action: 'create', Lease: { ID: 'db.1', NodeID: leasing.id } }],
+    });
     await cluster.pass(500);
     const states = leasing.states.length;
     Object.assign(one, { leads: true, isDiskFull: true });
