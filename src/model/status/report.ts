@@ -103,8 +103,11 @@ export interface StatusReport {
   SinglePointsOfFailure?: readonly Problem[];
 }
 
-export const worstFirst = (a: Problem, b: Problem): number =>
-  Number(b.Severity === 'error') - Number(a.Severity === 'error') || (a.ID < b.ID ? -1 : 1);
+export const worstFirst = (a: Problem, b: Problem): number => rankOf(a) - rankOf(b) || (a.ID < b.ID ? -1 : 1);
+
+/** Errors that say only that tasks are missing follow those that may be their cause, and have the remedy. */
+const symptoms: readonly Problem['Code'][] = ['replicas-missing', 'services-interrupted', 'tasks-waiting'];
+const rankOf = ({ Severity, Code }: Problem) => (Severity === 'error' ? Number(symptoms.includes(Code)) : 2);
 
 /** The bar keeps a task's output from passing for a problem or a command. */
 export function excerptLines({ Title, Lines }: Excerpt): string[] {
