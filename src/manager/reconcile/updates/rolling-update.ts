@@ -79,7 +79,6 @@ export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
 function countFailures(reconciler: ServiceReconciler, policy: UpdatePolicy): { failed: Task[]; attempted: number } {
   const since = parseTime(reconciler.service.UpdateStatus?.StartedAt) ?? Number.NEGATIVE_INFINITY;
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
-  const mayComplete = isEndingCronjob(reconciler.service.Spec);
   const failed: Task[] = [];
   let attempted = 0;
   for (const slot of reconciler.slots.values()) {
@@ -88,9 +87,7 @@ function countFailures(reconciler: ServiceReconciler, policy: UpdatePolicy): { f
     if (attempts.length > 0 || lasting || isSlotOutdated(reconciler, slot)) attempted++;
     // Resuming a paused update resets the count. A rollback needs no start time: its spec version is its own.
     const counted = attempts.filter((task) => rollingBack || (parseTime(task.CreatedAt) ?? since) >= since);
-    const failure =
-      lasting ??
-      counted.find((task) => failedEarly(task, policy) && !(mayComplete && task.Status?.State === 'complete'));
+    const failure = lasting ?? counted.find((task) => failedEarly(task, policy) && !isCompletedRun(reconciler, task));
     if (failure !== undefined) failed.push(failure);
   }
   return { failed, attempted };
@@ -117,9 +114,13 @@ function crashOnTrialOf(reconciler: ServiceReconciler, slot: Slot): Task | undef
     (task) =>
       isOnTrial(reconciler, task) &&
       failedEarly(task, reconciler.updatePolicy) &&
+      !isCompletedRun(reconciler, task) &&
       (parseTime(task.Status?.AppliedAt) ?? 0) >= since,
   );
 }
+
+const isCompletedRun = ({ service }: ServiceReconciler, task: Task): boolean =>
+  task.Status?.State === 'complete' && isEndingCronjob(service.Spec);
 
 /** Whether the task ended by itself before it listened, or within the monitoring period after that. */
 function failedEarly(task: Task, policy: UpdatePolicy): boolean {

@@ -30,5 +30,8 @@ describe('services with random combinations of all features', function () {
   it('report a scheduled job whose runs are all replaced while they wait for a dependency', () =>
     simulateEach('features', [74010114], '0.5'));
 
+  it('keep the release of a cron job whose run has completed while its daemon was away', () =>
+    simulateEach('features', [75260202], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });
