@@ -20,6 +20,9 @@ describe('a simulated cluster', function () {
   it('moves tasks with the parallelism of updates once a rollback has completed', () =>
     simulateEach('canaries', [74010116], '0.5'));
 
+  it('blames a task for an exit after its node has restarted it without a manager', () =>
+    simulateEach('cluster', [75252204], '0.4'));
+
   it('may scale down just after a rise of the load that no node has reported yet', () =>
     simulateEach('autoscaling', [10]));
 

@@ -20,7 +20,7 @@ export function taskOf(container: Pick<SimulatedContainer, 'labels'>): string {
 
 /** The engine of one host, which outlives its daemon. */
 export class WatchedEngine extends SimulatedEngine {
-  /** Tasks whose containers it has stopped on its way down. */
+  /** Tasks whose containers it has stopped on its way down, and not started again. */
   readonly interrupted = new Set<string>();
   private readonly started_ms = new Map<string, number>();
 
@@ -55,7 +55,9 @@ export class WatchedEngine extends SimulatedEngine {
     await super.start(id);
     if (hadExited || !this.started_ms.has(id)) this.started_ms.set(id, this.world.now_ms);
     const container = this.containers.get(id);
-    if (container?.phase === 'running') this.witness.started(taskOf(container));
+    if (container?.phase !== 'running') return;
+    this.interrupted.delete(taskOf(container));
+    this.witness.started(taskOf(container));
   }
 
   override stop(id: string, grace_ms: number): Promise<void> {

@@ -69,12 +69,16 @@ for (const settings of [
   { web: 'volumes: ["/srv/data:/data"]' },
 ]) {
   story(
-    `that gives only 500 gets no visitor, and is rolled back in 30 s: ${Object.values(settings)}`,
+    `that gives only 500 gets no visitor, and is rolled back within 25 s of its start: ${Object.values(settings)}`,
     settings,
     async (owner) => {
       await owner.deploy('');
       await owner.deploy('STATUS=500', 'detached');
-      await owner.wait(30);
+      // With stop-first, a request to the old task may first use its drain timeout of 10 s.
+      const hasStarted = () =>
+        owner.tasks.some(({ SpecVersion, Status }) => SpecVersion === owner.service.SpecVersion && Status?.RunningAt);
+      for (let waited_s = 0; waited_s < 12 && !hasStarted(); waited_s++) await owner.wait(1);
+      await owner.wait(25);
       assert.match(owner.state!, /^rollback/);
       await owner.wait(10);
       assert.match(owner.problems, cause);
