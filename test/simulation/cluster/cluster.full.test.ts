@@ -23,6 +23,9 @@ describe('a simulated cluster', function () {
   it('blames a task for an exit after its node has restarted it without a manager', () =>
     simulateEach('cluster', [75252204], '0.4'));
 
+  it('applies retention after the backup of a second service in the same repository', () =>
+    simulateEach('volume-backups', [75371304], '0.5'));
+
   it('may scale down just after a rise of the load that no node has reported yet', () =>
     simulateEach('autoscaling', [10]));
 

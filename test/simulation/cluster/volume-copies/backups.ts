@@ -90,7 +90,8 @@ class BackupsScenario extends CopyingScenario {
     await this.complete(this.cluster.leader!.manager!.transferLeadership());
     await this.pass(end_ms - this.world.now_ms);
     assert.equal(countIn(repository.made) - before, 3, 'three planned times have another number of snapshots');
-    assert.equal(countIn(repository.snapshots), 4, 'retention keeps another number of snapshots');
+    // The removal waits for the backups of other services, and must end before the next planned time.
+    await this.until('retention keeps four snapshots', period_ms / 3, () => countIn(repository.snapshots) === 4);
   }
 
   private async disturbBackup(): Promise<void> {
