@@ -55,7 +55,10 @@ function inComposeForm(project: Project, stack: string): any {
       published: port.PublishedPort,
       protocol: port.Protocol,
     }));
-    for (const mount of service.volumes ?? []) if (mount.type === 'bind') mount.source = absolute(mount.source);
+    for (const mount of service.volumes ?? []) {
+      if (mount.type === 'bind') mount.source = absolute(mount.source);
+      delete mount.wasRelative; // Shoal's own note, which it never prints
+    }
     if (!service.network_mode && Object.keys(service.networks ?? {}).length === 0) service.networks = { default: null };
     if (service.gpus === 'all') service.gpus = [{ count: 'all' }];
     for (const hook of [...(service.post_start ?? []), ...(service.pre_stop ?? [])]) {
