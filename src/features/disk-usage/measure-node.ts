@@ -15,10 +15,27 @@ export interface MeasuredNode {
   unused: UnusedImages;
 }
 
+/** By what a warning calls them. */
+type ReportParts = Record<string, Promise<DiskReportInit>>;
+
 /** What cannot be measured is left out, with a warning. Throws if the engine does not respond. */
 export async function measureNode(node: MeasuredNode): Promise<DiskReportInit> {
+  return collectParts({
+    ...(await startMeasuringUse(node)),
+    'reclaimable space': pruneNode(node.unused, node.disk, { DryRun: true, Untagged: false }).then(
+      ({ Reclaimed, IsEstimate, UntaggedImages }) => ({ Reclaimable: Reclaimed, IsEstimate, UntaggedImages }),
+    ),
+  });
+}
+
+/** Like `measureNode`, without the reclaimable space, which takes a survey of the images and a request to a manager. */
+export async function measureUse(node: MeasuredNode): Promise<DiskReportInit> {
+  return collectParts(await startMeasuringUse(node));
+}
+
+async function startMeasuringUse(node: MeasuredNode): Promise<ReportParts> {
   const { dataDirectory = '' } = await node.engine.info();
-  const parts: Record<string, Promise<DiskReportInit>> = {
+  return {
     "the size of the engine's data": node.disk.measure().then((sizes) => ({
       Images: sizes.images_bytes,
       Containers: sizes.containers_bytes,
@@ -30,10 +47,10 @@ export async function measureNode(node: MeasuredNode): Promise<DiskReportInit> {
       Free: bavail * bsize,
       Size: blocks * bsize,
     })),
-    'reclaimable space': pruneNode(node.unused, node.disk, { DryRun: true, Untagged: false }).then(
-      ({ Reclaimed, IsEstimate, UntaggedImages }) => ({ Reclaimable: Reclaimed, IsEstimate, UntaggedImages }),
-    ),
   };
+}
+
+async function collectParts(parts: ReportParts): Promise<DiskReportInit> {
   const Warnings: string[] = [];
   const known = Object.entries(parts).map(([what, part]) =>
     part.catch((error) => void Warnings.push(`${what} is unknown: ${messageOf(error)}`)),

@@ -19,10 +19,8 @@ export function pruneNode(
   return unused.withSurvey(async (survey) => {
     if (survey.expiry === '')
       throw new ShoalError('not-supported', 'its manager cannot tell which images are needed: upgrade all managers');
-    const plan = await unused.plan(survey, Untagged ? 'untagged' : 'all');
-    // Taking a mere name frees nothing, and a build that is about to be deployed still needs its own.
-    const removals = plan.images.filter(({ deletes }) => deletes);
-    const planned = removals.map(({ image }) => image);
+    const plan = await unused.planEarly(survey, Untagged ? 'untagged' : 'all');
+    const planned = plan.images.map(({ image }) => image);
     const layers = await readLayerSizes(disk, survey.images, planned);
     const isEstimate = layers.isEstimate || plan.buildCache.length > 0;
     const remove = async (part: RemovalPlan): Promise<MeasuredRemoval> => {
@@ -30,7 +28,7 @@ export function pruneNode(
       return isEstimate ? removeAndMeasure(unused, disk, part) : unused.remove(part);
     };
     const cache = await remove({ ...plan, images: [] }); // first, as it holds layers of the images
-    const { images, failures, measured_bytes } = await remove({ images: removals, buildCache: [] });
+    const { images, failures, measured_bytes } = await remove({ ...plan, buildCache: [] });
     // The containerd image store counts build cache as images too, and calls records shared that no image has.
     const cache_bytes = Math.max(totalSize(cache.buildCache), cache.measured_bytes ?? 0);
     const withUntagged = planImageRemovals(survey, 'untagged', (name) => survey.unused.has(name));

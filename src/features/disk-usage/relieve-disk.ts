@@ -1,5 +1,5 @@
 import { formatBytes } from '../../model/units.js';
-import { type MeasuredNode, measureNode } from './measure-node.js';
+import { type MeasuredNode, measureUse } from './measure-node.js';
 
 const consumers_max = 3;
 
@@ -9,7 +9,7 @@ const consumers_max = 3;
  */
 export async function relieveDisk(node: MeasuredNode): Promise<string> {
   await node.unused.expireEarly();
-  const { Images, Containers, Volumes, BuildCache, TaskLogs, Size, Free } = await measureNode(node);
+  const { Images, Containers, Volumes, BuildCache, TaskLogs, Size, Free } = await measureUse(node);
   const sizes = {
     volumes: Volumes,
     images: Images,

@@ -6,7 +6,7 @@ import {
   type Judgement,
   serviceProblem,
 } from '../../manager/status/judgement.js';
-import { isTaskWanted } from '../../manager/status/service-slots.js';
+import { isUnplaced } from '../../manager/status/slow-starts.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isSuspended } from '../../model/service/downtime.js';
 import { scheduleOf } from '../../model/service/schedule.js';
@@ -67,8 +67,7 @@ function runsOf({ view, service }: JudgedService): ScheduledRun[] {
 
 /** A wait for another service is usually reported once it has lasted. Runs that replace each other sooner would wait for ever unreported. */
 function withDependencyWaits({ view, service }: JudgedService, waiting: readonly Task[]): Task[] {
-  const isWaiting = (task: Task) =>
-    isTaskWanted(task) && task.Status?.State === 'pending' && hasReason(task.Status, 'dependency');
+  const isWaiting = (task: Task) => isUnplaced(task) && hasReason(task.Status, 'dependency');
   const known = new Set(waiting.map(({ ID }) => ID));
   return [...waiting, ...[...view.tasksOfService(service.ID)].filter((task) => isWaiting(task) && !known.has(task.ID))];
 }

@@ -7,7 +7,7 @@ import type { Node } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { certificateProblem, rootProblem, tokenProblem } from './expiry-problems.js';
-import { newProblem } from './judgement.js';
+import { factsOfNode, newProblem } from './judgement.js';
 
 /** What a manager knows beside the replicated state. Times are milliseconds since 1970. */
 export interface ManagerFacts {
@@ -115,8 +115,6 @@ function unconfirmedProblem(view: View, { unconfirmedNodeIDs = [] }: ManagerFact
     Facts: { nodes: names.join(',') },
   });
 }
-
-const factsOfNode = (node: Node) => ({ node: nodeDisplayName(node), nodeID: node.ID });
 
 function downProblem(view: View, node: Node): Problem | undefined {
   const { State, Message = '' } = node.Status ?? {};

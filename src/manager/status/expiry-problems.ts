@@ -1,9 +1,10 @@
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { quoteShellWord } from '../../model/shell-words.js';
 import type { Problem } from '../../model/status/report.js';
 import type { AccessToken, AccessTokenSpec, Node } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
-import { newProblem } from './judgement.js';
+import { factsOfNode, newProblem } from './judgement.js';
 
 const day_ms = 24 * 60 * 60 * 1000;
 const notice_days = 14;
@@ -20,7 +21,7 @@ export function certificateProblem(view: View, node: Node, now_ms: number): Prob
     Message: `The certificate of ${nodeDisplayName(node)} ${endsIn(days)}`,
     Remedy: 'The node could not renew its certificate. Check its log for the cause.',
     Command: 'journalctl -u shoal',
-    Facts: { node: nodeDisplayName(node), nodeID: node.ID, end: node.CertificateExpiry },
+    Facts: { ...factsOfNode(node), end: node.CertificateExpiry },
   });
 }
 
@@ -54,7 +55,7 @@ export function tokenProblem({ ID, Spec, CreatedAt }: AccessToken, now_ms: numbe
 function successorCommand({ Name, Role, Stack, AllowsBuilds, ExpiresAt }: AccessTokenSpec, days: number): string {
   const flags = [
     `--role ${Role}`,
-    Stack && `--stack '${Stack}'`,
+    Stack && `--stack ${quoteShellWord(Stack)}`,
     AllowsBuilds && '--allow-builds',
     `--expires ${days}d`,
   ];

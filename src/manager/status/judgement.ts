@@ -1,9 +1,10 @@
 import type { ScrapedMetric } from '../../model/metrics/event-metrics.js';
 import type { MetricLabels } from '../../model/metrics/metrics.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { ProblemCode } from '../../model/status/problem-codes.js';
 import type { ClusterSummary, Problem, ServiceHealth } from '../../model/status/report.js';
 import type { Rollout } from '../../model/status/rollout.js';
-import type { Service, Task } from '../../model/types.js';
+import type { Node, Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
 /** All that is to be said of one service. */
@@ -77,6 +78,8 @@ export function newProblem(Code: ProblemCode, subject: string, words: ProblemWor
 export function serviceProblem(code: ProblemCode, { ID, Spec }: Service, words: ProblemWords): Problem {
   return newProblem(code, ID, { ...words, Facts: { service: Spec?.Name ?? '', serviceID: ID, ...words.Facts } });
 }
+
+export const factsOfNode = (node: Node) => ({ node: nodeDisplayName(node), nodeID: node.ID });
 
 /** A service that is up, although it has no tasks now. */
 export function atRest(found: Judgement, State: string, Message: string): Judgement {

@@ -12,9 +12,13 @@ const start_ms_max = 10 * 60_000;
 /** Time enough for a usual migration, or for a database to start. */
 const dependency_ms_max = 2 * 60_000;
 
-/** Whether the task has no node, and says why. Waiting for another service is part of a start, unless it lasts. */
+/** Whether the task has no node, and says why. */
+export const isUnplaced = (task: Task): boolean =>
+  isTaskWanted(task) && task.Status?.State === 'pending' && task.Status.Err !== '';
+
+/** Whether the task is to be reported as unplaced. Waiting for another service is part of a start, unless it lasts. */
 export function lacksNode(slots: ServiceSlots, task: Task): boolean {
-  if (!isTaskWanted(task) || task.Status?.State !== 'pending' || task.Status.Err === '') return false;
+  if (!isUnplaced(task)) return false;
   return !(hasReason(task.Status, 'dependency') && slots.isWithin(task.CreatedAt, dependency_ms_max));
 }
 

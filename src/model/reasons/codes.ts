@@ -239,7 +239,7 @@ export interface ReasonFacts {
   /** The node gets no new tasks because of its Docker Engine disk. `lacks` is `space`, `inodes`, `read-only`, or `writes` if writes have failed. `consumers` says what takes the most space, and is empty until that is measured. */
   'disk-low': 'directory' | 'lacks' | 'consumers';
   /** Like `disk-low`, but for the disk of the state directory. The node still gets new tasks. */
-  'state-disk-low': 'directory' | 'lacks' | 'consumers';
+  'state-disk-low': 'directory' | 'lacks';
 
   // Rejected API requests
 

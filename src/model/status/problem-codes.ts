@@ -149,3 +149,12 @@ export interface ProblemCodes {
 }
 
 export type ProblemCode = keyof ProblemCodes;
+
+/** Errors that say only that tasks are missing follow those that may be their cause, and have the remedy. */
+export const symptomCodes: readonly ProblemCode[] = ['replicas-missing', 'services-interrupted', 'tasks-waiting'];
+
+/** Problems that the leader sees, and sends no notification of. */
+export const unnotifiedCodes: readonly ProblemCode[] = [
+  'no-leader', // it is about to step down, and could store no message
+  'services-interrupted', // it is part of every reboot, and another problem takes its place if the tasks do not start
+];

@@ -1,7 +1,7 @@
 // What the daemon says of the cluster (`GET /shoal/status`), and the dashboard, the metrics and `shoal status` show. src/manager/status/ decides it.
 
 import type { Excerpt, TaskState } from '../types.js';
-import type { ProblemCode } from './problem-codes.js';
+import { type ProblemCode, symptomCodes } from './problem-codes.js';
 
 /** Something that a person should look at. Texts that do not apply are empty. */
 export interface Problem {
@@ -105,9 +105,7 @@ export interface StatusReport {
 
 export const worstFirst = (a: Problem, b: Problem): number => rankOf(a) - rankOf(b) || (a.ID < b.ID ? -1 : 1);
 
-/** Errors that say only that tasks are missing follow those that may be their cause, and have the remedy. */
-const symptoms: readonly Problem['Code'][] = ['replicas-missing', 'services-interrupted', 'tasks-waiting'];
-const rankOf = ({ Severity, Code }: Problem) => (Severity === 'error' ? Number(symptoms.includes(Code)) : 2);
+const rankOf = ({ Severity, Code }: Problem) => (Severity === 'error' ? Number(symptomCodes.includes(Code)) : 2);
 
 /** The bar keeps a task's output from passing for a problem or a command. */
 export function excerptLines({ Title, Lines }: Excerpt): string[] {

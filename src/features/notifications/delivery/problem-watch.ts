@@ -1,6 +1,7 @@
 import { managerStates } from '../../../manager/runtime/manager-states.js';
 import { StatusBoard } from '../../../manager/status/status-board.js';
 import { readCertificates } from '../../../model/certificates/pem.js';
+import { unnotifiedCodes } from '../../../model/status/problem-codes.js';
 import type { RaftStatus } from '../../../raft/node.js';
 import type { Change, View } from '../../../store/view.js';
 import { isMuted } from '../muted.js';
@@ -12,11 +13,6 @@ import { type Outlook, Sightings } from './sightings.js';
 const look_ms = 2_000;
 /** The board knows what changes of these mean for a service; a delivery means nothing for any. */
 const kindsOfBoard = ['Service', 'Task', 'Node', 'Delivery'];
-
-const untoldCodes = [
-  'no-leader', // it is about to step down, and could store no message
-  'services-interrupted', // it is part of every reboot, and another problem takes its place if the tasks do not start
-];
 
 /** Looks at the cluster as `shoal status` does, again and again. */
 export class ProblemWatch {
@@ -42,7 +38,7 @@ export class ProblemWatch {
     // Only the facts that the next leader will see alike.
     const facts = { managers: managerStates(raft, view), rootCertificateEnd_ms: this.#rootEnd_ms(view) };
     const problems = [...this.#board.report(facts, now_ms).Problems, ...reportedProblems(view)].filter(
-      ({ Code }) => !untoldCodes.includes(Code),
+      ({ Code }) => !unnotifiedCodes.includes(Code),
     );
     const errors = problems.filter(({ Severity }) => Severity === 'error');
     this.#all.record(problems, now_ms, look_ms);

@@ -15,15 +15,14 @@ export function diskState(shortages: readonly DiskShortage[]): Pick<NodeStatus, 
     const shortage = shortages.find(({ Use, Lacks }) => Use === use && wordsByLack.has(Lacks));
     if (shortage === undefined) return [];
     const { Directory, Lacks, Consumers } = shortage;
-    const facts = {
-      directory: truncate(Directory),
-      lacks: Lacks,
-      consumers: truncate(Consumers ?? ''),
-    };
+    const facts = { directory: truncate(Directory), lacks: Lacks };
     const owner = use === 'engine' ? 'the engine' : 'the state directory';
     return {
       text: `the disk of ${owner} (${facts.directory}) ${wordsByLack.get(facts.lacks)}`,
-      why: reason(use === 'engine' ? 'disk-low' : 'state-disk-low', facts),
+      why:
+        use === 'engine'
+          ? reason('disk-low', { ...facts, consumers: truncate(Consumers ?? '') })
+          : reason('state-disk-low', facts),
     };
   });
   return { Message: found.map(({ text }) => text).join('; '), Reasons: found.map(({ why }) => why) };

@@ -103,11 +103,7 @@ export class UnusedImages {
 
   /** Removes now what would expire later. Never rejects. */
   expireEarly(): Promise<void> {
-    return this.inBackground(async (survey) => {
-      const plan = await this.plan(survey, expiryScopeOf(survey));
-      // Taking a mere name frees nothing, and a build that is about to be deployed still needs its own.
-      return this.remove({ ...plan, images: plan.images.filter(({ deletes }) => deletes) });
-    });
+    return this.inBackground(async (survey) => this.remove(await this.planEarly(survey, expiryScopeOf(survey))));
   }
 
   /** Calls `use` with what is here and unused now, one caller at a time. Throws if no manager with a quorum responds. */
@@ -124,7 +120,13 @@ export class UnusedImages {
     });
   }
 
-  async plan(survey: ImageSurvey, scope: RemovalScope): Promise<RemovalPlan> {
+  /** What may go before its retention time. Taking a mere name frees nothing, and a build that is about to be deployed still needs its own. */
+  async planEarly(survey: ImageSurvey, scope: RemovalScope): Promise<RemovalPlan> {
+    const plan = await this.plan(survey, scope);
+    return { ...plan, images: plan.images.filter(({ deletes }) => deletes) };
+  }
+
+  private async plan(survey: ImageSurvey, scope: RemovalScope): Promise<RemovalPlan> {
     const { builds, stages, unused } = survey;
     const images = planImageRemovals(survey, scope, (name) => unused.has(name));
     const expired = scope === 'builds' ? [] : builds.filter(({ image }) => unused.has(image));
