@@ -1,5 +1,5 @@
 import { complete } from '../../model/encoding/codec.js';
-import { type Explanation, reason } from '../../model/reasons/reasons.js';
+import { type Explanation, factsOf, reason } from '../../model/reasons/reasons.js';
 import type { Reason, Task, TaskState, TaskStatus } from '../../model/types.js';
 import { foundImageLabel } from '../container/labels.js';
 import { type ForwardedPorts, type NodeReachability, reportedPorts } from '../container/ports.js';
@@ -76,6 +76,8 @@ function reasonsOf(why: Explanation | undefined): Reason[] {
 export function hasNewInformation(after: TaskStatus, before: TaskStatus): boolean {
   const what = ({ State, Err, ContainerStatus, PortStatus, Addresses, Lacking, Listening, Output }: TaskStatus) =>
     JSON.stringify([State, Err, ContainerStatus, PortStatus?.Ports, Addresses, Lacking, Listening, Output]);
+  const awaited = (status: TaskStatus) => factsOf(status, 'checks-awaited')?.checks;
+  if (awaited(after) && awaited(before) && awaited(after) !== awaited(before)) return true;
   if (after.ImagePorts && !before.ImagePorts) return true;
   return what(after) !== what(before) || after.LocalRestarts?.Count !== before.LocalRestarts?.Count;
 }

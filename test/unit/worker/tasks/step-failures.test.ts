@@ -83,6 +83,11 @@ describe('a step of a task that keeps failing', () => {
     assert.deepEqual([node.state(id), node.status(id).Reasons], ['running', []]);
   });
 
+  it('is told from a health check, which alone is awaited once the post-start hook has run', async () => {
+    const id = await run({ OptionLabels, Healthcheck: { Test: ['CMD', 'true'] } });
+    assert.deepEqual(factsOf(node.status(id), 'checks-awaited'), { checks: 'health' });
+  });
+
   it('shows a network that does not arrive', async () => {
     const id = await run({}, { NetworksAttachments: [{ Network: { ID: 'net' } }] });
     assert.match(node.status(id).Err, /^cannot create its container: network net has not been announced/);
