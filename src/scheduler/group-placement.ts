@@ -53,6 +53,13 @@ interface BatchState {
 /** Resources that were taken for a task. */
 type Room = { chosen: Candidate } & Pick<PlacedTask, 'generic' | 'displaces'>;
 
+/** How a task may take over the room of its predecessor. */
+interface Succession {
+  /** A node that may take the task although it is not in the class. */
+  lowOnDisk?: Candidate | undefined;
+  takeRoom?(home: Candidate): Room | undefined;
+}
+
 /** Places the tasks of one group, and explains those that get no node. */
 export class GroupPlacement implements GroupState {
   readonly #nodePool: NodePool;
@@ -217,29 +224,30 @@ export class GroupPlacement implements GroupState {
     return preferred !== undefined && this.#nodeClass.has(preferred) ? preferred : undefined;
   }
 
-  /** The node on which the replica ran, if only its low disk keeps it out of the class. */
+  /** The node on which the replica ran, if only its low disk keeps it out of the class. It may lack room. */
   #formerLowDiskNode(request: PlacementRequest): Candidate | undefined {
-    const former = this.#nodePool.get(request.formerNodeID ?? '');
+    const former = this.#nodePool.get(request.findFormerNodeID?.() ?? '');
     if (!former || !isLowOnDisk(former.node) || this.#onlyNodes(request)?.includes(former) === false) return undefined;
     const { spec, exclusions } = this.#group;
     const filters = [...restartFilters(spec, this.#nodePool), ...exclusionFilters(exclusions)];
-    return filters.every((filter) => filter.passes(former, this.#presentOn(former))) ? former : undefined;
+    return filters.every((filter) => !filter.isStatic || filter.passes(former, 0)) ? former : undefined;
   }
 
   #placeTask(request: PlacementRequest, picked: Candidate | undefined, placement: Placement): void {
-    const chosen = picked ?? this.#formerLowDiskNode(request);
+    const lowOnDisk = picked ? undefined : this.#formerLowDiskNode(request);
+    const chosen = lowOnDisk && this.fits(lowOnDisk) ? lowOnDisk : picked;
     if (chosen !== undefined) {
       const generic = chosen.allocate(this.#demand);
       this.#recordPlaced(request, { chosen, generic }, placement);
       return;
     }
-    const awaits = this.#expectsRoomFor(request);
+    const awaits = this.#expectsRoomFor(request, lowOnDisk);
     if (awaits) placement.awaitingRoom.add(request.id);
     const isPlaced =
       !awaits &&
-      (this.#placeAfterPredecessor(request, placement) ||
+      (this.#placeAfterPredecessor(request, placement, { lowOnDisk }) ||
         this.#preempt(request, placement) ||
-        this.#placeAfterPredecessor(request, placement, (home) => this.#preemptBeside(request, home)));
+        this.#placeAfterPredecessor(request, placement, { takeRoom: (home) => this.#preemptBeside(request, home) }));
     if (!isPlaced) this.#unplaced.push(request);
   }
 
@@ -276,8 +284,9 @@ export class GroupPlacement implements GroupState {
   }
 
   /** Whether a start-first task will fit beside its predecessor once some task has ended or some node is up again. */
-  #expectsRoomFor(request: PlacementRequest): boolean {
+  #expectsRoomFor(request: PlacementRequest, lowOnDisk: Candidate | undefined): boolean {
     if (request.startFirst === undefined) return false;
+    if (lowOnDisk && this.#willFitOn(lowOnDisk)) return true;
     const { awaitsDownNodes } = request.startFirst;
     const only = this.#onlyNodes(request);
     if (only !== undefined) return this.#willFitOnSome(only, awaitsDownNodes);
@@ -293,27 +302,38 @@ export class GroupPlacement implements GroupState {
     return candidates.some((candidate) => {
       const { endingTasks, isSchedulable, isUnreachable } = candidate;
       if (isSchedulable ? endingTasks.length === 0 : !(awaitsDownNodes && isUnreachable)) return false;
-      if (!filters.every((filter) => filter.passes(candidate, 0))) return false;
-      const own = endingTasks.filter(({ ServiceID }) => ServiceID === this.#group.serviceID).length;
-      for (const task of endingTasks) candidate.unreserve(task);
-      const fits = this.#capacityFilters.every((filter) => filter.passes(candidate, this.#presentOn(candidate) - own));
-      for (const task of endingTasks) candidate.reserve(task);
-      return fits;
+      return filters.every((filter) => filter.passes(candidate, 0)) && this.#willFitOn(candidate);
     });
+  }
+
+  /** Whether a task fits once the node's ending tasks are gone. */
+  #willFitOn(candidate: Candidate): boolean {
+    const { endingTasks } = candidate;
+    const own = endingTasks.filter(({ ServiceID }) => ServiceID === this.#group.serviceID).length;
+    for (const task of endingTasks) candidate.unreserve(task);
+    const fits = this.#capacityFilters.every((filter) => filter.passes(candidate, this.#presentOn(candidate) - own));
+    for (const task of endingTasks) candidate.reserve(task);
+    return fits;
   }
 
   /** Places the task on its predecessor's node, with that one's resources; it starts once the predecessor has stopped. */
   #placeAfterPredecessor(
     request: PlacementRequest,
     placement: Placement,
-    takeRoom = (chosen: Candidate): Room | undefined =>
-      this.fits(chosen) ? { chosen, generic: chosen.allocate(this.#demand) } : undefined,
+    {
+      lowOnDisk,
+      takeRoom = (chosen) => (this.fits(chosen) ? { chosen, generic: chosen.allocate(this.#demand) } : undefined),
+    }: Succession = {},
   ): boolean {
     const predecessor = request.replaces;
     const candidate = predecessor === undefined ? undefined : this.#nodePool.get(predecessor.NodeID);
-    if (predecessor === undefined || candidate === undefined || !this.#nodeClass.has(candidate)) return false;
+    if (predecessor === undefined || candidate === undefined) return false;
+    if (candidate !== lowOnDisk && !this.#nodeClass.has(candidate)) return false;
     if (!(this.#onlyNodes(request)?.includes(candidate) ?? true)) return false;
-    const stopFirst = this.#reasonToStopFirst(request);
+    const stopFirst =
+      candidate === lowOnDisk
+        ? explainForNode(candidate, this.#capacityFilters, this.#presentOn(candidate))
+        : this.#reasonToStopFirst(request);
     const leaving = this.#leaving.get(candidate) ?? 0;
     candidate.unreserve(predecessor);
     this.#leaving.set(candidate, leaving - 1);

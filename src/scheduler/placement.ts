@@ -42,7 +42,7 @@ export interface PlacementRequest {
   /** The node to choose among those that are equally good for the spread. */
   preferredNodeID?: string;
   /** The node that has run the replica with this image. It takes the task even while it is low on disk, if no other node does. */
-  formerNodeID?: string;
+  findFormerNodeID?(): string | undefined;
   /** Its predecessor in the slot: if no other resources are free, the task takes over those of the predecessor. */
   replaces?: Task;
   /**

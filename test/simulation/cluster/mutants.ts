@@ -149,7 +149,7 @@ export const servicesMutants: readonly Mutant[] = [
   {
     name: 'an update with start-first that waits for room forever',
     file: 'scheduler/group-placement.js',
-    find: 'const awaits = this.#expectsRoomFor(request);',
+    find: 'const awaits = this.#expectsRoomFor(request, lowOnDisk);',
     replace: 'const awaits = request.startFirst !== undefined;',
   },
   {

@@ -217,7 +217,7 @@ function groupsOf(
             nodeOfTakeover(reconciler, slot.number) ??
             nodeOfWrittenFile(reconciler, task)),
         preferredNodeID: newTask?.preferredNodeID ?? nodeBeforeStop(reconciler, slot),
-        formerNodeID: nodeWithImage(slot, spec),
+        findFormerNodeID: () => nodeWithImage(slot, spec),
         replaces: runningTask ?? (newTask && slot.stopping.findLast((one) => !isBeingMoved(one))), // that is not waited for
         startFirst: startsFirst(reconciler, task, runningTask)
           ? { awaitsDownNodes: awaitsNodeUntil(task) > reconciler.now }

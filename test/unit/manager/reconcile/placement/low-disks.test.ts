@@ -3,7 +3,7 @@ import { ReconcileQueue } from '../../../../../src/manager/controllers/services/
 import { diskState } from '../../../../../src/manager/dispatcher/reports/disk-state.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { explained, reason, reasonCodeOf } from '../../../../../src/model/reasons/reasons.js';
-import type { Task } from '../../../../../src/model/types.js';
+import type { ServiceSpecInit, Task } from '../../../../../src/model/types.js';
 import { buildTaskStatus, initialStatus } from '../../../../../src/worker/tasks/task-status.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
@@ -95,6 +95,64 @@ describe('tasks and full disks', () => {
       setShortage(crashed.NodeID, 'engine', 'read-only');
       assert.deepEqual(nodesAfterCrash(), []);
     });
+  });
+
+  describe('an update that needs the room of the old task on a node that is low on disk', () => {
+    const EndpointSpec = { Ports: [{ Protocol: 'tcp', TargetPort: 80, PublishedPort: 80, PublishMode: 'host' }] };
+    function beginUpdate(spec: ServiceSpecInit, replicas = 1): void {
+      setShortage('node2', 'engine');
+      world.create('web', replicas, spec);
+      world.settle();
+      setShortage('node1', 'engine');
+      world.update('web', ({ TaskTemplate }) => {
+        TaskTemplate!.ContainerSpec!.Env = ['NEW=1'];
+      });
+    }
+    const environments = () => world.running('web').map(({ Spec }) => Spec!.ContainerSpec!.Env.join());
+
+    for (const Order of ['stop-first', 'start-first'])
+      it(`takes over its host port with ${Order}`, () => {
+        beginUpdate({ EndpointSpec, UpdateConfig: { Order } });
+        world.settle();
+        assert.deepEqual([environments(), idsOn('node1').length], [['NEW=1'], 1]);
+      });
+
+    it('names the port as the reason to stop first', () => {
+      beginUpdate({ EndpointSpec, UpdateConfig: { Order: 'start-first' } });
+      assert.match(JSON.stringify(world.reconcile().transactions), /host-mode port already in use/);
+    });
+
+    it('waits if the image is new', () => {
+      beginUpdate({ EndpointSpec });
+      world.setImage('web', 'web:2');
+      world.settleNow();
+      assert.deepEqual(environments(), ['']);
+    });
+
+    it('waits if the disk is read-only', () => {
+      beginUpdate({ EndpointSpec });
+      setShortage('node1', 'engine', 'read-only');
+      world.settleNow();
+      assert.deepEqual(environments(), ['']);
+    });
+
+    it('still starts first if a task that is ending will leave room', () => {
+      const TaskTemplate = { Resources: { Reservations: { NanoCPUs: 2e9 } } };
+      beginUpdate({ TaskTemplate, UpdateConfig: { Order: 'start-first' } }, 2);
+      world.scale('web', 1);
+      world.planAll();
+      assert.equal(world.desiredUp('web').filter(({ NodeID }) => NodeID === '').length, 1);
+      world.settle();
+      assert.deepEqual(environments(), ['NEW=1']);
+    });
+  });
+
+  it('only the disk of the engine has its consumers named', () => {
+    const disks = ['engine', 'state'].map((Use) => ({ Use, Directory: '/data', Lacks: 'space' }));
+    assert.deepEqual(
+      diskState(disks).Reasons.map(({ Facts }) => 'consumers' in Facts),
+      [true, false],
+    );
   });
 
   it('a rollback returns to a node that the new image has left low on disk', () => {
