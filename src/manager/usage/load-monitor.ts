@@ -4,6 +4,7 @@ import type { LoadReport, LoadRequest, Node, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { containerOf, NodePolls, usageByTask } from './node-polls.js';
 import type { NodeLoadSource } from './node-usage-client.js';
+import { serverWatchesByNode } from './server-watches.js';
 import type { LoadExtra, LoadSource, ServiceLoad } from './service-load.js';
 import { ServiceMeasurement } from './service-measurement.js';
 
@@ -86,10 +87,11 @@ export class LoadMonitor implements LoadSource {
     const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down');
     const tasksByNode = groupBy(tasks, ({ NodeID }) => NodeID);
     const pollsAll = wanting('traffic').length > 0;
-    const polled = nodes.filter(({ ID }) => pollsAll || tasksByNode.has(ID));
+    const watches = serverWatchesByNode(view, wanting('servers'), wanting('outages'));
+    const polled = nodes.filter(({ ID }) => pollsAll || tasksByNode.has(ID) || watches.has(ID));
     // All that a node counts until it is polled again would pass for new traffic.
     for (const { measurement } of pollsAll ? [] : this.services.values())
-      measurement.prune((kind, id) => kind === 'Task' || tasksByNode.has(id));
+      measurement.prune((kind, id) => kind === 'Task' || tasksByNode.has(id) || watches.has(id));
     this.nodeIDs = nodes.map(({ ID }) => ID);
     this.polledCount = polled.length;
     this.nodes.keepOnly(polled);
@@ -97,9 +99,8 @@ export class LoadMonitor implements LoadSource {
     const pollBatch = (from: number) => {
       for (const node of polled.slice(from, from + batchSize)) {
         const own = tasksByNode.get(node.ID) ?? [];
-        void this.nodes.ask(node, async (source) =>
-          this.record(node.ID, request, own, await source.readLoad({ ...request, Containers: own.map(containerOf) })),
-        );
+        const asked = { ...request, Containers: own.map(containerOf), ServerWatches: watches.get(node.ID) ?? [] };
+        void this.nodes.ask(node, async (source) => this.record(node.ID, request, own, await source.readLoad(asked)));
       }
       this.cancelNext =
         from + batchSize < polled.length
@@ -119,7 +120,7 @@ export class LoadMonitor implements LoadSource {
 
   private record(
     nodeID: string,
-    request: Omit<LoadRequest, 'Containers'>,
+    request: Pick<LoadRequest, 'ServiceIDs' | 'OpenConnectionsOf'>,
     tasks: readonly Task[],
     report: LoadReport,
   ): void {
@@ -137,6 +138,7 @@ export class LoadMonitor implements LoadSource {
         usage: new Map(measured.map(({ ID }) => [ID, usage.get(ID)!])),
         hasOpenConnections: request.OpenConnectionsOf.includes(id),
         isAwaited: report.AwaitedServiceIDs.includes(id),
+        hasServerOutage: report.ServerOutagesOf.includes(id),
       });
     }
   }

@@ -6,8 +6,11 @@ export interface LoadSource {
   of(serviceID: string, extras?: readonly LoadExtra[]): ServiceLoad;
 }
 
-/** What is measured only on request: CPU time and memory; requests, which any node may forward; open connections; waiting clients, more often than the rest. */
-export type LoadExtra = 'usage' | 'traffic' | 'connections' | 'waiting';
+/**
+ * What is measured only on request: CPU time and memory; requests, which any node may forward; open connections; waiting clients, more often than the rest;
+ * the servers outside the cluster that tasks connect to; and whether those are down.
+ */
+export type LoadExtra = 'usage' | 'traffic' | 'connections' | 'waiting' | 'servers' | 'outages';
 
 /** Rates are averages over this time. */
 export const rateWindow_ms = 10_000;
@@ -29,6 +32,8 @@ export interface ServiceLoad {
   openConnections: number | undefined;
   /** Whether clients wait for a task to start. */
   isAwaited: boolean;
+  /** Whether a server outside the cluster that its tasks have used is down or recovering. */
+  hasServerOutage: boolean;
   /** Ids of nodes that are not down and have no current figures: there may be more traffic than is known. */
   silentNodes: readonly string[];
 }
@@ -54,5 +59,6 @@ export const noLoad: ServiceLoad = {
   requestsPerSecond: 0,
   openConnections: undefined,
   isAwaited: false,
+  hasServerOutage: false,
   silentNodes: [],
 };

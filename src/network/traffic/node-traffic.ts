@@ -47,7 +47,9 @@ export class NodeTraffic {
   read({
     ServiceIDs,
     OpenConnectionsOf,
-  }: Omit<LoadRequest, 'Containers'>): Promise<Pick<LoadReport, 'Tasks' | 'AwaitedServiceIDs' | 'Latest'>> {
+  }: Pick<LoadRequest, 'ServiceIDs' | 'OpenConnectionsOf'>): Promise<
+    Pick<LoadReport, 'Tasks' | 'AwaitedServiceIDs' | 'Latest'>
+  > {
     return this.readings.run(async () => {
       await this.collect(new Set(OpenConnectionsOf));
       const { awaitedAt_ms, unread } = this;

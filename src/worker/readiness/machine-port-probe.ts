@@ -1,7 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { open } from 'node:fs/promises';
-import { connect, type Socket, SocketAddress } from 'node:net';
-import { endianness } from 'node:os';
+import { connect, type Socket } from 'node:net';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { controlGroupsOf } from '../usage/cgroup-usage.js';
@@ -9,14 +7,14 @@ import { sendCheckRequest } from './check-request.js';
 import type {
   CheckRequest,
   CheckResponse,
-  ListeningSocket,
   PortProbe,
   ProbedContainer,
+  ServerProbe,
+  SocketEnd,
   SocketTable,
 } from './port-probe.js';
+import { countSockets, readConnectedServers, readSocketTable } from './socket-table.js';
 
-/** The engine's DNS server, which listens in the namespaces of containers. */
-const engineResolver = '127.0.0.11';
 /** The programs of gVisor and Kata Containers, whose containers have a network stack of their own. */
 const sandbox = /^(\S*\/)?(runsc|containerd-shim-kata)|\/run\/(vc|kata)\//;
 /** Reading a table walks the connections of the whole machine, so it is reused for this long while the number of sockets stays the same. */
@@ -25,7 +23,7 @@ const reuse_ms = 2_000;
 const connect_ms = 2_000;
 
 /** Reads /proc/PID/net, which needs no privileges, but the process IDs of the engine's machine. */
-export class MachinePortProbe implements PortProbe {
+export class MachinePortProbe implements PortProbe, ServerProbe {
   /** Raft's writes need the other threads of the pool. */
   readonly #reads = new Limiter(1);
   readonly #recent = new WeakMap<ProbedContainer, { counts: string; at_ms: number; table: SocketTable }>();
@@ -47,7 +45,29 @@ export class MachinePortProbe implements PortProbe {
     return table;
   }
 
-  #checkProcess({ id, pid }: ProbedContainer): void {
+  async readServers(container: Omit<ProbedContainer, 'address'>): Promise<SocketEnd[]> {
+    this.#checkProcess(container);
+    return this.#reads.run(() => readConnectedServers(`${this.proc}/${container.pid}`));
+  }
+
+  isServing({ address, port }: SocketEnd): Promise<boolean> {
+    return new Promise((resolve) => {
+      const socket = this.#connect({ address: address.replace(/[[\]]/g, '') }, port, connect_ms);
+      const finish = (isServing: boolean) => {
+        socket.destroy();
+        resolve(isServing);
+      };
+      socket.on('data', () => finish(true)).on('end', () => finish(false));
+      // An error without a code is the timeout, which a server that waits for a request runs into.
+      let isConnected = false;
+      socket.on('connect', () => {
+        isConnected = true;
+      });
+      socket.on('error', ({ code }: NodeJS.ErrnoException) => finish(isConnected && code === undefined));
+    });
+  }
+
+  #checkProcess({ id, pid }: Omit<ProbedContainer, 'address'>): void {
     // Without the container's id in a path, it is another process with this number.
     if (![...(controlGroupsOf(pid, this.proc)?.values() ?? [])].some((path) => path.includes(id)))
       throw new Error("the daemon does not see the processes of the engine's containers");
@@ -92,59 +112,11 @@ export class MachinePortProbe implements PortProbe {
     }
   }
 
-  #connect({ address }: ProbedContainer, port: number, timeout_ms: number): Socket {
+  #connect({ address }: Pick<ProbedContainer, 'address'>, port: number, timeout_ms: number): Socket {
     if (address === '') throw new Error('the container has no IPv4 address');
     const socket = connect({ host: address, port }).unref();
     // After a stall of the daemon, what has arrived meanwhile is read first.
     const giveUp = () => setImmediate(() => socket.destroy(new Error(`no response within ${timeout_ms / 1000} s`)));
     return socket.on('close', this.clock.after(timeout_ms, giveUp));
   }
-}
-
-/** `directory`: that of a process in /proc. */
-export async function readSocketTable(directory: string, counts = countSockets(directory)): Promise<SocketTable> {
-  return [
-    ...(counts.ipv4 > 0 ? await readListening(`${directory}/net/tcp`) : []),
-    ...(counts.ipv6 > 0 ? await readListening(`${directory}/net/tcp6`) : []),
-  ].filter(({ address }) => address !== engineResolver);
-}
-
-function countSockets(directory: string): Record<'ipv4' | 'ipv6', number> {
-  let text = readFileSync(`${directory}/net/sockstat`, 'latin1');
-  try {
-    text += readFileSync(`${directory}/net/sockstat6`, 'latin1');
-  } catch {} // a kernel without IPv6
-  const count = (pattern: RegExp) => Number(pattern.exec(text)?.[1] ?? 0);
-  return { ipv4: count(/^TCP: inuse (\d+)/m), ipv6: count(/^TCP6: inuse (\d+)/m) };
-}
-
-/** The kernel lists listening sockets (state 0A) first, so the connections of a busy server are not read. */
-async function readListening(path: string): Promise<ListeningSocket[]> {
-  const file = await open(path);
-  try {
-    const sockets: ListeningSocket[] = [];
-    const buffer = Buffer.allocUnsafe(4096);
-    for (let rest = ''; ; ) {
-      const { bytesRead } = await file.read(buffer, 0, buffer.length, null);
-      if (bytesRead === 0) return sockets;
-      const lines = (rest + buffer.toString('latin1', 0, bytesRead)).split('\n');
-      rest = lines.pop()!;
-      for (const line of lines) {
-        const [, address, port, state] = /^ *\d+: (\w+):(\w{4}) \S+ (\w\w) /.exec(line) ?? [];
-        if (state === '0A') sockets.push({ address: parseAddress(address!), port: Number.parseInt(port!, 16) });
-        else if (state !== undefined) return sockets;
-      }
-    }
-  } finally {
-    await file.close();
-  }
-}
-
-/** `hex`: 32-bit words in the machine's byte order. */
-function parseAddress(hex: string): string {
-  const bytes = Buffer.from(hex, 'hex');
-  if (endianness() === 'LE') bytes.swap32();
-  const digits = bytes.toString('hex');
-  if (bytes.length === 4 || /^0{20}f{4}/.test(digits)) return bytes.subarray(-4).join('.');
-  return `[${new SocketAddress({ address: digits.match(/.{4}/g)!.join(':'), family: 'ipv6' }).address}]`;
 }

@@ -10,7 +10,7 @@ import {
 } from '../../model/task/readiness.js';
 import type { Task, TaskListening } from '../../model/types.js';
 import { usesHostNetwork } from '../container/ports.js';
-import { acceptsClients, type ListeningSocket, type SocketTable } from './port-probe.js';
+import { acceptsClients, type SocketEnd, type SocketTable } from './port-probe.js';
 
 /** Of each list in a status. It also limits the reports of a program that keeps opening other ports. */
 const ports_max = 16;
@@ -129,8 +129,8 @@ const isRouted = (task: Task, port: number) => httpPortsOfTask(task).some(({ Por
 const publishesUDP = ({ Spec }: Task) => Spec?.EndpointPorts.some(({ Protocol }) => Protocol === 'udp') ?? false;
 
 /** Those with a closed port's number come first. */
-function describeSockets(sockets: readonly ListeningSocket[], closed: readonly number[]): string[] {
-  const rank = ({ port }: ListeningSocket) => (closed.includes(port) ? 0 : port);
+function describeSockets(sockets: readonly SocketEnd[], closed: readonly number[]): string[] {
+  const rank = ({ port }: SocketEnd) => (closed.includes(port) ? 0 : port);
   const texts = [...sockets].sort((a, b) => rank(a) - rank(b)).map(({ address, port }) => `${address}:${port}`);
   return [...new Set(texts)].slice(0, sockets_max);
 }

@@ -20,6 +20,8 @@ export class VisitedCluster extends ReleasingCluster {
   /** All requests fail, whatever the build. */
   isDatabaseDown = false;
   silentNodes: string[] = [];
+  /** What nodes report of servers outside the cluster. */
+  hasServerOutage = false;
   readonly #programs = new Map<string, Program>();
   readonly #totals = new Map<string, RequestCounts>();
   readonly #random: Random;
@@ -97,6 +99,12 @@ export class VisitedCluster extends ReleasingCluster {
       return { ServiceID: task.ServiceID, TaskID: task.ID, Requests, Failed, OpenConnections: 0 };
     });
     this.#latest.add(traffic, this.clock.now());
-    this.load = { ...noLoad, tasks: new Map(this.#totals), latest: this.#latest.list(), silentNodes: this.silentNodes };
+    this.load = {
+      ...noLoad,
+      tasks: new Map(this.#totals),
+      latest: this.#latest.list(),
+      silentNodes: this.silentNodes,
+      hasServerOutage: this.hasServerOutage,
+    };
   }
 }

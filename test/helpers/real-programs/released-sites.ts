@@ -22,6 +22,7 @@ export class ReleasedSite {
   visits: Visit[] = [];
   /** The name of the last release. */
   release = '';
+  environment: Record<string, string> = {};
   #number = 0;
   #visitor: ChildProcess | undefined;
 
@@ -79,7 +80,7 @@ export class ReleasedSite {
   }
 
   #services(behaviour: string): object {
-    const built = { build: { context, args: { RELEASE: this.release } }, init: true };
+    const built = { build: { context, args: { RELEASE: this.release } }, init: true, environment: this.environment };
     const labels = {
       'shoal.http.host': `${this.name}.test`,
       'shoal.http.port': '8000',
@@ -100,9 +101,9 @@ export class ReleasedSite {
 }
 
 /** Django, Express and nginx on one host, each with a release that works. */
-export function useReleasedSites() {
+export function useReleasedSites(names = ['django', 'express', 'nginx']) {
   useProgram('postgresql');
-  const sites = ['django', 'express', 'nginx'].map((name) => new ReleasedSite(() => lab(), name));
+  const sites = names.map((name) => new ReleasedSite(() => lab(), name));
   after(() => {
     for (const site of sites) site.stop();
   });
@@ -118,5 +119,5 @@ export function useReleasedSites() {
     for (const outcome of await Promise.allSettled(sites.map(work)))
       if (outcome.status === 'rejected') throw outcome.reason;
   }
-  return { django: sites[0]!, forEachSite };
+  return { django: sites[0]!, forEachSite, lab };
 }

@@ -28,6 +28,7 @@ async function replicasWith(
         ...(await node.read(request)),
         Time: 0,
         Containers: [],
+        ServerOutagesOf: [],
         MarksConnectionsOnly: !engineVersion,
       }),
       close() {},
@@ -36,7 +37,7 @@ async function replicasWith(
     async () => connect(engine.port, '127.0.0.1'),
   );
   const { Tasks } = await source
-    .readLoad({ ServiceIDs: ['web'], OpenConnectionsOf: [], Containers: [] })
+    .readLoad({ ServiceIDs: ['web'], OpenConnectionsOf: [], ServerWatches: [], Containers: [] })
     .finally(() => engine.end());
   const measurement = new ServiceMeasurement();
   const sample = { traffic: new Map([['a', Tasks[0]!]]), usage: new Map(), hasOpenConnections: true, isAwaited: false };

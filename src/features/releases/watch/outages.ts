@@ -31,12 +31,14 @@ export interface Period {
   to_ms: number;
 }
 
-/** Finds the times at which a service that a release may rely on, such as its database, was away. They would have hit any release. */
+/** Finds the times at which a server that a release may rely on, such as its database, was away. They would have hit any release. */
 export class Outages {
   readonly #releasedAt_ms: number;
   /** By node. */
   #silentSince_ms = new Map<string, number>();
   #measuredSince_ms: number | undefined;
+  /** The latest outage of a server outside the cluster. */
+  #external: Period | undefined;
 
   constructor(releasedAt_ms: number) {
     this.#releasedAt_ms = releasedAt_ms;
@@ -48,6 +50,11 @@ export class Outages {
     this.#silentSince_ms = new Map(silent.map((id) => [id, this.#silentSince_ms.get(id) ?? now_ms]));
   }
 
+  noteExternalOutage(now_ms: number): void {
+    const [from_ms, last] = [now_ms - shutdown_ms, this.#external];
+    this.#external = { from_ms: last && last.to_ms >= from_ms ? last.from_ms : from_ms, to_ms: now_ms };
+  }
+
   /** Whether the node is down, or may be about to be marked as down. */
   isLost(view: View, nodeID: string, now_ms: number): boolean {
     return !isNodeUp(view, nodeID) || now_ms - (this.#silentSince_ms.get(nodeID) ?? -Infinity) < silence_ms_max;
@@ -56,7 +63,8 @@ export class Outages {
   find({ view, service, now_ms }: JudgedService): Period[] {
     return [...view.list('Service')]
       .filter((other) => mayRelyOn(view, service, other))
-      .flatMap((other) => this.#outagesOf(new ServiceSlots({ view, service: other, now_ms })));
+      .flatMap((other) => this.#outagesOf(new ServiceSlots({ view, service: other, now_ms })))
+      .concat(this.#external ?? []);
   }
 
   #outagesOf({ view, service, now_ms, all }: ServiceSlots): Period[] {

@@ -58,6 +58,12 @@ export class RequestSamples {
     return this.#samples.filter((sample) => sample.at_ms >= time_ms && isBad(sample)).length > 1;
   }
 
+  /** Whether the latest requests, however few, failed more often than the old release's. */
+  isWorseNow({ Requests, FailedRequests }: ReleaseBaseline, tolerance: number): boolean {
+    const latest = sumOf(this.#samples.slice(0, 4));
+    return latest.FailedRequests > latest.Requests * (FailedRequests / (Requests + assumedRequests) + tolerance);
+  }
+
   /** Why the release has failed, if it has. */
   judge(baseline: ReleaseBaseline, tolerance: number): Explanation | undefined {
     for (const { slices, samplesEach } of windows) {

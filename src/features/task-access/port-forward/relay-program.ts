@@ -1,7 +1,7 @@
 // Runs in a container that shares a task's network namespace, and serves one forward on its standard input and output.
 import { Socket } from 'node:net';
 import { systemClock } from '../../../model/async/clock.js';
-import { readSocketTable } from '../../../worker/readiness/machine-port-probe.js';
+import { readSocketTable } from '../../../worker/readiness/socket-table.js';
 import { RelayLink } from './relay-link.js';
 import { serveRelay } from './relay-server.js';
 

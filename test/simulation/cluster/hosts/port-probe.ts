@@ -1,4 +1,4 @@
-import type { ListeningSocket, PortProbe, ProbedContainer } from '../../../../src/worker/readiness/port-probe.js';
+import type { PortProbe, ProbedContainer, SocketEnd } from '../../../../src/worker/readiness/port-probe.js';
 import { acceptsClients } from '../../../../src/worker/readiness/port-probe.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import type { WatchedEngine } from './engine.js';
@@ -7,7 +7,7 @@ import type { WatchedEngine } from './engine.js';
 export type SimulatedServer = (
   container: SimulatedContainer,
   age_ms: number,
-) => { listening: ListeningSocket[]; redirected?: number[]; status?: number };
+) => { listening: SocketEnd[]; redirected?: number[]; status?: number };
 
 export function simulatedPortProbe(engine: WatchedEngine, server: SimulatedServer): PortProbe {
   const stateOf = ({ id }: ProbedContainer) => {

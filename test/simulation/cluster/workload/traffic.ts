@@ -66,6 +66,7 @@ export class SimulatedTraffic {
       Time: (now_ms - counters.startedAt_ms) / 1000,
       Tasks: [],
       AwaitedServiceIDs: [],
+      ServerOutagesOf: [],
       Containers: [],
     };
     const nodes = this.hosts.filter(({ process }) => process !== undefined).length;

@@ -82,6 +82,21 @@ describe('the watch of a release', () => {
     assert.deepEqual([outcome(), cluster.started.filter((build) => build === '2').length], ['1 rolled-back', 1]);
   });
 
+  it('excuses errors and crashes while a server outside the cluster is down, but not those that follow', async () => {
+    await release({});
+    cluster.visit(20);
+    cluster.visitWithoutDatabase(8);
+    cluster.hasServerOutage = true;
+    for (let crashes = 0; crashes < 3; crashes++) {
+      cluster.end(cluster.running()[0]!);
+      cluster.visitWithoutDatabase(30);
+    }
+    assert.equal(cluster.state, '2 open');
+    cluster.hasServerOutage = false;
+    cluster.visitWithoutDatabase(30);
+    assert.equal(cluster.state, '1 rolled-back');
+  });
+
   itInFull('begins once a service without tasks gets one', async () => {
     await release(failsHalf, routed('replicas: 0'));
     assert.equal(outcome(), '2 open');

@@ -1,3 +1,5 @@
+from os import environ
+
 SECRET_KEY = 'test'
 ALLOWED_HOSTS = ['django.test']
 SECURE_SSL_REDIRECT = True
@@ -8,9 +10,9 @@ MIDDLEWARE = ['django.middleware.security.SecurityMiddleware', 'django.middlewar
 DATABASES = {
     'default': {
         'ENGINE': 'django.db.backends.postgresql',
-        'HOST': 'db',
+        'HOST': environ.get('DATABASE_HOST', 'db'),
         'NAME': 'postgres',
         'USER': 'postgres',
-        'CONN_MAX_AGE': 600,
+        'CONN_MAX_AGE': int(environ.get('CONN_MAX_AGE', 600)),
     }
 }
