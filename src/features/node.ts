@@ -2,6 +2,7 @@
 
 export { startDiskService } from './disk-usage/node.js';
 export { startPathReporter } from './host-paths/node.js';
+export { startPullVerifier } from './isolation/node.js';
 export { startLeaseKeeper } from './leases/node.js';
 export { startNodeLogs } from './logs/node.js';
 export { startComposeContainers } from './migration/compose/node.js';

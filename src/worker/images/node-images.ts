@@ -1,3 +1,4 @@
+import { normaliseImageName } from '../../model/service/image-name.js';
 import type { ImageIdentity } from './image-store.js';
 // Images that travel between nodes. In: names of images that tasks need. Out: copies on this node's engine, and the archives of this node's images for
 // other nodes.
@@ -68,6 +69,8 @@ export interface ClusterImages {
   findCopy(image: string): Promise<string | undefined>;
   /** The image of this name on any available node; undefined if none has it. */
   locate?(reference: string): Promise<LocatedImage | undefined>;
+  /** Gives an image of this node a further name. */
+  tag?(reference: string, name: string): Promise<void>;
   /** See PinnedImages. */
   keep(reference: string): Promise<string | undefined>;
   /** The platform and the key of the image with this name; undefined if the node does not have it. */
@@ -164,6 +167,10 @@ export class NodeImages implements ClusterImages {
 
   identify(image: string): Promise<ImageIdentity | undefined> {
     return this.options.store.find(image);
+  }
+
+  tag(reference: string, name: string): Promise<void> {
+    return this.options.store.tag(reference, normaliseImageName(name));
   }
 
   /** Ends transfers to other nodes, and deletes the archives. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
-import { isMovableName } from '../../model/service/image-name.js';
+import { isMovableName, repositoryOf } from '../../model/service/image-name.js';
 import type { Engine } from '../engine/engine.js';
 import type { ImageIdentity } from '../images/image-store.js';
 import type { FetchOptions } from '../images/image-transfer.js';
@@ -16,6 +16,9 @@ interface Pull {
 }
 
 export type OnImageWait = (why: Explanation) => void;
+
+/** Resolves with the digest to pull for an image, or throws. */
+export type VerifyPull = ((image: string, auth: string) => Promise<string>) | undefined;
 
 type Work = (signal: AbortSignal, onProgress: FetchOptions['onProgress']) => Promise<string>;
 
@@ -65,20 +68,26 @@ export class ImagePulls {
   /**
    * Pulls the image from its registry. `auth` is the value of X-Registry-Auth, or ''. Throws the engine's error, or `unavailable` when `signal` is aborted.
    */
-  async pull(image: string, auth: string, signal: AbortSignal): Promise<void> {
+  async pull(image: string, auth: string, signal: AbortSignal, verify?: VerifyPull): Promise<void> {
     await this.share(`${image} ${auth}`, image, signal, undefined, (aborted) =>
-      this.pullAndRecord(image, auth, aborted),
+      this.pullAndRecord(image, auth, aborted, verify),
     );
   }
 
   /** Gets an image that the node lacks, and resolves with its name on the node. Throws as `pull` does. */
-  obtain(image: string, auth: string, signal: AbortSignal, onProgress: OnImageWait): Promise<string> {
+  obtain(
+    image: string,
+    auth: string,
+    signal: AbortSignal,
+    onProgress: OnImageWait,
+    verify?: VerifyPull,
+  ): Promise<string> {
     return this.share(`missing ${image} ${auth}`, image, signal, onProgress, async (aborted, report) => {
       const options = { signal: aborted, onProgress: report };
       const built = await this.cluster?.fetch(image, { ...options, registryFailed: false });
       if (built !== undefined) return built;
       try {
-        return await this.pullAndRecord(image, auth, aborted);
+        return await this.pullAndRecord(image, auth, aborted, verify);
       } catch (error) {
         if (this.cluster === undefined || codeOf(error) === 'unavailable') throw error;
         let ofNodes = 'no other node has the image';
@@ -116,11 +125,14 @@ export class ImagePulls {
     { name, reference, auth }: { name: string; reference: string; auth: string | undefined },
     signal: AbortSignal,
     onWait: OnImageWait,
+    verify?: VerifyPull,
   ): Promise<string> {
     const repairs = this.cluster?.repairs;
     if (repairs === undefined) return name;
     const pull =
-      auth === undefined ? undefined : (image: string, closed: AbortSignal) => this.pullNow(image, auth, closed);
+      auth === undefined
+        ? undefined
+        : (image: string, closed: AbortSignal) => this.pullNow(image, auth, closed, verify);
     return this.share(`prepare ${name} ${reference} ${auth}`, name, signal, onWait, (_aborted, onProgress) =>
       repairs.prepare({ name, reference, pull, onProgress }),
     );
@@ -137,14 +149,19 @@ export class ImagePulls {
   }
 
   /** Not for repairs: a user's image stays theirs when it is replaced. */
-  private async pullAndRecord(image: string, auth: string, signal: AbortSignal): Promise<string> {
-    const pull = () => this.pullNow(image, auth, signal);
+  private async pullAndRecord(image: string, auth: string, signal: AbortSignal, verify: VerifyPull): Promise<string> {
+    const pull = () => this.pullNow(image, auth, signal, verify);
     await (this.cluster?.unused?.recordPull(image, pull) ?? pull());
     return image;
   }
 
-  private async pullNow(image: string, auth: string, signal: AbortSignal): Promise<string> {
-    const pull = () => this.engine.pull(image, { ...(auth === '' ? {} : { auth }), signal });
+  private async pullNow(image: string, auth: string, signal: AbortSignal, verify: VerifyPull): Promise<string> {
+    // By digest, because the registry could give the engine another manifest for the tag.
+    const source = verify ? `${repositoryOf(image)}@${await verify(image, auth)}` : image;
+    const pull = async () => {
+      await this.engine.pull(source, { ...(auth === '' ? {} : { auth }), signal });
+      if (verify && isMovableName(image)) await this.cluster?.tag?.(source, image);
+    };
     await (this.cluster?.flushed?.whileArriving(image, pull) ?? pull());
     this.failedPulls.delete(image);
     this.pulledAt_ms.set(image, this.clock.now());

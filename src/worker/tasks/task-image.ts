@@ -6,7 +6,7 @@ import { digestReference, keyReference, pullPolicyOf } from '../../model/service
 import type { PinnedImage, Task } from '../../model/types.js';
 import { foundImageLabel } from '../container/labels.js';
 import type { Container } from '../engine/container.js';
-import { imageUnavailable, type OnImageWait } from './image-pulls.js';
+import { imageUnavailable, type OnImageWait, type VerifyPull } from './image-pulls.js';
 import type { TaskContext } from './task-context.js';
 import { explainError } from './task-end.js';
 
@@ -35,6 +35,10 @@ export class TaskImage {
     return pinned === undefined
       ? this.createByName(digestReference(spec), calls)
       : this.createByKey(spec.ContainerSpec!.Image, pinned.Key, calls);
+  }
+
+  private get verify(): VerifyPull {
+    return this.task.VerifiesPulls ? this.context.features.find((one) => one.verifyPull)?.verifyPull : undefined;
   }
 
   /** That of this node's platform. Without one it is the newest, which may be for several platforms, or run in an emulator. */
@@ -71,7 +75,12 @@ export class TaskImage {
     const policy = pullPolicyOf(this.task.Spec);
     const auth = policy.pullsMissing ? this.task.RegistryAuth : undefined;
     const create = async (present: string) => {
-      const name = await images.prepare({ name: present, reference: image, auth }, this.signal, this.onProgress);
+      const name = await images.prepare(
+        { name: present, reference: image, auth },
+        this.signal,
+        this.onProgress,
+        this.verify,
+      );
       const found = isMovableName(image) ? await images.identify(name) : undefined;
       return calls.create(name, found && { [foundImageLabel]: `${found.platform} ${found.key}` });
     };
@@ -84,7 +93,7 @@ export class TaskImage {
       if (copy !== undefined) return create(copy);
       if (!policy.pullsMissing) throw imageUnavailable(image, missing);
       log.info('pulling image', { task: this.task.ID, image });
-      const obtained = images.obtain(image, this.task.RegistryAuth, this.signal, this.onProgress);
+      const obtained = images.obtain(image, this.task.RegistryAuth, this.signal, this.onProgress, this.verify);
       const name = await this.showingWait(obtained).catch((error) => {
         if (isUnavailable(error)) throw error;
         throw imageUnavailable(image, missing, `${missing.message} (pull failed: ${messageOf(error)})`);
@@ -100,7 +109,7 @@ export class TaskImage {
     const { images, log } = this.context;
     if (!(await images.isOlderThan(image, age_ms))) return;
     try {
-      await images.pull(image, this.task.RegistryAuth, this.signal);
+      await images.pull(image, this.task.RegistryAuth, this.signal, this.verify);
     } catch (error) {
       if (age_ms === 0 || this.signal.aborted) throw error;
       this.refreshFailure = `image not refreshed: ${messageOf(error)}`;

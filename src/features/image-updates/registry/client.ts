@@ -7,7 +7,7 @@ import type { RegistrySession } from './session.js';
 // The two questions of the OCI Distribution Specification that need no download. Both throw as `RegistrySession.ask` does.
 
 /** Those that engines accept. Without the lists a registry would name one platform's image, which is not the digest that services are pinned to. */
-const manifestTypes = [
+export const manifestTypes = [
   'application/vnd.oci.image.index.v1+json',
   'application/vnd.docker.distribution.manifest.list.v2+json',
   'application/vnd.oci.image.manifest.v1+json',

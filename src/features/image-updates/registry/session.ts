@@ -168,7 +168,7 @@ export class RegistrySession {
   async #followToRegistry(request: Request): Promise<Followed> {
     const { answer, elsewhere } = await this.#follow(request);
     const challenge = answer.status === 401 ? parseLoginChallenge(answer.headers['www-authenticate']) : undefined;
-    const path = /^\/v2\/(.+)\/(?:manifests|tags)\/[^/]+$/.exec(elsewhere?.pathname ?? '')?.[1];
+    const path = /^\/v2\/(.+)\/(?:manifests|tags|blobs)\/[^/]+$/.exec(elsewhere?.pathname ?? '')?.[1];
     if (!elsewhere || !path || challenge?.scheme !== 'bearer') return { answer, elsewhere };
     const token = await this.#requestToken(pullTokenRequest(challenge, path, undefined), elsewhere);
     this.inputs.memory.redirected = { ...token, origin: elsewhere.origin };

@@ -20,6 +20,7 @@ import type {
   TaskState,
 } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { mayUseRegistryOfTeam } from '../../access/team-registries.js';
 import { ignoresUnusedPorts } from '../../reconcile/updates/expected-ports.js';
 
 /** Whether the node must be sent the change. Status reports came from there, and are not sent back. */
@@ -183,7 +184,8 @@ function withNodeFields(view: View, stored: Task): Task {
   const reportsUse = stored.NetworksAttachments.length > 0 && ignoresUnusedPorts(view.cluster());
   const task = withPortsForNode(view, reportsUse ? { ...stored, ReportsUse: true } : stored);
   const RegistryAuth = registryAuthOf(view, task);
-  const sent = RegistryAuth === '' ? task : { ...task, RegistryAuth };
+  const withAuth = RegistryAuth === '' ? task : { ...task, RegistryAuth };
+  const sent = mayUseRegistryOfTeam(view, task) ? { ...withAuth, VerifiesPulls: true } : withAuth;
   const mayBeAwaited = task.ReplacesTaskID !== '' && holdTime_ms(task.ServiceLabels, view.cluster()) > 0;
   return mayBeAwaited ? { ...sent, ChecksHealthEarly: true } : sent;
 }
