@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { eventually } from '../helpers/eventually.js';
-import { docker } from '../helpers/lab.js';
+import { docker, shoal } from '../helpers/lab.js';
 import { useReleasedSites } from '../helpers/real-programs/released-sites.js';
 import { servers } from '../helpers/real-programs/served-programs.js';
 
@@ -29,7 +29,7 @@ describe('a release of Django with PostgreSQL outside the cluster', function () 
     await django.serves(good, 100);
     await django.succeed('half');
     await django.serves(good, 100);
-    assert.match(await django.shoal('service inspect -f {{.UpdateStatus.Message}} django_web'), /high error rate/);
+    assert.match((await shoal(lab().hosts[0]!, 'status')).stdout, /high error rate/);
   });
 
   it('stays through an outage of the database', async () => {
