@@ -25,7 +25,7 @@ const connect_ms = 2_000;
 /** Reads /proc/PID/net, which needs no privileges, but the process IDs of the engine's machine. */
 export class MachinePortProbe implements PortProbe, ServerProbe {
   /** Raft's writes need the other threads of the pool. */
-  readonly #reads = new Limiter(1);
+  static readonly #reads = new Limiter(1);
   readonly #recent = new WeakMap<ProbedContainer, { counts: string; at_ms: number; table: SocketTable }>();
 
   constructor(
@@ -40,14 +40,14 @@ export class MachinePortProbe implements PortProbe, ServerProbe {
     const { ipv4, ipv6 } = countSockets(directory);
     const [counts, at_ms] = [`${ipv4} ${ipv6}`, this.clock.monotonic()];
     if (recent?.counts === counts && at_ms - recent.at_ms < reuse_ms) return recent.table;
-    const table = await this.#reads.run(() => readSocketTable(directory, { ipv4, ipv6 }));
+    const table = await MachinePortProbe.#reads.run(() => readSocketTable(directory, { ipv4, ipv6 }));
     this.#recent.set(container, { counts, at_ms, table });
     return table;
   }
 
   async readServers(container: Omit<ProbedContainer, 'address'>): Promise<SocketEnd[]> {
     this.#checkProcess(container);
-    return this.#reads.run(() => readConnectedServers(`${this.proc}/${container.pid}`));
+    return MachinePortProbe.#reads.run(() => readConnectedServers(`${this.proc}/${container.pid}`));
   }
 
   isServing({ address, port }: SocketEnd): Promise<boolean> {

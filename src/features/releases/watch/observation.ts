@@ -101,22 +101,18 @@ export class ReleaseObservation {
     if (frontends.length > 0) this.#countAtFrontends(of, tasks, frontends);
     else if (isRouted(view, service) || this.#crashes.isUndecided)
       this.#count(of, tasks, this.#load.of(service.ID, ['traffic']));
-    this.#watchServers(of);
+    if (this.#load.of(service.ID, ['servers']).hasServerOutage) this.#outages.noteExternalOutage(of.now_ms);
     // The update itself counts the crashes within a stated monitoring period.
     const crashed = Monitor ? undefined : this.#crashes.judge(of, tasks, this.#baseline);
     const tolerance = Math.max(tolerance_min, MaxFailureRatio, canaryPolicyOf(service.Spec)?.tolerance ?? 0);
+    // Servers outside the cluster are tested only while something fails, because they may log each connection.
+    if (this.#crashes.isUndecided || this.#requests.isFailingNow(this.#baseline, tolerance, of.now_ms))
+      this.#load.of(service.ID, ['outages']);
     if (crashed || !this.#requests.judge(this.#baseline, tolerance)) return crashed;
     // Only now, because the search for outages reads other services.
     if (hasSuspectBackend(of)) this.#requests.forgetUntil(of.now_ms);
     this.#requests.forgetUntil(this.#outages.find(of).reduce((last, { to_ms }) => Math.max(last, to_ms), 0));
     return this.#requests.judge(this.#baseline, tolerance);
-  }
-
-  /** Servers outside the cluster are tested only while something fails, because they may log each connection. */
-  #watchServers({ service, now_ms }: JudgedService): void {
-    const isFailing = this.#crashes.isUndecided || this.#requests.isWorseNow(this.#baseline, tolerance_min);
-    const { hasServerOutage } = this.#load.of(service.ID, isFailing ? ['servers', 'outages'] : ['servers']);
-    if (hasServerOutage) this.#outages.noteExternalOutage(now_ms);
   }
 
   #count({ view, now_ms }: JudgedService, tasks: readonly Task[], load: ServiceLoad): void {

@@ -58,10 +58,12 @@ export class RequestSamples {
     return this.#samples.filter((sample) => sample.at_ms >= time_ms && isBad(sample)).length > 1;
   }
 
-  /** Whether the latest requests, however few, failed more often than the old release's. */
-  isWorseNow({ Requests, FailedRequests }: ReleaseBaseline, tolerance: number): boolean {
-    const latest = sumOf(this.#samples.slice(0, 4));
-    return latest.FailedRequests > latest.Requests * (FailedRequests / (Requests + assumedRequests) + tolerance);
+  /** Whether the last slice of some window is bad, so that a verdict may follow. */
+  isFailingNow(baseline: ReleaseBaseline, tolerance: number, now_ms: number): boolean {
+    if (!this.#samples.some(({ at_ms }) => now_ms - at_ms < 5 * sample_ms)) return false;
+    return windows.some(({ samplesEach }) =>
+      exceedsBaseline(sumOf(this.#samples.slice(0, samplesEach)), baseline, tolerance, 'final'),
+    );
   }
 
   /** Why the release has failed, if it has. */

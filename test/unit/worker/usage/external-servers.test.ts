@@ -8,19 +8,20 @@ function watchedService(connected = [database]) {
   const world = { connected, isUp: true, tests: 0, now_ms: 0 };
   const probe = {
     readServers: async () => world.connected,
-    isServing: async () => ++world.tests > 0 && world.isUp,
+    isServing: async ({ address }: typeof database) =>
+      ++world.tests > 0 && (world.isUp || address !== database.address),
   };
   const servers = new ExternalServers(probe, { monotonic: () => world.now_ms });
   const watch = {
-    ServiceID: 'web',
-    Containers: [{ ID: 'c', PID: 7 }],
     Subnets: ['10.0.1.5/24'],
     PublishedPorts: [8080],
   };
   async function hasOutageAfter(seconds: number, IsFailing = true): Promise<boolean> {
     let found: string[] = [];
     for (const end_ms = world.now_ms + seconds * 1000; world.now_ms < end_ms; world.now_ms += 2_000) {
-      found = servers.watch([{ ...watch, IsFailing }]);
+      found = servers.watch(
+        ['web', 'worker'].map((ID) => ({ ...watch, ServiceID: ID, Containers: [{ ID, PID: 7 }], IsFailing })),
+      );
       await setImmediate();
     }
     return found.includes('web');
@@ -47,10 +48,30 @@ describe('a server outside the cluster', () => {
     assert.ok(world.tests < 100);
   });
 
-  it('excuses nothing if the node has never reached it', async () => {
+  it('excuses nothing until the node has reached it', async () => {
     const { world, hasOutageAfter } = watchedService();
     world.isUp = false;
-    assert.deepEqual([await hasOutageAfter(30), world.tests], [false, 1]);
+    assert.equal(await hasOutageAfter(30), false);
+    world.isUp = true;
+    await hasOutageAfter(20, false);
+    world.isUp = false;
+    assert.equal(await hasOutageAfter(8), true);
+  });
+
+  it('excuses only seconds after one failed test', async () => {
+    const { world, hasOutageAfter } = watchedService();
+    await hasOutageAfter(10, false);
+    world.isUp = false;
+    assert.equal(await hasOutageAfter(4), true);
+    world.isUp = true;
+    assert.equal(await hasOutageAfter(10), false);
+  });
+
+  it('excuses nothing once the tasks use it at a new address', async () => {
+    const { world, hasOutageAfter } = watchedService();
+    await hasOutageAfter(10);
+    Object.assign(world, { connected: [{ ...database, address: '192.0.2.8' }], isUp: false });
+    assert.equal(await hasOutageAfter(10), false);
   });
 
   it('is forgotten when no task has used it for longer than a watch', async () => {
