@@ -6,8 +6,10 @@ import { useRegistry } from '../helpers/registry.js';
 import { converged, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
+const onManager = { placement: { constraints: ['node.role==manager'] } };
+
 describe('a registry that the holder of a stack’s token controls', () => {
-  const lab = useSharedLab(1);
+  const lab = useSharedLab(2);
   const registry = useRegistry(lab);
   const host = () => lab().hosts[0]!;
   let token: string;
@@ -20,7 +22,7 @@ describe('a registry that the holder of a stack’s token controls', () => {
   async function deploy(name: string, image: string, resolve: string): Promise<void> {
     const [file, configFile] = [registry.at('compose.yml'), registry.at('config.json')];
     const config = readFileSync(configFile, 'utf8');
-    writeFileSync(file, JSON.stringify({ version: '3.8', services: { [name]: { image } } }));
+    writeFileSync(file, JSON.stringify({ version: '3.8', services: { [name]: { image, deploy: onManager } } }));
     writeFileSync(
       configFile,
       JSON.stringify({ ...JSON.parse(config), HttpHeaders: { Authorization: `Bearer ${token}` } }),
@@ -29,6 +31,20 @@ describe('a registry that the holder of a stack’s token controls', () => {
       .docker('stack', 'deploy', '--with-registry-auth', `--resolve-image=${resolve}`, '-c', file, 'shop')
       .finally(() => writeFileSync(configFile, config));
   }
+
+  it('cannot give the ID of a manual build as a digest, on its node or another', async () => {
+    const container = (await registry.docker('create', 'shoal/web:1')).trim();
+    const id = (await registry.docker('commit', container, 'bank-worker')).trim();
+    await registry.docker('rm', container);
+    // As an image update would store it.
+    const flags = '-d --no-resolve-image --mode=global --name=shop_digest --label=com.docker.stack.namespace=shop';
+    await registry.docker('service', 'create', ...flags.split(' '), `${registry.address}/claim@${id}`);
+    await eventually(async () => {
+      const tasks = await tasksOf(host(), 'shop_digest');
+      const refused = tasks.filter(({ Status }) => Status.Err?.includes('no other node has the image'));
+      return new Set(refused.map(({ NodeID }) => NodeID)).size === 2 ? undefined : JSON.stringify(tasks);
+    });
+  });
 
   for (const resolve of ['always', 'never']) {
     it(`provides the team’s own image, with --resolve-image ${resolve}`, async () => {

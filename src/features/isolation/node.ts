@@ -13,14 +13,14 @@ export const startPullVerifier: StartNodeFeature = ({ host, clock }) => {
   const reach = machineRegistryReach(host.engineAccess);
   return {
     async verifyPull(image, auth) {
+      const address = addressOfRepository(repositoryOf(image));
+      const [login, way] = [loginFor(address.registry, auth), await reach(address.registry)];
+      const session = new RegistrySession({ address, login, way, memory: {}, now: () => clock.monotonic() });
       try {
-        const address = addressOfRepository(repositoryOf(image));
-        const [login, way] = [loginFor(address.registry, auth), await reach(address.registry)];
-        const session = new RegistrySession({ address, login, way, memory: {}, now: () => clock.monotonic() });
         return await verifyImage(session, pullReference(image).tag);
       } catch (cause) {
         // As any failed pull. `unavailable` would mean the engine, and no other node's copy would be tried.
-        throw new ShoalError('not-found', messageOf(cause), { cause });
+        throw new ShoalError('not-found', `this node could not verify the image: ${messageOf(cause)}`, { cause });
       }
     },
   };

@@ -6,8 +6,12 @@ import type { RegistrySession } from '../image-updates/registry/session.js';
 // An engine downloads nothing that it already has, so a registry could name the ID of another stack's image without having it. An ID is the digest of a
 // configuration, a manifest or an index.
 
-/** An image for 16 platforms, with attestations, has 33. */
-const manifests_max = 100;
+const manifests_max = 16;
+/** This node's engine selects none of these, and a mirror may lack them. Attestations have `unknown`. */
+const foreignArchitectures: readonly unknown[] = [
+  ...['unknown', 'ppc64le', 's390x', 'riscv64', 'mips64le', 'loong64'],
+  ...(process.arch === 'x64' ? ['arm64', 'arm'] : ['amd64', '386']),
+];
 const digestSyntax = /^sha256:[0-9a-f]{64}$/;
 
 /** Resolves with the digest of `reference`, a tag or a digest, if the registry delivers every manifest and configuration that it leads to. */
@@ -40,6 +44,9 @@ export async function verifyImage(session: RegistrySession, reference: string): 
     return digest;
   }
 
+  const mayBeSelected = (descriptor: unknown) =>
+    !foreignArchitectures.includes(field(field(descriptor, 'platform'), 'architecture'));
+
   async function verifyManifest(name: string): Promise<string> {
     if (++manifests > manifests_max) throw new Error(`the image ${path} has more than ${manifests_max} manifests`);
     const { body, digest } = await download('manifests', name);
@@ -47,7 +54,7 @@ export async function verifyImage(session: RegistrySession, reference: string): 
     const [config, children] = [field(manifest, 'config'), field(manifest, 'manifests')];
     if (children === undefined) await download('blobs', digestOf(config));
     else if (config === undefined && Array.isArray(children))
-      await Promise.all(children.map(digestOf).map(verifyManifest));
+      for (const child of children.filter(mayBeSelected)) await verifyManifest(digestOf(child));
     else throw invalid();
     return digest;
   }

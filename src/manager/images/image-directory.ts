@@ -7,12 +7,14 @@ import type {
   ImageDirectoryHandlers,
   SkippableNodesRequest,
   SkippableNodesResponseInit,
+  Task,
   UnusedImagesRequest,
   UnusedImagesResponseInit,
 } from '../../model/types.js';
 import type { RaftNode } from '../../raft/node.js';
 import { callOnce, unaryHandler } from '../../security/grpc-calls.js';
 import type { IdentityOf } from '../../security/identity.js';
+import { mayUseRegistryOfTeam } from '../access/team-registries.js';
 import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
 import { ImageDistributions } from './image-distributions.js';
 import { type Holder, type ImageOffers, type ImageOffersOptions, offerAddressOf, type Search } from './image-offers.js';
@@ -69,11 +71,15 @@ export class ImageDirectory {
   private async find(nodeID: string, request: FindImageRequest): Promise<FindImageResponseInit> {
     const { Image, RegistryFailed, IsPinned } = request;
     await this.options.store.read(); // a new leader may still have to apply the entry with the task
-    const isForTask = this.needsImage(nodeID, Image);
+    const tasks = this.tasksWithImage(nodeID, Image);
+    const isForTask = tasks.length > 0;
     if (!isForTask && !this.backsUpImage(nodeID, Image))
       throw new ShoalError('forbidden', `node ${nodeID} has no task with image ${Image.slice(0, 300)}`);
     const found = await this.search(Image);
-    const holders = found.holders.filter(({ node }) => node.ID !== nodeID).sort(compareHolders);
+    const skipsForeign = tasks.some((task) => mayUseRegistryOfTeam(this.options.view, task));
+    const holders = found.holders
+      .filter(({ node, offer }) => node.ID !== nodeID && !(skipsForeign && offer.IsForeign))
+      .sort(compareHolders);
     const [best] = holders;
     if (best === undefined && IsPinned && found.silent.length > 0)
       throw new ShoalError('unavailable', `node ${found.silent[0]} does not respond`);
@@ -95,10 +101,10 @@ export class ImageDirectory {
     return { ImageID, IsLocal, Locations };
   }
 
-  private needsImage(nodeID: string, image: string): boolean {
-    for (const { Spec, Status } of this.options.view.tasksOfNode(nodeID))
-      if (!isFinal(Status?.State ?? '') && imageReferences(Spec).includes(image)) return true;
-    return false;
+  private tasksWithImage(nodeID: string, image: string): Task[] {
+    return [...this.options.view.tasksOfNode(nodeID)].filter(
+      ({ Spec, Status }) => !isFinal(Status?.State ?? '') && imageReferences(Spec).includes(image),
+    );
   }
 
   private backsUpImage(nodeID: string, image: string): boolean {

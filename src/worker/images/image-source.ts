@@ -87,12 +87,15 @@ export class ImageSource {
       Origin: copy === undefined ? found.origin : copy.isLocal ? 'local' : 'pulled',
       Digest: copy === undefined ? found.digest : '',
       ...(found.builtFor && { BuiltFor: found.builtFor }),
+      ...(found.isForeign && { IsForeign: true }),
       Now: clock.now(),
     };
   }
 
   /** The image, and the familiar name by which the engine knows it. */
-  private async findNamed(image: string): Promise<[string, (StoredImage & { namedAt_ms?: number }) | undefined]> {
+  private async findNamed(
+    image: string,
+  ): Promise<[string, (StoredImage & { namedAt_ms?: number; isForeign?: true }) | undefined]> {
     const { store, names, pinned } = this.options;
     if (!image.includes('@')) return [normaliseImageName(image), await names.find(image)];
     await pinned.keep(image);

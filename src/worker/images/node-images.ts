@@ -66,7 +66,7 @@ export interface ClusterImages {
   /** See ImageReceiver. */
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
-  findCopy(image: string): Promise<string | undefined>;
+  findCopy(image: string, skipsForeign?: boolean): Promise<string | undefined>;
   /** The image of this name on any available node; undefined if none has it. */
   locate?(reference: string): Promise<LocatedImage | undefined>;
   /** Gives an image of this node a further name. */
@@ -157,8 +157,9 @@ export class NodeImages implements ClusterImages {
     }
   }
 
-  async findCopy(image: string): Promise<string | undefined> {
-    return (await findCopy(this.options.store, image))?.[0];
+  async findCopy(image: string, skipsForeign?: boolean): Promise<string | undefined> {
+    const [name, found] = (await findCopy(this.options.store, image)) ?? [];
+    return skipsForeign && found?.isForeign ? undefined : name;
   }
 
   keep(reference: string): Promise<string | undefined> {

@@ -61,8 +61,8 @@ export class ImagePulls {
   }
 
   /** What the node calls an image that its engine does not know by this name; undefined if it does not have it. */
-  async findCopy(image: string): Promise<string | undefined> {
-    return this.cluster?.findCopy(image);
+  async findCopy(image: string, skipsForeign?: boolean): Promise<string | undefined> {
+    return this.cluster?.findCopy(image, skipsForeign);
   }
 
   /**

@@ -89,7 +89,7 @@ export class TaskImage {
       return await create(image);
     } catch (missing) {
       if (!isMissingImage(missing)) throw missing;
-      const copy = await images.findCopy(image);
+      const copy = await images.findCopy(image, this.task.VerifiesPulls);
       if (copy !== undefined) return create(copy);
       if (!policy.pullsMissing) throw imageUnavailable(image, missing);
       log.info('pulling image', { task: this.task.ID, image });

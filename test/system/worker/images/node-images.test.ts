@@ -56,6 +56,8 @@ describe('images between nodes', () => {
       return [await images.findCopy(`${name}@${id}`), (await images.locate(`${name}@${id}`))?.id];
     }
     assert.deepEqual(await find('shop.test/api:2', {}), [id, id]);
+    assert.equal(await images.findCopy(`shop.test/api:2@${id}`, true), undefined);
+    assert.equal(await images.findCopy(`bank.test/api:1@${id}`, true), id);
     for (const fields of [{ isLocal: false }, { builtFor: 'bank' }]) {
       assert.deepEqual(await find('shop.test/api:2', fields), [undefined, undefined]);
       for (const name of ['bank.test/api:1', 'api:1']) assert.deepEqual(await find(name, fields), [id, id]);

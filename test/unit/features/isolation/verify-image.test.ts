@@ -29,6 +29,12 @@ describe("the check of an image in a team's registry", () => {
       assert.equal(await verify(manifest), store(manifest).digest);
   });
 
+  it('accepts a mirror that lacks other platforms and attestations', async () => {
+    const others = ['s390x', 'unknown'].map((architecture) => ({ ...missing, platform: { architecture } }));
+    const index = { manifests: [store({ config }), ...others] };
+    assert.equal(await verify(index), store(index).digest);
+  });
+
   const refused: [string, object, RegExp][] = [
     ['a missing configuration', { config: missing }, /not found/],
     ['other content than the digest names', { config: replaced }, /other content/],
@@ -37,7 +43,7 @@ describe("the check of an image in a team's registry", () => {
     ['a key in another spelling', { config: { ...config, Digeſt: missing!.digest } }, /invalid manifest/],
     ['a manifest that is also an index', { config: missing, manifests: [] }, /invalid manifest/],
     ['a path in place of a digest', { config: { digest: '../../other' } }, /invalid manifest/],
-    ['an endless index', { manifests: Array(200).fill(store({ config })) }, /more than 100 manifests/],
+    ['an endless index', { manifests: Array(200).fill(store({ config })) }, /more than 16 manifests/],
   ];
   for (const [what, manifest, message] of refused)
     it(`refuses ${what}`, () => assert.rejects(verify(manifest), message));
