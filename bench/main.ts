@@ -26,6 +26,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   rebalance: () => import('./rebalance.js'),
   raft: () => import('./raft/run.js'),
   'raft-snapshot': () => import('./raft/snapshot.js'),
+  soak: () => import('./soak/run.js'),
   takeover: () => import('./takeover.js'),
   transfer: () => import('./transfer.js'),
   updates: () => import('./updates.js'),

@@ -87,3 +87,20 @@ jobs:
           node-version: 20
       - run: bash scripts/setup
       - run: npm run simulate -- all --minutes 60
+
+  soak:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    container: # as for the shards
+      image: node:20-bookworm
+      options: --privileged --init --cgroupns=host --volume /tmp --volume /lib/modules:/lib/modules:ro
+    steps:
+      - uses: actions/checkout@v6
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: npm run soak -- --minutes 120 --seed "$GITHUB_RUN_NUMBER"
+      - if: always()
+        uses: actions/upload-artifact@v6
+        with:
+          name: soak-results
+          path: soak-results

@@ -57,6 +57,8 @@ export interface HostOptions extends HostConditions {
   installation?: string;
   /** Each host has a file system of its own for its engine's data and its state directory, which only the host sees. */
   disks?: boolean;
+  /** The memory limit of each daemon, together with its child processes. Not for hosts that share an engine. */
+  daemonMemory_bytes?: number;
   /** Additional flags for `dockerd`. */
   engineFlags: readonly string[];
   /** Additional flags for `shoal daemon`; undefined to start only the engine. */

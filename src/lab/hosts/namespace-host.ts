@@ -16,6 +16,7 @@ import type { Host } from './host.js';
 import { HostDisk } from './host-disk.js';
 import { cgroupCleanScript, engineCommand, initScript, thawScript } from './init-script.js';
 import { keeperScript, usesKeeper } from './keeper-script.js';
+import { memoryLimitScript } from './memory-limit.js';
 import { machinePathOnHost } from './private-directories.js';
 
 const boot_ms_max = 60_000; // several engines may start at once on few CPUs
@@ -141,10 +142,11 @@ export class NamespaceHost extends BaseHost implements Host {
         this.options.daemonFlags,
       ),
     ]);
+    const limitMemory = memoryLimitScript(this.layout, this.options.daemonMemory_bytes);
     await this.runInHost([
       'sh',
       '-c',
-      `${this.keeperScript}\nsetsid ${command} </dev/null >>${quoteShellCommand([this.daemonLog])} 2>&1 & echo $! >${daemonPidFile}`,
+      `${this.keeperScript}\n${limitMemory}\nsetsid ${command} </dev/null >>${quoteShellCommand([this.daemonLog])} 2>&1 & echo $! >${daemonPidFile}`,
     ]);
     const ready = await waitFor(async () => {
       if (!(await this.isDaemonUp())) return false;

@@ -1,0 +1,80 @@
+import { quoteShellCommand } from '../../src/model/shell-words.js';
+
+export type Rule =
+  /** Its level may rise by this much. */
+  | { tolerance: number }
+  /** It may grow, but never beyond this. */
+  | { bound: number }
+  /** It counts events, of which the run must have one. */
+  | { happens: 'somewhere' | 'everywhere' };
+
+const MiB = 1024;
+/** Without those that the kernel expires. */
+const countElements = quoteShellCommand([
+  process.execPath,
+  '-p',
+  `JSON.parse(fs.readFileSync(0)).nftables.flatMap((one) => (one.set ?? one.map)?.elem ?? []).filter((one) => one.elem?.expires === undefined).length`,
+]);
+/** A host inherits the namespaces of all labs on the machine, which come and go. */
+const listMounts = 'grep -v /run/netns/ /proc/1/mountinfo';
+
+/** What is measured on every host. A command prints one number; measure.ts defines its variables and functions. */
+export const quantities: Record<string, Rule & { command: string }> = {
+  'daemon memory (KiB)': { command: 'sum RssAnon: $daemon/status', tolerance: 12 * MiB },
+  'child process memory (KiB)': {
+    command: `sum RssAnon: $(sed 's|.*|/proc/&/status|' $cgroup/cgroup.procs | grep -v $daemon/)`,
+    tolerance: 6 * MiB,
+  },
+  'socket keeper memory (KiB)': { command: 'sum RssAnon: $keeper/status', tolerance: 2 * MiB },
+  'OOM kills': { command: 'sum oom_kill $cgroup/memory.events $cgroup/memory.oom_control', bound: 0 },
+  descriptors: {
+    command: `find $keeper/fd $(sed 's|.*|/proc/&/fd|' $cgroup/cgroup.procs) -mindepth 1 | grep -c ''`,
+    tolerance: 5,
+  },
+  threads: { command: 'sum Threads: $daemon/status', tolerance: 1 },
+  processes: { command: 'set -- /proc/[0-9]*; echo $#', tolerance: 1 },
+
+  'nftables objects': { command: `rules=$(nft -a list ruleset) && echo "$rules" | grep -c '# handle'`, tolerance: 0 },
+  'nftables elements': { command: `nft -j list ruleset | ${countElements}`, tolerance: 0 },
+  links: { command: 'count ip -o link', tolerance: 0 },
+  addresses: { command: 'count ip -o address', tolerance: 0 },
+  routes: { command: 'count ip -o route show table all', tolerance: 0 },
+  'routing rules': { command: 'count ip -o rule', tolerance: 0 },
+  'static neighbours': { command: 'count ip neighbour show nud permanent', tolerance: 0 },
+  namespaces: {
+    command: `{ readlink /proc/[0-9]*/ns/net $daemon/fd/*; ${listMounts}; } | grep -o 'net:[[0-9]*' | sort -u | wc -l`,
+    tolerance: 0,
+  },
+  mounts: { command: `count ${listMounts}`, tolerance: 0 },
+  cgroups: { command: 'count find $cgroup/.. -type d', tolerance: 0 },
+
+  containers: { command: 'count docker ps -aq', tolerance: 2 },
+  images: { command: 'count docker images -aq', tolerance: 2 },
+  networks: { command: 'count docker network ls -q', tolerance: 0 },
+  volumes: { command: 'count docker volume ls -q', tolerance: 0 },
+  'engine data (KiB)': { command: 'size "$data"', tolerance: 8 * MiB },
+  '/run (KiB)': { command: 'size /run', tolerance: 64 },
+  'state files': {
+    command: 'count find "$state" -name logs -prune -o -name archives -prune -o -name raft -prune -o -print',
+    tolerance: 3,
+  },
+  'other state (KiB)': { command: 'size --exclude=raft --exclude=logs --exclude=archives "$state"', tolerance: 128 },
+  'image archives (KiB)': { command: `files '*/images/archives/*'`, tolerance: 5 * MiB },
+  'Raft snapshot (KiB)': {
+    command: `find "$state" -name 'snapshot-*' -printf '%k\\n' | { echo 0; cat; } | sort -n | tail -n 1`,
+    tolerance: 128,
+  },
+  'Raft log (KiB)': { command: `files '*/raft/wal-*'`, bound: 40 * MiB },
+  'Raft directory (KiB)': { command: `files '*/raft/*'`, bound: 128 * MiB },
+  'log archive (KiB)': { command: `files '*/logs/*'`, bound: 512 * MiB },
+
+  'Raft compactions': {
+    command: 'echo $(($(metric swarm_raft_snapshot_latency_seconds_count) + 0))',
+    happens: 'somewhere',
+  },
+  'certificate renewals': {
+    command: `grep 'certificate renewed' "$log" | grep -vc '"part":"ca"'`,
+    happens: 'everywhere',
+  },
+  'expired images': { command: `grep -c 'removed an image that nothing needs' "$log"`, happens: 'somewhere' },
+};
