@@ -28,6 +28,7 @@ export interface ProcessTreeUse {
   wakeUps: number;
   /** Resident memory, without files that other processes map as well. */
   bytes: number;
+  proportional_bytes: number;
 }
 
 /** Of a descendant that ends meanwhile, the time counts and the memory does not. */
@@ -38,15 +39,22 @@ export function processTreeUse(pid: number): ProcessTreeUse {
     seconds: secondsIn(pid, 11) + secondsIn(pid, 13),
     wakeUps: fieldOf('voluntary_ctxt_switches'),
     bytes: fieldOf('RssAnon') * 1024,
+    proportional_bytes: proportionalSet_bytes(pid),
   };
   for (const child of childProcesses(pid)) {
     try {
-      const { seconds, bytes } = processTreeUse(child);
+      const { seconds, bytes, proportional_bytes } = processTreeUse(child);
       own.seconds += seconds;
       own.bytes += bytes;
+      own.proportional_bytes += proportional_bytes;
     } catch {} // it has ended
   }
   return own;
+}
+
+/** PSS: resident memory, with its share of the files that other processes map as well. */
+export function proportionalSet_bytes(pid: number): number {
+  return 1024 * Number(/^Pss:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]);
 }
 
 /** Two fields of /proc/PID/stat, user and system time, counted from the process's state. */

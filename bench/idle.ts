@@ -5,6 +5,7 @@ import { Lab } from '../src/lab/lab.js';
 import { ask, formCluster, managers, nodes, type Side, serviceSpec, waitUntilRunning } from './converge/swarm.js';
 import { type ProcessTreeUse, processTreeUse, processWith } from './cpu-time.js';
 import { median, printTable } from './figures.js';
+import { measureIdleServer } from './idle-server.js';
 
 const replicas = 4;
 
@@ -30,7 +31,7 @@ interface ProcessLoad {
 /**
  * What daemons take while nothing happens: processor time and memory of each with its child processes. Three managers and a worker or more, with one service
  * that publishes a port on an overlay network and one without either; beside them the same for Docker's Swarm mode, and for another build of Shoal.
- * All run at the same time, so that other work on the machine affects them alike.
+ * All run at the same time, so that other work on the machine affects them alike. `--server` measures a single server instead.
  */
 export async function run(args: string[]): Promise<void> {
   const { values } = parseArgs({
@@ -41,10 +42,12 @@ export async function run(args: string[]): Promise<void> {
       settle: { type: 'string', default: '60' },
       workers: { type: 'string', default: '1' },
       before: { type: 'string' },
+      server: { type: 'boolean', default: false },
       'no-swarm': { type: 'boolean', default: false },
       'no-services': { type: 'boolean', default: false },
     },
   });
+  if (values.server) return measureIdleServer(Number(values.rounds));
   const hosts = managers + Number(values.workers);
   const sides: MeasuredSide[] = [];
   try {

@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -6,7 +6,7 @@ import type { Host } from '../src/lab/hosts/host.js';
 import { Lab } from '../src/lab/lab.js';
 import { ask, formCluster, leaderOf, managers, type Side } from './converge/swarm.js';
 import { command, image } from './converge/workload.js';
-import { processWith } from './cpu-time.js';
+import { processWith, proportionalSet_bytes } from './cpu-time.js';
 import { printTable } from './figures.js';
 
 /** Of each stack, with 0 replicas: they fill the Raft log at no cost to the engines. */
@@ -94,9 +94,4 @@ function composeFile(port: number, replicas: number, turn: number): object {
 async function snapshotsOf(host: Host): Promise<string> {
   const { stdout } = await host.exec(['curl', '--unix-socket', host.apiSocket, 'http://localhost/shoal/metrics']);
   return /^swarm_raft_snapshot_latency_seconds_count (\d+)/m.exec(stdout)?.[1] ?? '0';
-}
-
-/** PSS: resident memory, with its share of the files that other processes map as well. */
-function proportionalSet_bytes(pid: number): number {
-  return 1024 * Number(/^Pss:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]);
 }
