@@ -37,9 +37,10 @@ export async function readConnectedServers(directory: string): Promise<SocketEnd
 }
 
 export function countSockets(directory: string): Record<'ipv4' | 'ipv6', number> {
-  let text = readFileSync(`${directory}/net/sockstat`, 'latin1');
+  // With any other encoding, Node.js allocates large buffers for a file of unknown size.
+  let text = readFileSync(`${directory}/net/sockstat`, 'utf8');
   try {
-    text += readFileSync(`${directory}/net/sockstat6`, 'latin1');
+    text += readFileSync(`${directory}/net/sockstat6`, 'utf8');
   } catch {} // a kernel without IPv6
   const count = (pattern: RegExp) => Number(pattern.exec(text)?.[1] ?? 0);
   return { ipv4: count(/^TCP: inuse (\d+)/m), ipv6: count(/^TCP6: inuse (\d+)/m) };

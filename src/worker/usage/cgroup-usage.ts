@@ -9,7 +9,7 @@ export interface TaskUsage {
 }
 
 /** The control groups of a process, by controller; '' is that of version 2. */
-type ControlGroups = ReadonlyMap<string, string>;
+export type ControlGroups = ReadonlyMap<string, string>;
 
 /** Undefined if the process is in another process ID namespace than this one, or has ended. `proc`: /proc. */
 export function controlGroupsOf(pid: number, proc = '/proc'): ControlGroups | undefined {
@@ -49,6 +49,14 @@ export function readUsage(groups: ControlGroups, root = '/sys/fs/cgroup'): TaskU
   } catch {
     return undefined;
   }
+}
+
+/** The file with the CPU time of all processes of a container, also of those in groups that it has made itself. Its text changes whenever one runs. */
+export function cpuTimeFile(groups: ControlGroups, containerID: string, root = '/sys/fs/cgroup'): string | undefined {
+  const [controller, file] = groups.has('cpuacct') ? ['cpuacct', 'cpuacct.usage'] : ['', 'cpu.stat'];
+  const names = groups.get(controller)?.split('/') ?? [];
+  const at = names.findIndex((name) => name.includes(containerID));
+  return at < 0 ? undefined : join(root, controller, ...names.slice(0, at + 1), file);
 }
 
 /**

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, unlinkSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, connect, type Server as TcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
 import { fallbackCertificate } from '../../../src/features/https/proxy/clients/self-signed.js';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { MachinePortProbe } from '../../../src/worker/readiness/machine-port-probe.js';
+import { ManualClock } from '../../helpers/manual-clock.js';
 
 describe("the probe of a machine's ports", () => {
   const container = { id: 'c0ffee', pid: 7, address: '127.0.0.1' };
@@ -44,6 +46,36 @@ describe("the probe of a machine's ports", () => {
     assert.ok(found.includes(`127.0.0.2:${port}`) && found.includes(`127.0.0.3:${mapped}`), String(found));
     assert.ok(!found.some((one) => one.startsWith('127.0.0.11:')));
   });
+
+  for (const [version, groups, cpuFile] of [
+    [1, '2:cpu,cpuacct:/docker/c0ffee\n0::/', 'cpuacct/docker/c0ffee/cpuacct.usage'],
+    [2, '0::/docker-c0ffee.scope/init.scope', 'docker-c0ffee.scope/cpu.stat'],
+  ] as const) {
+    it(`reads a table again only if the container may have changed it, with cgroup v${version}`, async () => {
+      const clock = new ManualClock();
+      probe = new MachinePortProbe(clock, proc, proc);
+      const write = (file: string, text: string) => {
+        mkdirSync(dirname(`${proc}/${file}`), { recursive: true });
+        writeFileSync(`${proc}/${file}`, text);
+      };
+      const portAfterMoveTo = async (port: number) => {
+        write('7/net/tcp', `0: 00000000:000${port} 00000000:0000 0A \n`);
+        clock.skip(3_600_000);
+        return (await probe.readSockets(container))[0]?.port;
+      };
+      unlinkSync(`${proc}/7/net`);
+      write('7/cgroup', groups);
+      write('7/net/sockstat', 'TCP: inuse 1');
+      write(cpuFile, '100');
+      assert.deepEqual([await portAfterMoveTo(1), await portAfterMoveTo(2)], [1, 1]);
+      write(cpuFile, '101');
+      assert.equal(await portAfterMoveTo(3), 3);
+      write('7/net/sockstat', 'TCP: inuse 2');
+      assert.equal(await portAfterMoveTo(4), 4);
+      rmSync(`${proc}/${cpuFile}`);
+      assert.deepEqual([await portAfterMoveTo(5), await portAfterMoveTo(6)], [5, 6]);
+    });
+  }
 
   it('takes neither another process nor a sandbox for the container', async () => {
     await assert.rejects(probe.readSockets({ ...container, id: 'other' }), /does not see/);
