@@ -18,7 +18,6 @@ import { createHandoverServer } from './handover.js';
 import { LogBudget } from './log-budget.js';
 import { givePrecedenceBack } from './privileges.js';
 
-const logInterval_ms = 250;
 /** For requests in progress when it is told to end by a signal, or has no daemon any more. */
 const lastRequests_ms = 5_000;
 
@@ -26,7 +25,7 @@ const [directory = '', window = restartWindow_ms] = process.argv.slice(2);
 process.title = 'shoal-http';
 givePrecedenceBack();
 
-const lines = new LogBudget(clock);
+const lines = new LogBudget(clock, reportLog);
 let daemon: Socket | undefined;
 const report = (message: ControlReport) => daemon && writeControlLine(daemon, message);
 const service = new EntranceService({
@@ -83,7 +82,6 @@ for (const [server, path] of [
   rmSync(path, { force: true });
   server.listen(path);
 }
-setInterval(reportLog, logInterval_ms).unref();
 
 // A fault that one client provokes must not end the connections of all others.
 process.on('uncaughtException', (error) => lines.add('messages', `internal error: ${error?.stack ?? error}`));

@@ -22,6 +22,7 @@ import { hashingFailures } from './routing/hashing-thread.js';
 import { HostRouter } from './routing/router.js';
 import { blocksOf, subnetTest } from './routing/subnets.js';
 import { failRequest, isGreedy, serveRequest } from './serve-request.js';
+import { kept_ms } from './tasks/connection-pool.js';
 
 /** Time limits are checked this often, for all connections at once: a timer for each request would cost more. */
 const checkEvery_ms = 500;
@@ -45,6 +46,7 @@ class HttpProxy implements ConnectionServer {
   private readonly shares = new Map<string, ProxyShare>();
   private readonly whenEmpty: (() => void)[] = [];
   private stopChecking: (() => void) | undefined;
+  private lastClosedAt_ms = 0;
 
   constructor(options: ProxyOptions) {
     this.state = new ProxyState(options, { ...proxyLimits, ...options.limits }, () => this.onDrained());
@@ -148,6 +150,7 @@ class HttpProxy implements ConnectionServer {
       state.total.connections -= 1;
       if (share.connections === 0) this.shares.delete(key);
       this.connections.delete(connection);
+      this.lastClosedAt_ms = state.options.clock.monotonic();
       if (this.connections.size === 0) for (const resolve of this.whenEmpty.splice(0)) resolve();
     });
     if (!this.stopChecking) this.checkLater();
@@ -196,10 +199,13 @@ class HttpProxy implements ConnectionServer {
   private checkLater(): void {
     const { options, limits, backends } = this.state;
     this.stopChecking = options.clock.after(checkEvery_ms, () => {
-      this.checkLater();
       const now_ms = options.clock.monotonic();
+      // Keep-alive connections to tasks outlast the last client. After them, nothing has a time limit.
+      const isLast = this.connections.size === 0 && now_ms - this.lastClosedAt_ms > kept_ms;
+      if (isLast) this.stopChecking = undefined;
+      else this.checkLater();
       for (const connection of this.connections) connection.check(now_ms, limits, this.state.retiredAt_ms);
-      backends.closeIdle(now_ms);
+      backends.closeIdle(isLast ? undefined : now_ms);
     });
   }
 }

@@ -4,7 +4,7 @@ import type { CallListener, TaskCall, TaskRequest } from './call.js';
 import { Http1Connection, type Http1Pool, type TaskDialer } from './http1-connection.js';
 import { Http2Connection } from './http2-connection.js';
 
-const kept_ms = 30_000;
+export const kept_ms = 30_000;
 /** Servers close idle connections, some after two seconds. A request that cannot be sent again must not meet that. */
 const surelyOpen_ms = 900;
 /** As many as a browser opens to one server. */

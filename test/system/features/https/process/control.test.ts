@@ -99,6 +99,22 @@ describe('the control of the process of HTTP routes', () => {
     assert.equal(budget.take(), undefined);
   });
 
+  it('offers log lines until they are taken, and has no timer without lines', async () => {
+    const clock = new ManualClock();
+    const taken: string[] = [];
+    let hasDaemon = false;
+    const budget = new LogBudget(clock, () => void (hasDaemon && taken.push(...budget.take()!.access)));
+    assert.equal(clock.waiting, 0);
+    for (const line of ['a', 'b']) budget.add('access', line);
+    await clock.advance(1000);
+    hasDaemon = true;
+    await clock.advance(250);
+    assert.deepEqual([taken, clock.waiting], [['a', 'b'], 0]);
+    budget.add('access', 'c');
+    await clock.advance(250);
+    assert.deepEqual(taken, ['a', 'b', 'c']);
+  });
+
   it('loads no package until the process becomes a proxy', () => {
     const service = new URL('../../../../../src/features/https/process/entrance-service.js', import.meta.url);
     const program = `import('${service}').then(() => console.log(JSON.stringify(Object.keys(require.cache))))`;
