@@ -24,7 +24,7 @@ export function parseDuration(text: string): number {
   if (rest === '') throw invalid();
   let total_ns = 0;
   while (rest !== '') {
-    const part = /^(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/.exec(rest);
+    const part = /^(\d+\.?\d*|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/.exec(rest);
     if (part === null) throw invalid();
     total_ns += Number(part[1]) * durationUnits_ns[part[2]!]!;
     rest = rest.slice(part[0].length);

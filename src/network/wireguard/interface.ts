@@ -15,7 +15,7 @@ export async function createInterface(name: string, tools: KernelTools): Promise
       // Its output begins with a banner.
       throw new ShoalError(
         'unavailable',
-        `the kernel has no WireGuard, and ${messageOf(cause).replace(/┌.*┘\s*/s, '')}`,
+        `the kernel has no WireGuard, and ${messageOf(cause).replace(/\u250c.*\u2518\s*/s, '')}`,
       );
     });
   }
