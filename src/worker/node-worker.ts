@@ -87,7 +87,7 @@ export class NodeWorker {
       ...runtimeOf(options, 'agent'),
       report: (reports) => {
         for (const { status } of reports) for (const watch of [this.#disks, this.#volumes]) watch?.recordStatus(status);
-        this.#session.report(reports);
+        if (this.#outage === undefined) this.#session.report(reports);
       },
       tmpfsDirectory: options.tmpfsDirectory,
       networks: this.#networks,
@@ -115,9 +115,16 @@ export class NodeWorker {
       hello: () => this.#hello(),
       raftSilence_ms: options.raftSilence_ms,
       handlers: {
-        onAssignments: (assignments) => this.#assign(assignments),
+        onAssignments: (assignments) => {
+          if (assignments.Full && this.#outage !== undefined) {
+            this.#sessionChanged(true, '');
+            this.#reportNode();
+          }
+          this.#assign(assignments);
+        },
         onRoutes: (routes) => this.#dataPlaneSync.receive(routes),
         onMessage: (message) => {
+          if (message.ManagerOutage) this.#sessionChanged(false, message.ManagerOutage.Reason);
           for (const feature of this.#agent.features) feature.receive?.(message);
           if (message.ImageReportRequest)
             options.imageReporter?.reportTo((ImageReport) => this.#session.send({ ImageReport }));

@@ -27,6 +27,7 @@ import { simulateVolumeFailover } from './cluster/volume-copies/failover.js';
 import { simulateMovesBesideFeatures } from './cluster/volume-moves/neighbours.js';
 import { simulateVolumeMoves } from './cluster/volume-moves/scenario.js';
 import { simulateVolumes } from './cluster/volumes.js';
+import { simulateFullDisk } from './cluster/without-managers/full-disk.js';
 import { simulateWithoutManagers } from './cluster/without-managers/scenario.js';
 import type { Defaults } from './defaults.js';
 import { newClusterDefaults } from './defaults.js';
@@ -66,6 +67,7 @@ export const scenarios = {
   far: inWorld(simulateFarApart),
   proxies: inWorld(simulateProxies),
   restarts: inWorld(simulateRestarts),
+  'full-disk': inWorld(simulateFullDisk),
   'without-managers': inWorld(simulateWithoutManagers),
   schedules: inWorld(simulateSchedules),
   readiness: inWorld(simulateStories(readinessStories)),

@@ -192,7 +192,11 @@ export class Dispatcher {
     } else if (hasLeader) {
       this.cancelLeaderlessEnd?.();
       this.cancelLeaderlessEnd = undefined;
-      if (this.hasEndedSessions) this.failureDetector.resume();
+      if (this.hasEndedSessions) {
+        this.failureDetector.resume();
+        for (const { session, ledger } of this.nodeSessions.values())
+          session.send({ Assignments: ledger.full(this.options.store) });
+      }
       this.hasEndedSessions = false;
       this.hadLeader = true;
     } else if (this.hadLeader && this.cancelLeaderlessEnd === undefined) {
@@ -221,9 +225,11 @@ export class Dispatcher {
     this.cancelLeaderlessEnd = undefined;
     this.hadLeader = false;
     this.hasEndedSessions = true;
-    const ending = [...this.sessions()].filter((session) => !stays(session));
-    if (ending.length === this.nodeSessions.size) this.statusReports.clear();
-    for (const session of ending) this.endSession(session, new ShoalError('no-leader', why));
+    this.statusReports.clear();
+    for (const session of [...this.sessions()]) {
+      if (stays(session)) session.send({ ManagerOutage: { Reason: why } });
+      else this.endSession(session, new ShoalError('no-leader', why));
+    }
   }
 
   /** See ManagerBackend. None without a leader, which is the greater problem. */

@@ -85,7 +85,7 @@ function managerProblem(view: View, { managers }: ManagerFacts): Problem | undef
   });
 }
 
-function ownDiskProblem({ diskProblem }: ManagerFacts): Problem | undefined {
+export function ownDiskProblem({ diskProblem }: Pick<ManagerFacts, 'diskProblem'>): Problem | undefined {
   if (diskProblem === undefined) return undefined;
   const problem = newProblem('manager-disk-full', '', {
     Severity: 'error',
@@ -141,7 +141,7 @@ function diskProblem(view: View, node: Node): Problem | undefined {
   const trouble = diskTroubleOf(node) ?? diskTroubleOf(node, 'state-disk-low');
   if (trouble === undefined) return undefined;
   const [isEngine, isReadOnly] = [isLowOnDisk(node), trouble === 'read-only disk'];
-  const canPrune = !isReadOnly && supportedLevelOf(node) >= levelOf('disk-usage');
+  const canPrune = !isReadOnly && node.Status?.State === 'ready' && supportedLevelOf(node) >= levelOf('disk-usage');
   const reference = nodeReference(view, node);
   const consumers = factsOf(node.Status, 'disk-low')?.consumers;
   const problem = newProblem('node-disk-low', node.ID, {

@@ -1,3 +1,4 @@
+import { itInFull } from '../../helpers/seeds.js';
 import { simulateSeeds } from '../run-seeds.js';
 
 describe('a cluster whose tasks and nodes come and go', function () {
@@ -17,6 +18,11 @@ describe('a cluster whose tasks and nodes come and go', function () {
 
   it('restarts crashed tasks, and sends them no traffic meanwhile, during ten minutes without managers', () =>
     simulateSeeds('without-managers', { short: 1, full: 5 }, ['crashes']));
+
+  itInFull(
+    'restarts crashed tasks, keeps leases and alerts the owner while the only manager cannot write for ten minutes',
+    () => simulateSeeds('full-disk', { short: 1, full: 5 }, ['crashes']),
+  );
 
   it('never runs a slot twice that has the label shoal.at-most-one', () =>
     simulateSeeds('leases', { short: 1, full: 10 }, ['starts', 'kills']));

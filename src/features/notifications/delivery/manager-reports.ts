@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { backupProblems, type ManagerFacts } from '../../../manager/status/cluster-problems.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
-import type { ManagerReport, OperationInit } from '../../../model/types.js';
+import type { ManagerReport, NotifiedProblem, OperationInit } from '../../../model/types.js';
 import type { Proposer, View } from '../../../store/view.js';
 import { notifiedProblem } from './notified-problem.js';
 
@@ -35,17 +35,21 @@ export async function reportOwnProblems(
 
 /** The problems in all reports, each with the name of its manager. */
 export function reportedProblems(view: View): Problem[] {
-  return [...view.list('ManagerReport')].flatMap(({ ID: nodeID, Problems }) => {
-    const node = nodeNameByID(view, nodeID);
-    return Problems.map((problem) => ({
-      ...problem,
-      ID: `${problem.Code}:${nodeID}`,
-      Code: problem.Code as Problem['Code'],
-      Severity: problem.Severity === 'error' ? 'error' : 'warning',
-      Message: `${node}: ${problem.Message}`,
-      Facts: { node, nodeID },
-    }));
-  });
+  return [...view.list('ManagerReport')].flatMap(({ ID, Problems }) =>
+    Problems.map((problem) => namingManager(view, ID, problem)),
+  );
+}
+
+export function namingManager(view: View, nodeID: string, problem: NotifiedProblem | Problem): Problem {
+  const node = nodeNameByID(view, nodeID);
+  return {
+    ...problem,
+    ID: `${problem.Code}:${nodeID}`,
+    Code: problem.Code as Problem['Code'],
+    Severity: problem.Severity === 'error' ? 'error' : 'warning',
+    Message: `${node}: ${problem.Message}`,
+    Facts: { node, nodeID },
+  };
 }
 
 /** Finds the reports that nobody stands by any more. */

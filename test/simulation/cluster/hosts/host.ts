@@ -102,6 +102,7 @@ export class Host {
   /** By how much its clock is wrong. */
   readonly error = { wall_ms: 0, monotonic_ms: 0 };
   diskDelay_ms = 2;
+  logReserve_bytes = 0;
   /** Undefined: the ports of its containers are not observed. */
   server: SimulatedServer | undefined;
   /** Whether it probes its peers, and exchanges reports of tasks with them while managers are away. */
@@ -247,6 +248,7 @@ export class Host {
       random: this.draw(),
       log,
       onFatal: (error) => ground.failed(error),
+      reserveBytes: this.logReserve_bytes,
       segmentBytes: 64 * 1024,
       ...bootstrap,
     });

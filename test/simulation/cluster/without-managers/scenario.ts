@@ -39,11 +39,11 @@ const specs: readonly ServiceSpecInit[] = [
 ];
 
 /** The only manager, or two of three, are off for ten minutes. Meanwhile a replica crashes every 30 s, and an engine restarts. The last worker has 0.3.0. */
-class WithoutManagersScenario extends ScriptedScenario {
+export class WithoutManagersScenario extends ScriptedScenario {
   private readonly lost = this.cluster.managers.slice(0, 2);
   private readonly older = this.cluster.hosts.at(-1)!;
   private readonly senders = this.cluster.hosts.filter((host) => !this.lost.includes(host) && host !== this.older);
-  private web: Task[] = [];
+  protected web: Task[] = [];
   /** By task id. */
   private readonly crashes = new Map<string, { count: number; at_ms: number }>();
 
@@ -95,7 +95,7 @@ class WithoutManagersScenario extends ScriptedScenario {
     };
   }
 
-  private async deploy(): Promise<void> {
+  protected async deploy(): Promise<void> {
     this.older.installed = 4;
     for (const host of this.cluster.hosts) {
       host.watchesPeers = host !== this.older;
@@ -136,7 +136,7 @@ class WithoutManagersScenario extends ScriptedScenario {
     host.engine.interrupted.clear(); // they run again, and may end by themselves
   }
 
-  private crash(task: Task): void {
+  protected crash(task: Task): void {
     const { engine } = this.hostOf(task);
     const { id } = this.containerOf(task)!;
     engine.exit(id, 1);
@@ -149,7 +149,7 @@ class WithoutManagersScenario extends ScriptedScenario {
   }
 
   /** Lets time pass, while every request that a node could forward must succeed. */
-  private async serve(time_ms: number, senders = this.senders): Promise<void> {
+  protected async serve(time_ms: number, senders = this.senders): Promise<void> {
     for (const end_ms = this.world.now_ms + time_ms; this.world.now_ms < end_ms; await this.pass(250)) {
       for (const task of this.web) {
         if (this.world.now_ms - (this.crashes.get(task.ID)?.at_ms ?? 0) < leavesRotation_ms) continue;
@@ -167,22 +167,22 @@ class WithoutManagersScenario extends ScriptedScenario {
     }
   }
 
-  private assertInRotation(task: Task): void {
+  protected assertInRotation(task: Task): void {
     assert.ok(this.containerOf(task), `${task.Name} does not run`);
     for (const { name, plane } of this.senders) assert.ok(plane!.routesTo(task.ID), `${name} avoids ${task.Name}`);
   }
 
-  private assertNobodyAsks(): void {
+  protected assertNobodyAsks(): void {
     assert.equal(this.cluster.rpc.openCalls('/shoal.PeerTasks/Watch'), 0, 'nodes with a manager ask their peers');
   }
 
-  private running(name: string): Task[] {
+  protected running(name: string): Task[] {
     return [...this.cluster.leader!.view!.tasksOfService(this.stored(name).ID)].filter(
       ({ Status }) => Status?.State === 'running',
     );
   }
 
-  private starts(name: string): number {
+  protected starts(name: string): number {
     const containers = this.cluster.hosts.flatMap(({ engine }) => [...engine.containers.values()]);
     return containers
       .filter(({ labels }) => labels[labelNames.serviceName] === name)
@@ -193,7 +193,7 @@ class WithoutManagersScenario extends ScriptedScenario {
     return this.cluster.hosts.find(({ nodeID }) => nodeID === NodeID)!;
   }
 
-  private containerOf(task: Task) {
+  protected containerOf(task: Task) {
     return this.hostOf(task)
       .engine.running()
       .find((container) => taskOf(container) === task.ID);
