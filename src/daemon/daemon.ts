@@ -56,7 +56,7 @@ export class Daemon implements Backend {
     this.#directory = new StateDirectory(options.stateDirectory);
     this.#log = parts.log.child({ part: 'daemon' });
     this.#current = new CurrentMember(
-      { ...parts, configuredAddress: options.advertiseAddress },
+      { ...parts, configuredAddress: options.advertiseAddress, configuredListenAddress: options.listenAddress },
       this.#directory,
       this.#log,
     );
@@ -70,6 +70,7 @@ export class Daemon implements Backend {
         clock,
         log: parts.log.child({ part: 'backups' }),
       });
+      this.#current.onManagerChange(() => this.#backups?.checkNow());
     }
   }
 

@@ -8,10 +8,10 @@ import type { Clock } from '../model/async/clock.js';
 import { messageOf } from '../model/errors.js';
 import type { NodeLimitations } from '../model/node/node-limitations.js';
 import type { Change } from '../store/view.js';
+import { expiryCheck_ms } from './api-certificate-expiry.js';
 
 const lifetime_ms = 90 * 24 * 3_600_000;
 const renewal_ms = lifetime_ms / 3;
-const retry_ms = 60_000;
 
 interface CertificateOptions {
   backend: Backend;
@@ -52,10 +52,18 @@ export function clusterCertificate({ backend, clock, log, host, ...options }: Ce
     } catch (error) {
       log.error('could not issue the certificate of the dashboard; retrying', { reason: messageOf(error) });
       report(messageOf(error));
-      delay_ms = retry_ms;
+      delay_ms = 0;
     }
     cancel();
-    cancel = clock.after(delay_ms, () => void renew());
+    renewAfter(clock.now(), delay_ms);
+  }
+
+  function renewAfter(issued_ms: number, delay_ms: number): void {
+    cancel = clock.after(expiryCheck_ms, () => {
+      const age_ms = clock.now() - issued_ms;
+      if (age_ms < 0 || age_ms >= delay_ms) void renew();
+      else renewAfter(issued_ms, delay_ms);
+    });
   }
 
   return {

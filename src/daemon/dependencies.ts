@@ -47,6 +47,8 @@ export interface DaemonDependencies extends Runtime {
   onManagerChange?: () => void;
   /** The daemon's --advertise-addr: where a member looks for its address once the former one is gone. */
   configuredAddress?: string;
+  /** The daemon's --listen-addr, likewise. */
+  configuredListenAddress?: string;
   /** The machine has lost the member's advertised address and has another one: the member is to be stopped and started again. */
   onAddressChange?: () => void;
 }

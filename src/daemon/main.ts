@@ -24,6 +24,7 @@ import { DockerEngine } from '../worker/engine/docker-engine.js';
 import { MachinePortProbe } from '../worker/readiness/machine-port-probe.js';
 import { proxyWait_ms_max } from '../worker/tasks/proxied-tasks.js';
 import { apiAddresses, tokenTLS } from './api-addresses.js';
+import { watchApiCertificates } from './api-certificate-expiry.js';
 import { Daemon } from './daemon.js';
 import type { DaemonFeature } from './daemon-feature.js';
 import { clusterCertificate } from './dashboard-certificate.js';
@@ -50,6 +51,7 @@ import { engineSocketPath } from './sockets/engine-path.js';
 import { LostSockets } from './sockets/lost-sockets.js';
 import { passedSockets } from './sockets/unix-listeners.js';
 import { StartupGate } from './startup-gate.js';
+import { holdEngineReserve } from './state/engine-reserve.js';
 import { lockStateDirectory } from './state/state-lock.js';
 import { validateDaemonOptions } from './validate-options.js';
 
@@ -140,6 +142,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
 
   const metrics = new MetricsRegistry();
   const runtime: Runtime = { clock, random: systemRandom, log, metrics, limitations };
+  watchApiCertificates([...hosts.map((host) => ('tls' in host ? host.tls : undefined)), dashboardTLS], runtime);
   const kernel = await acquireKernelTools();
   const kernelTools = 'missing' in kernel ? undefined : kernel;
   const { kernelPlane, tunnelUnsupportedReason, requestCounting } = await selectKernelFeatures(
@@ -165,6 +168,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
     backend: () => daemon,
   };
   const startedFeatures = Object.values<DaemonFeature>(features).flatMap((one) => one.start?.(context) ?? []);
+  const releaseReserve = await holdEngineReserve(resolve(options.stateDirectory), runtime);
   const parts: DaemonDependencies = {
     ...runtime,
     connectEngine,
@@ -200,6 +204,7 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
           reserve: options.diskReserve,
           stateDirectory: resolve(options.stateDirectory),
           statfs,
+          releaseReserve,
           isReadOnly: isReadOnlyDisk,
         },
         hostname: options.hostname || hostname(),

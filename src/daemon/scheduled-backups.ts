@@ -70,10 +70,18 @@ export class ScheduledBackups {
     await this.#running;
   }
 
+  /** For a manager that has just started: until the first check, status knows of no missed backup. Without a leader the check would fail. */
+  checkNow(): void {
+    const managers = this.#options.manager()?.managers().values() ?? [];
+    if ([...managers].some(({ leader }) => leader)) this.#schedule(0);
+  }
+
   #schedule(delay_ms: number): void {
     if (this.#isStopped) return;
+    this.#cancel();
     this.#cancel = this.#options.clock.after(delay_ms, () => {
-      this.#running = this.#backUpIfDue()
+      this.#running = this.#running
+        .then(() => this.#backUpIfDue())
         .then(this.#options.onChecked)
         .finally(() => this.#schedule(check_ms));
     });

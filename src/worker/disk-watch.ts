@@ -12,6 +12,8 @@ export interface NodeDisks {
   reserve: DiskReserve;
   stateDirectory: string;
   statfs(directory: string): Promise<DiskUsage>;
+  /** Frees the space that the next attempt of a task needs. */
+  releaseReserve?(): void;
   /** Whether its file system takes no writes, as after an error of the disk. `isSuspected`: worth a closer look. */
   isReadOnly?(directory: string, isSuspected: boolean): Promise<boolean>;
 }
@@ -71,6 +73,7 @@ export class DiskWatch {
       void this.#look();
     }
     if (!hasReason(status, 'no-space')) return;
+    if (this.#shortages.some(({ Use }) => Use === 'state')) this.options.releaseReserve?.();
     // An image may be too large, and a volume too small, for a node on which others would run. A container alone needs next to nothing.
     this.#hasFailedWrite ||= reasonCodeOf(status) === 'create-failed' && !/volume/i.test(status.Err);
     void this.#look();

@@ -1,53 +1,20 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Webhook } from 'standardwebhooks';
 import type { NotifiedProblem, ReceiverInfo } from '../../src/model/types.js';
 import { eventually } from '../helpers/eventually.js';
-import { api, formCluster, getFromClient, shoalOutput, startClient } from '../helpers/lab.js';
+import { api, formCluster, shoalOutput } from '../helpers/lab.js';
+import { receiverURL, useLabReceiver } from '../helpers/notifications/lab-receiver.js';
 import { converged, createService, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
-
-const [address, port] = ['10.99.0.100', 8099];
-/** Notes each request in a file before it answers. */
-const receiverProgram = `require('http').createServer(async (request, response) => {
-  const { url, headers, socket } = request;
-  const body = await require('stream/consumers').text(request);
-  require('fs').appendFileSync(process.argv[1], JSON.stringify({ url, headers, body, from: socket.remoteAddress }) + '\\n');
-  response.end('ok');
-}).listen(${port}, '${address}')`;
-
-interface Received {
-  url: string;
-  headers: Record<string, string>;
-  body: string;
-  from: string;
-}
 
 describe('notifications on real engines', function () {
   this.timeout(300_000);
   const lab = useSharedLab(3);
-  const folder = mkdtempSync(join(tmpdir(), 'shoal-notify-'));
-  const file = join(folder, 'requests');
-  let receiver: ReturnType<typeof startClient> | undefined;
-  const receivedAt = (path: string) =>
-    readFileSync(file, 'utf8')
-      .split('\n')
-      .slice(0, -1)
-      .map((line) => JSON.parse(line) as Received)
-      .filter(({ url }) => url === path);
+  const receivedAt = useLabReceiver(lab);
 
   before(async () => {
-    writeFileSync(file, '');
-    receiver = startClient(lab(), [process.execPath, '-e', receiverProgram, file]);
     await formCluster(lab(), 3);
     await nodesReady(lab().hosts[0]!, 3);
-    await eventually(async () => ((await getFromClient(lab(), address, port)) ? undefined : 'the receiver is not up'));
-  });
-  after(async () => {
-    await receiver?.stop();
-    rmSync(folder, { recursive: true, force: true });
   });
 
   it('tell once that a service fails and once that this is over, though the leader is lost in between', async () => {
@@ -55,7 +22,7 @@ describe('notifications on real engines', function () {
     const first = await leaderOf(hosts, hosts[0]!);
     const other = hosts.find((host) => host !== first)!;
     const add = (format: string) =>
-      shoalOutput(other, 'notify', 'add', format, '--format', format, '--url', `http://${address}:${port}/${format}`);
+      shoalOutput(other, 'notify', 'add', format, '--format', format, '--url', `${receiverURL}/${format}`);
     const key = (await add('webhook')).trim();
     await add('heartbeat');
     const ContainerSpec = { Image: 'shoal/web:1', Command: ['sh', '-c', '[ "$MENDED" ] || exit 3; exec sleep 9999'] };
@@ -75,7 +42,9 @@ describe('notifications on real engines', function () {
         },
       );
     const isTold = (list: 'Begun' | 'Over') =>
-      eventually(async () => (told(list).length > 0 ? undefined : `nothing is in ${list}: ${readFileSync(file)}`));
+      eventually(async () =>
+        told(list).length > 0 ? undefined : `nothing is in ${list}: ${JSON.stringify(receivedAt('/webhook'))}`,
+      );
     await isTold('Begun');
     assert.match(told('Begun')[0]!.Details, /non-zero exit \(3\)/);
 

@@ -21,7 +21,9 @@ export async function findSingleNodeMove({
     return { advertiseAddress: lostAddress, lostAddress: undefined };
   const { host, port } = splitHostPort(advertiseAddress, 0, '');
   if (!ownAddresses.includes(host) || (await isLocalAddress(host))) return undefined;
-  if (!isUnspecified(splitHostPort(listenAddress, 0, '').host)) return undefined; // it could not listen there
+  const listen = splitHostPort(listenAddress, 0, '').host;
+  if (!isUnspecified(listen) && (await isLocalAddress(listen)))
+    return { advertiseAddress: joinHostPort({ host: listen, port }), lostAddress: undefined };
   const found = await sourceAddressFor(outside[isIPv6(host) ? 6 : 4]);
   if (found === undefined) return undefined;
   return { advertiseAddress: joinHostPort({ host: found, port }), lostAddress: lostAddress ?? advertiseAddress };

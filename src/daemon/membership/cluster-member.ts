@@ -11,7 +11,6 @@ import { ClusterListener } from '../../security/access/cluster-listener.js';
 import { unaryHandler } from '../../security/grpc-calls.js';
 import { parseJoinToken, rootDigest } from '../../security/join/tokens.js';
 import type { UnmanagedContainers } from '../../worker/networks/unmanaged-containers.js';
-import { splitHostPort } from '../addresses/node-addresses.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
 import { NodeStateFile, workerPeerAuthorizer } from '../state/node-state-file.js';
@@ -143,7 +142,7 @@ export class ClusterMember {
   }
 
   async #start(options: MemberStartOptions): Promise<void> {
-    const { connectEngineBuffered: streamEngine, log } = this.#dependencies;
+    const { connectEngineBuffered: streamEngine, configuredListenAddress, limitations, log } = this.#dependencies;
     const { identityOf } = this.#listener;
     this.#listener.addService(
       serviceDefinition('Tunnel'),
@@ -155,15 +154,17 @@ export class ClusterMember {
         return {};
       }),
     });
-    const { host, port } = splitHostPort(this.state.listenAddress, 0, 'listen address');
-    await this.#listener.listen(host, port);
+    const listenError = await this.#addresses.listen(this.#listener, configuredListenAddress);
+    limitations?.set('listen-address-lost', listenError?.message);
     this.#log.info('cluster port open', {
-      address: this.state.listenAddress,
+      address: this.#addresses.listenAddress,
       advertised: this.state.advertiseAddress,
     });
     await this.#addresses.adopt(options.requestedAddress);
     if (this.state.role === 'manager' && (this.state.raftID > 0 || options.isFirst))
       await this.#managerLifecycle.start(options);
+    // Other nodes could not reach this manager, and it would replace their tasks.
+    if (listenError && !this.#managerLifecycle.isOnlyNode) throw listenError;
     if (this.manager !== undefined) await this.#recovery.recover(); // first: without a valid certificate, managers refuse the session
     if (!options.isFirst) this.startWorker();
     this.#roleController.trigger();
@@ -248,7 +249,7 @@ export class ClusterMember {
   /** Starts the worker: at once or, on the first manager, once the cluster exists. */
   startWorker(): void {
     this.#worker ??= this.#dependencies.startWorker({
-      state: this.state,
+      state: { ...this.state, listenAddress: this.#addresses.listenAddress },
       local: this.#addresses.local,
       credentials: this.#certificate.credentials,
       clusterPort: this.#listener,

@@ -1,4 +1,5 @@
 import type { Logger } from 'winston';
+import { membersOf } from '../../manager/membership/rejoin.js';
 import { ManagerRuntime } from '../../manager/runtime/manager-runtime.js';
 import { UploadStore } from '../../manager/uploads/upload-store.js';
 import { serviceClient } from '../../model/encoding/rpc.js';
@@ -60,6 +61,9 @@ export class ManagerLifecycle {
   get wasRemoved(): boolean {
     return this.#wasRemoved;
   }
+  get isOnlyNode(): boolean {
+    return this.#manager !== undefined && membersOf(this.#manager.view).length === 1;
+  }
   /** Whether the manager has caught up and counts for the quorum. */
   get isVoter(): boolean {
     const status = this.#manager?.raft.status();
@@ -112,7 +116,7 @@ export class ManagerLifecycle {
       metrics,
     });
     try {
-      await vault.dropUnusedKeys();
+      await vault.dropUnusedKeys().catch(this.#logUnsavedKeys);
       checkRunning();
     } catch (error) {
       await manager.stop();
@@ -143,18 +147,18 @@ export class ManagerLifecycle {
 
   #updateUnlockKey(unlockKey: string, asOf: number): void {
     const { vault, log } = this.place;
-    vault.setUnlockKey(unlockKey, asOf).then(
-      (changed) => {
-        if (changed)
-          log.info(
-            unlockKey === ''
-              ? 'manager keys are no longer encrypted with an unlock key'
-              : 'manager keys are encrypted with a new unlock key',
-          );
-      },
-      (error) => log.error('could not save the keys of this manager', { error }),
-    );
+    vault.setUnlockKey(unlockKey, asOf).then((changed) => {
+      if (changed)
+        log.info(
+          unlockKey === ''
+            ? 'manager keys are no longer encrypted with an unlock key'
+            : 'manager keys are encrypted with a new unlock key',
+        );
+    }, this.#logUnsavedKeys);
   }
+
+  readonly #logUnsavedKeys = (error: unknown) =>
+    void this.place.log.error('could not save the keys of this manager', { error });
 
   /** The node continues as a worker, and tries to restart its manager. */
   #handleFatalError(error: Error): void {

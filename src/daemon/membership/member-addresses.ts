@@ -1,6 +1,9 @@
+import { networkInterfaces } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'winston';
 import { messageOf } from '../../model/errors.js';
+import { joinHostPort } from '../../model/network/host-port.js';
+import type { ClusterListener } from '../../security/access/cluster-listener.js';
 import { addressSource, currentAdvertisedAddress, overriddenAddress } from '../addresses/advertised-address.js';
 import {
   dialAddress,
@@ -8,18 +11,22 @@ import {
   findOwnAddresses,
   type LocalAddresses,
 } from '../addresses/local-addresses.js';
-import { splitHostPort } from '../addresses/node-addresses.js';
+import { isUnspecified, resolveListenAddress, splitHostPort } from '../addresses/node-addresses.js';
+import { isLocalAddress } from '../addresses/probe.js';
 import { findSingleNodeMove } from '../addresses/single-node-address.js';
 import type { NodeStateFile } from '../state/node-state-file.js';
 import type { NodeState } from '../state/state-directory.js';
 
 /** A move restarts the member and replaces tasks with published ports, which the restart of a VPN is not worth. */
 const singleNodeMoveDelay_ms = 60_000;
+const loopbackHost = '127.0.0.1';
 
 /** The addresses of a member. They are fixed while it runs: when the machine gets others, the member is started again. */
 export class MemberAddresses {
   #local: LocalAddresses | undefined;
   #problem = '';
+  /** host:port of the cluster port while the machine lacks the listen address. */
+  #loopback: string | undefined;
   /** When a single node last had no reason to move. One that starts without its address serves nothing, and does not wait. */
   #settledAt_ms = Number.NEGATIVE_INFINITY;
 
@@ -28,6 +35,7 @@ export class MemberAddresses {
     private readonly stateFile: NodeStateFile,
     private readonly configured: string,
     private readonly log: Logger,
+    private readonly findMove = findSingleNodeMove,
   ) {}
 
   /** The advertised ones while no others were found. */
@@ -38,7 +46,36 @@ export class MemberAddresses {
   }
 
   /** Where to connect to reach the cluster port that is advertised at `address`. */
-  readonly dialAddress = (address: string): string => dialAddress(address, this.stateFile.state, this.local);
+  readonly dialAddress = (address: string): string =>
+    dialAddress(address, { ...this.stateFile.state, listenAddress: this.listenAddress }, this.local);
+
+  get listenAddress(): string {
+    return this.#loopback ?? this.stateFile.state.listenAddress;
+  }
+
+  /**
+   * Opens the cluster port. If its address is gone, the one that the daemon's --listen-addr names replaces it. Without one, a cluster's only manager
+   * listens on loopback, since the owner has kept the port off other networks; this then resolves with the error.
+   */
+  async listen(listener: Pick<ClusterListener, 'listen'>, configured = '0.0.0.0'): Promise<Error | undefined> {
+    const { listenAddress, role, managers } = this.stateFile.state;
+    const { host, port } = splitHostPort(listenAddress, 0, 'listen address');
+    try {
+      await listener.listen(host, port);
+    } catch (error) {
+      if (await isLocalAddress(host)) throw error;
+      const named = resolveListenAddress('', configured, networkInterfaces()).host;
+      if (isUnspecified(named) || !(await isLocalAddress(named))) {
+        if (role !== 'manager' || managers.length > 1) throw error;
+        this.#loopback = joinHostPort({ host: loopbackHost, port: await listener.listen(loopbackHost, port) });
+        return error as Error;
+      }
+      await listener.listen(named, port);
+      const moved = { listenAddress: joinHostPort({ host: named, port }), lostAddress: undefined };
+      await this.stateFile.update(moved).catch(this.#warnUnsaved);
+    }
+    return undefined;
+  }
 
   /** Takes the machine's current addresses. `requested` replaces the advertised one; throws if that cannot be used. */
   async adopt(requested = ''): Promise<void> {
@@ -82,9 +119,11 @@ export class MemberAddresses {
     const before = stateFile.state.advertiseAddress;
     const { advertised, local } = await this.#find('');
     if (advertised !== before || !isDeepStrictEqual(local, this.local)) return true;
-    const move = isOnlyNode ? await findSingleNodeMove(stateFile.state) : undefined;
+    const move = isOnlyNode ? await this.findMove(stateFile.state) : undefined;
     if (move === undefined && this.#problem === '') this.#settledAt_ms = now_ms;
-    if (move === undefined || (move.lostAddress && now_ms - this.#settledAt_ms < singleNodeMoveDelay_ms)) return false;
+    if (move === undefined)
+      return this.#loopback !== undefined && isLocalAddress(splitHostPort(stateFile.state.listenAddress, 0, '').host);
+    if (move.lostAddress && now_ms - this.#settledAt_ms < singleNodeMoveDelay_ms) return false;
     // Decided here: when the member starts again, it does not know yet that it is alone.
     await stateFile.update({ ...move, managers: this.#managersWith(move.advertiseAddress) }).catch(this.#warnUnsaved);
     log.info('the address of this node has changed', { before, address: move.advertiseAddress });

@@ -23,6 +23,7 @@ export interface DesiredTrust {
 /** The node's certificate, on disk and in use, and when it is to be renewed. */
 export class NodeCertificate {
   #renewAt_ms: number;
+  #isSaved = true;
   #desiredTrust: DesiredTrust | undefined;
 
   private constructor(
@@ -86,8 +87,17 @@ export class NodeCertificate {
   }
 
   async #replace(material: NodeKeyPair): Promise<void> {
-    await this.vault.saveKeyPair(material);
+    this.#isSaved = await this.vault.saveKeyPair(material).then(
+      () => true,
+      () => false, // a node on a full disk needs a valid certificate too; `save` reports the cause
+    );
     this.credentials.swap(material);
+  }
+
+  /** Saves the certificate in use, if that has failed before. Throws while it fails. */
+  async save(): Promise<void> {
+    if (!this.#isSaved) await this.vault.saveKeyPair(this.credentials.keyPair);
+    this.#isSaved = true;
   }
 
   /** Whether the certificate has to be renewed: because of its age, or because another root must issue it. */

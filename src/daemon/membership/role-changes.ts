@@ -1,5 +1,4 @@
 import type { Logger } from 'winston';
-import { membersOf } from '../../manager/membership/rejoin.js';
 import { ShoalError } from '../../model/errors.js';
 import { newestLevel, oldestLevel } from '../../model/feature-level.js';
 import type { NodeRole } from '../../model/types.js';
@@ -48,27 +47,13 @@ export class RoleChanges {
 
   /** Brings the certificate and the running parts in line with the node's role; resolves with the time until the next renewal. */
   async reconcile(): Promise<number> {
-    const {
-      certificate,
-      managerLifecycle: side,
-      addresses,
-      recovery,
-      managers,
-      dependencies,
-      checkRunning,
-    } = this.parts;
-    const isOnlyNode = side.manager !== undefined && membersOf(side.manager.view).length === 1;
-    if (await addresses.haveChanged(isOnlyNode, dependencies.clock.monotonic())) dependencies.onAddressChange?.();
+    const { certificate, managerLifecycle: side, addresses, recovery, dependencies, checkRunning } = this.parts;
+    if (await addresses.haveChanged(side.isOnlyNode, dependencies.clock.monotonic())) dependencies.onAddressChange?.();
     if (!(await recovery.recover())) return recovery.retryIn_ms;
     const isOther = (this.desiredRole ?? certificate.role) !== certificate.role;
     await certificate.adoptTrust();
     checkRunning();
-    if (certificate.isDue || side.wasRemoved || isOther) {
-      await certificate.renew(
-        (request) => managers.callAny((address) => requestRenewal(certificate.credentials, address, request)),
-        checkRunning,
-      );
-    }
+    if (certificate.isDue || side.wasRemoved || isOther) await this.#renew();
     await this.#checkRaft();
     if (this.#state.role === 'manager' && (certificate.role === 'worker' || (await this.#wasRemoved())))
       await this.#becomeWorker();
@@ -78,7 +63,25 @@ export class RoleChanges {
       await this.#checkRaft();
     }
     await this.reportAddress();
+    if (this.#isCertificateUnrecorded) await this.#renew();
+    await certificate.save();
     return Math.min(certificate.dueIn_ms, checkInterval_ms);
+  }
+
+  #renew(): Promise<void> {
+    const { certificate, managers, checkRunning } = this.parts;
+    return certificate.renew(
+      (request) => managers.callAny((address) => requestRenewal(certificate.credentials, address, request)),
+      checkRunning,
+    );
+  }
+
+  /** After a manager has issued its own certificate, status and metrics show the expired one until a regular renewal, which needs a leader. */
+  get #isCertificateUnrecorded(): boolean {
+    const { managerLifecycle, certificate, dependencies } = this.parts;
+    const { manager } = managerLifecycle;
+    const recorded_ms = Date.parse(manager?.view.get('Node', this.#state.nodeID)?.CertificateExpiry ?? '');
+    return recorded_ms <= dependencies.clock.now() && certificate.isValid && manager?.raft.status().leader !== 0;
   }
 
   /** Has the Raft group know this manager under its current address. */

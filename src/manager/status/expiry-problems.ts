@@ -11,11 +11,14 @@ const notice_days = 14;
 const rootCertificate_days = 90;
 const rootError_days = 10;
 
+/** How long before its end a certificate is announced. A short-lived one would otherwise be a problem all its life. */
+export const notice_ms = (lifetime_ms: number): number => Math.min(notice_days * day_ms, lifetime_ms / 6);
+
 export function certificateProblem(view: View, node: Node, now_ms: number): Problem | undefined {
   const days = (Date.parse(node.CertificateExpiry) - now_ms) / day_ms;
   // A node renews its certificate while a fifth of the lifetime is left, at the latest.
-  const lifetime_days = (view.cluster()?.Spec?.CAConfig?.NodeCertExpiry || Number.POSITIVE_INFINITY) / 1e6 / day_ms;
-  if (Number.isNaN(days) || days >= Math.min(notice_days, lifetime_days / 6)) return undefined;
+  const lifetime_ms = (view.cluster()?.Spec?.CAConfig?.NodeCertExpiry || Number.POSITIVE_INFINITY) / 1e6;
+  if (Number.isNaN(days) || days >= notice_ms(lifetime_ms) / day_ms) return undefined;
   return newProblem('node-certificate-ends', node.ID, {
     Severity: days < 1 ? 'error' : 'warning',
     Message: `The certificate of ${nodeDisplayName(node)} ${endsIn(days)}`,

@@ -314,6 +314,14 @@ const rows = {
     fix: 'Check that the node and all managers can reach each other on the cluster port, and that any external CA works.',
     isRetried: true,
   },
+  'api-certificate-ends': {
+    effect: 'serves its API or dashboard with a certificate that expires soon or has expired',
+    fix: 'Replace the file, and restart the daemon.',
+  },
+  'listen-address-lost': {
+    effect: 'has lost the address of its cluster port, so no other node can join',
+    fix: 'Restart the daemon with --listen-addr set to an address that the machine has, or restore the former address.',
+  },
   'dashboard-certificate-missing': {
     effect: 'cannot get a certificate for its dashboard',
     fix: 'Start its daemon with --tlscert and --tlskey.',

@@ -19,6 +19,8 @@ const headroom = 4;
 
 export interface ReserveOptions {
   size_bytes: number;
+  /** Names what it is for in the daemon's log. */
+  user?: string;
   clock: Clock;
   log: Logger;
 }
@@ -49,7 +51,7 @@ export class LogReserve {
 
   /** Frees up to `bytes`. Resolves with false if nothing was freed. */
   release(bytes: number): Promise<boolean> {
-    const { size_bytes, clock, log } = this.#options;
+    const { size_bytes, clock, log, user = 'the raft log' } = this.#options;
     if (size_bytes === 0) return Promise.resolve(false);
     return this.#withFile(async (file, size) => {
       const opening = this.#opening;
@@ -57,7 +59,7 @@ export class LogReserve {
       const allowed = clock.monotonic() < opening.until_ms ? opening.left_bytes : 0;
       const next = Math.max(0, kept - allowed, size - bytes);
       if (next === size) return false;
-      if (size >= size_bytes) log.warn('the disk is full, so the raft log uses its reserve');
+      if (size >= size_bytes) log.warn(`the disk is full, so ${user} uses its reserve`);
       await file.truncate(next);
       opening.left_bytes -= Math.max(0, kept - next);
       this.#scheduleRefill();
@@ -81,7 +83,7 @@ export class LogReserve {
   }
 
   async #refill(): Promise<void> {
-    const { size_bytes, log } = this.#options;
+    const { size_bytes, log, user = 'the raft log' } = this.#options;
     let piece: Buffer | undefined;
     const grow = async (file: DiskFile, size: number) => {
       const missing = size_bytes - size;
@@ -97,7 +99,7 @@ export class LogReserve {
       while (outcome === 'grown') outcome = await this.#withFile(grow);
       if (outcome === 'full') return;
     } catch (error) {
-      log.debug('the reserve of the raft log was not refilled', { reason: messageOf(error) });
+      log.debug(`the reserve of ${user} was not refilled`, { reason: messageOf(error) });
     }
     this.#scheduleRefill();
   }

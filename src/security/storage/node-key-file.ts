@@ -1,4 +1,5 @@
-import { readFile } from 'node:fs/promises';
+import { randomBytes } from 'node:crypto';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type NodeKeyPair, verifyKeyPair } from '../credentials.js';
@@ -8,6 +9,9 @@ import { parseUnlockKey } from './unlock-key.js';
 
 const nodeFile = 'swarm-node.pem'; // keys and certificate in one file, so that they are replaced together
 const rootFile = 'swarm-root-ca.crt';
+/** Holds disk space for the next save. Managers renew only a worker's latest certificate once it has expired, so that one must not be lost. */
+const reserveFile = 'reserve';
+const reserve_bytes = 64 * 1024;
 const labels = { key: 'PRIVATE KEY', data: 'SHOAL DATA KEYS', sealed: 'SHOAL SEALED KEYS' };
 const sealedPlace = 'node keys';
 
@@ -47,8 +51,11 @@ export async function saveNodeKeyFile(directory: string, content: NodeKeyFile, u
     unlockKey === ''
       ? `${kept.keyPEM}\n${block(labels.data, Buffer.from(JSON.stringify({ lockedAsOf, dataKeys })))}`
       : block(labels.sealed, keyRingFor(unlockKey).seal(Buffer.from(JSON.stringify(kept)), sealedPlace));
+  const reserve = join(directory, reserveFile);
+  await rm(reserve, { force: true }).catch(() => {}); // the writes name what is wrong
   await writeFileAtomically(join(directory, rootFile), keyPair.rootPEM, 0o644);
   await writeFileAtomically(join(directory, nodeFile), `${keys}${keyPair.certificatePEM.trim()}\n`, 0o600);
+  await writeFile(reserve, randomBytes(reserve_bytes), { mode: 0o600, flush: true }).catch(() => {}); // as much as fits
 }
 
 function decryptContent(sealed: Buffer, unlockKey: string): EncryptedContent {

@@ -9,7 +9,7 @@ const wordsByLack: ReadonlyMap<string, string> = new Map([
   ['writes', 'ran out of space for a container'],
 ]);
 
-/** What the status of a ready node says of its disks. It has no free space, so that it changes only with a shortage and its rare measurements. */
+/** What the status of a node says of its disks. It has no free space, so that it changes only with a shortage and its rare measurements. */
 export function diskState(shortages: readonly DiskShortage[]): Pick<NodeStatus, 'Message' | 'Reasons'> {
   const found = (['engine', 'state'] as const).flatMap((use) => {
     const shortage = shortages.find(({ Use, Lacks }) => Use === use && wordsByLack.has(Lacks));

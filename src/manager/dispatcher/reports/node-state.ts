@@ -6,12 +6,14 @@ import { diskState } from './disk-state.js';
 
 type NodeState = Pick<NodeStatus, 'State' | 'Message' | 'Reasons'>;
 
-/** A node without a working engine is down, with the engine's error as its message. */
+/** A node without a working engine is down, with the engine's error as its message. A full disk may be the cause. */
 export function nodeState(engineError: string, disks: readonly DiskShortage[] = []): NodeState {
-  if (engineError === '') return { State: 'ready', ...diskState(disks) };
+  const disk = diskState(disks);
+  if (engineError === '') return { State: 'ready', ...disk };
   const Reasons = [reason('engine-failed', {})];
   if (engineError === machineShutdown) Reasons.push(reason('machine-shutdown', {}));
-  return { State: 'down', Message: `engine: ${truncate(engineError)}`, Reasons };
+  const Message = [`engine: ${truncate(engineError)}`, disk.Message].filter(Boolean).join('; ');
+  return { State: 'down', Message, Reasons: [...Reasons, ...disk.Reasons] };
 }
 
 /** The reported description. If the node has not reached its engine since it started, what is known of the engine stays. */

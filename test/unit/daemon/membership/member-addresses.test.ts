@@ -55,9 +55,43 @@ describe('a member that was given its addresses', () => {
     );
   });
 
-  it('stays at a lost address at which it listens, also as the only node', async () => {
-    const member = await start({ ...onGoneDevice, listenAddress: `${gone}:2377` });
-    assert.equal(await member.haveChanged(true, 3_600_000), false);
+  it('moves as the only node a minute after the loss of its address, or at once if it starts without it', async () => {
+    await start({});
+    const file = new NodeStateFile(directory, (await directory.load())!, log);
+    let isLost = false;
+    const findMove = async () =>
+      isLost ? { advertiseAddress: '127.0.0.8:2377', lostAddress: `${gone}:2377` } : undefined;
+    const member = new MemberAddresses(file, '', log, findMove);
+    const moves: number[] = [];
+    for (let time_s = 0; time_s <= 120; time_s += 5) {
+      isLost = time_s !== 0 && time_s !== 60;
+      if (await member.haveChanged(true, time_s * 1000)) moves.push(time_s);
+    }
+    assert.deepEqual([moves, file.state.advertiseAddress], [[120], '127.0.0.8:2377']);
+    assert.equal(await new MemberAddresses(file, '', log, findMove).haveChanged(true, 0), true);
+  });
+
+  describe('and has lost its listen address', () => {
+    const lost = { ...onGoneDevice, listenAddress: `${gone}:2377` };
+    const listener = {
+      listen: async (host: string, port: number) => (host === gone ? Promise.reject(new Error('EADDRNOTAVAIL')) : port),
+    };
+
+    it('listens on loopback as the only manager, and on no other network', async () => {
+      const member = await start(lost);
+      assert.equal((await member.listen(listener, '0.0.0.0:2377'))?.message, 'EADDRNOTAVAIL');
+      assert.equal(member.dialAddress(lost.advertiseAddress), '127.0.0.1:2377');
+      assert.equal((await directory.load())!.listenAddress, lost.listenAddress);
+      await assert.rejects((await start({ ...lost, role: 'worker' })).listen(listener), /EADDRNOTAVAIL/);
+    });
+
+    it("moves to the address in the daemon's --listen-addr", async () => {
+      const member = await start(lost);
+      assert.equal(await member.listen(listener, '127.0.0.7:2377'), undefined);
+      assert.equal(await member.haveChanged(true, 0), true);
+      const { listenAddress, advertiseAddress } = (await directory.load())!;
+      assert.deepEqual([listenAddress, advertiseAddress], ['127.0.0.7:2377', '127.0.0.7:2377']);
+    });
   });
 
   it('starts at a new address although it cannot save that', async () => {

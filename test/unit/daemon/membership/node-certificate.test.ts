@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import winston from 'winston';
@@ -62,5 +62,23 @@ describe("a node's certificate", () => {
       renewed.rootPEM,
       'it is renewed before its own root is given up',
     );
+  });
+
+  it('is used although it cannot be saved, and is saved once that is possible', async () => {
+    const [own, other] = [await createAuthority(Date.now()), await createAuthority(Date.now())];
+    await NodeKeyStore.create(directory, await issueKeyPair(own, nodeID(1), 'worker'));
+    const parts = { clock: systemClock, random: systemRandom, log: winston.createLogger({ silent: true }) };
+    const certificate = NodeCertificate.load(await NodeKeyStore.open(directory), { nodeID: nodeID(1) }, parts);
+    const obstacle = join(directory, 'swarm-root-ca.crt.new');
+    await mkdir(obstacle);
+
+    const rootsPEM = joinPEM(own.certificatePEM, other.certificatePEM);
+    certificate.setDesiredTrust({ rootsPEM, issuerKey: '', validAtIndex: 30 });
+    await certificate.adoptTrust();
+    assert.equal(certificate.credentials.keyPair.rootPEM, rootsPEM);
+    await assert.rejects(certificate.save(), /cannot be written/);
+    await rm(obstacle, { recursive: true });
+    await certificate.save();
+    assert.equal((await NodeKeyStore.open(directory)).material.rootPEM, rootsPEM);
   });
 });
