@@ -35,6 +35,7 @@ export interface ScheduledBackupsOptions {
 }
 
 const check_ms = 60_000;
+const electionPoll_ms = 500;
 const retry_ms = 10 * 60_000;
 const command_ms_max = 30 * 60_000;
 const namePattern = /^swarm-([0-9a-z]+)-(\d{8}T\d{6}Z)\.backup$/;
@@ -72,8 +73,10 @@ export class ScheduledBackups {
 
   /** For a manager that has just started: until the first check, status knows of no missed backup. Without a leader the check would fail. */
   checkNow(): void {
-    const managers = this.#options.manager()?.managers().values() ?? [];
-    if ([...managers].some(({ leader }) => leader)) this.#schedule(0);
+    const manager = this.#options.manager();
+    if (manager === undefined || this.#isStopped) return;
+    if ([...manager.managers().values()].some(({ leader }) => leader)) this.#schedule(0);
+    else this.#options.clock.after(electionPoll_ms, () => this.checkNow());
   }
 
   #schedule(delay_ms: number): void {

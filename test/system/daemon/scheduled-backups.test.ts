@@ -15,8 +15,10 @@ import { newClusterFields } from '../../helpers/new-cluster.js';
 describe('backups on a schedule', () => {
   let folder: string;
   let backups: ScheduledBackups;
+  let phase: 'starting' | 'electing' | 'serving';
   const clock = new ManualClock();
   beforeEach(async () => {
+    phase = 'serving';
     folder = await mkdtemp(join(tmpdir(), 'shoal-backups-'));
   });
   afterEach(async () => {
@@ -36,8 +38,14 @@ describe('backups on a schedule', () => {
     );
     await chmod(command, 0o700);
     const settings = { directory: join(folder, 'b'), interval_ms: 3_600_000, keep: 2, passphraseFile, command };
-    const manager = { read: async () => local.store } as unknown as ManagerBackend;
-    backups = new ScheduledBackups({ settings, manager: () => manager, clock: itsClock, log: logLines().log });
+    const managers = () => new Map([['m1', { leader: phase === 'serving' }]]);
+    const manager = { read: async () => local.store, managers } as unknown as ManagerBackend;
+    backups = new ScheduledBackups({
+      settings,
+      manager: () => (phase === 'starting' ? undefined : manager),
+      clock: itsClock,
+      log: logLines().log,
+    });
   };
   const files = () => readdir(join(folder, 'b')).catch((): string[] => []);
 
@@ -124,5 +132,19 @@ describe('backups on a schedule', () => {
     assert.match(backups.failure, /passphrase: its first line is empty/);
     assert.deepEqual(await files(), []);
     assert.equal(backups.last_ms, undefined);
+  });
+
+  it('are caught up on as soon as a manager that has started has a leader', async () => {
+    phase = 'starting';
+    await start('phrase');
+    await clock.advance(1_000);
+    phase = 'electing';
+    backups.checkNow();
+    await clock.advance(5_000);
+    phase = 'serving';
+    const elected_ms = clock.now();
+    await clock.advance(1_000);
+    await backups.stop();
+    assert.ok(backups.last_ms! > elected_ms - 1_000);
   });
 });
