@@ -73,7 +73,8 @@ export class DiskWatch {
       void this.#look();
     }
     if (!hasReason(status, 'no-space')) return;
-    if (this.#shortages.some(({ Use }) => Use === 'state')) this.options.releaseReserve?.();
+    const isStateDiskLow = this.#shortages.some(({ Use }) => Use === 'state');
+    if (isStateDiskLow && !hasReason(status, 'image-unavailable')) this.options.releaseReserve?.();
     // An image may be too large, and a volume too small, for a node on which others would run. A container alone needs next to nothing.
     this.#hasFailedWrite ||= reasonCodeOf(status) === 'create-failed' && !/volume/i.test(status.Err);
     void this.#look();

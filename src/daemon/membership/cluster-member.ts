@@ -10,6 +10,7 @@ import type { AnnounceResponseInit, ManagerPeer } from '../../model/types.js';
 import { ClusterListener } from '../../security/access/cluster-listener.js';
 import { unaryHandler } from '../../security/grpc-calls.js';
 import { parseJoinToken, rootDigest } from '../../security/join/tokens.js';
+import { holdKeyReserve } from '../../security/storage/node-key-file.js';
 import type { UnmanagedContainers } from '../../worker/networks/unmanaged-containers.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import { NodeKeyStore } from '../state/node-key-store.js';
@@ -131,6 +132,7 @@ export class ClusterMember {
     options: MemberStartOptions = {},
   ): Promise<ClusterMember> {
     const vault = await NodeKeyStore.open(directory.certificates, options.unlockKey);
+    await holdKeyReserve(directory.certificates);
     const member = new ClusterMember(parts, directory, state, vault);
     try {
       await member.#start(options);

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type NodeKeyPair, verifyKeyPair } from '../credentials.js';
@@ -51,11 +51,18 @@ export async function saveNodeKeyFile(directory: string, content: NodeKeyFile, u
     unlockKey === ''
       ? `${kept.keyPEM}\n${block(labels.data, Buffer.from(JSON.stringify({ lockedAsOf, dataKeys })))}`
       : block(labels.sealed, keyRingFor(unlockKey).seal(Buffer.from(JSON.stringify(kept)), sealedPlace));
-  const reserve = join(directory, reserveFile);
-  await rm(reserve, { force: true }).catch(() => {}); // the writes name what is wrong
+  await rm(join(directory, reserveFile), { force: true }).catch(() => {}); // the writes name what is wrong
   await writeFileAtomically(join(directory, rootFile), keyPair.rootPEM, 0o644);
   await writeFileAtomically(join(directory, nodeFile), `${keys}${keyPair.certificatePEM.trim()}\n`, 0o600);
-  await writeFile(reserve, randomBytes(reserve_bytes), { mode: 0o600, flush: true }).catch(() => {}); // as much as fits
+  await holdKeyReserve(directory);
+}
+
+/** Takes as much as fits. Never rejects. */
+export async function holdKeyReserve(directory: string): Promise<void> {
+  const path = join(directory, reserveFile);
+  const { size } = await stat(path).catch(() => ({ size: 0 }));
+  if (size < reserve_bytes)
+    await appendFile(path, randomBytes(reserve_bytes - size), { mode: 0o600, flush: true }).catch(() => {});
 }
 
 function decryptContent(sealed: Buffer, unlockKey: string): EncryptedContent {

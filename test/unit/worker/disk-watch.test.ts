@@ -37,7 +37,9 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
   const reliefs: number[] = [];
   const began_ms = clock.monotonic();
   const relieve = async () => `logs ${reliefs.push(Math.floor((clock.monotonic() - began_ms) / 60_000))}`;
+  const releases = { count: 0 };
   const watch = new DiskWatch({
+    releaseReserve: () => void releases.count++,
     ...(relieves && { relieve }),
     limitations,
     reserve,
@@ -53,10 +55,21 @@ async function watching(engine: DiskUsage | undefined, reserve: DiskReserve = de
   await watch.refresh();
   const fail = (code: 'create-failed' | 'image-unavailable', Err = '') =>
     watch.recordStatus(complete('TaskStatus', { Err, Reasons: [reason(code, { image: '' }), reason('no-space', {})] }));
-  return { clock, disks, readOnly, reported, found, fail, watch, limitations, reliefs };
+  return { clock, disks, readOnly, reported, found, fail, watch, limitations, reliefs, releases };
 }
 
 describe('the disks of a node', () => {
+  it('give the reserve to a container, but neither to an image nor while its own disk has room', async () => {
+    const { disks, fail, watch, releases } = await watching(disk(10_000, 0));
+    fail('create-failed');
+    disks.set('/state', disk(10_000, 0));
+    await watch.refresh();
+    fail('image-unavailable');
+    assert.equal(releases.count, 0);
+    fail('create-failed');
+    assert.equal(releases.count, 1);
+  });
+
   for (const [what, usage, expected, limit] of [
     ['a large one that is 99 % full', disk(100_000, 1_000), ''],
     ['a large one with 400 MiB', disk(100_000, 400), 'engine space'],

@@ -82,4 +82,17 @@ describe('managers that start at new addresses', function () {
     await eventually(() => worker.local().remoteManagers[0]?.Addr === addressOf(moved), 'the worker has found it');
     assert.ok(!states.has('down'));
   });
+
+  it('wait for a lost listen address if they have workers, until the daemon is given another', async () => {
+    const [manager] = (await cluster('Worker')) as [Daemon];
+    await manager.stop();
+    const directory = new StateDirectory(daemons.directoryOf(manager));
+    const listenAddress = addressOf(manager).replace('127.0.0.1', '203.0.113.7');
+    await directory.save({ ...(await directory.load())!, listenAddress });
+    const waiting = await daemons.start({ ...daemons.optionsOf(manager), listenAddress });
+    assert.match(waiting.local().error, /cannot listen on 203\.0\.113\.7/);
+    await waiting.stop();
+    const moved = await daemons.start(daemons.optionsOf(manager));
+    await eventually(() => moved.local().state === 'active');
+  });
 });
