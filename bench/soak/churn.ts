@@ -102,9 +102,9 @@ export const churn: Record<string, Step> = {
 
   /** Large ones, which fill the Raft log at no cost to the engines. */
   async secrets(cluster, turn) {
-    const manager = cluster.pick(cluster.managers);
     const side: Side = { lab: cluster.lab, socketOf: (host) => host.apiSocket };
     for (let count = 0; count < 40; count++) {
+      const manager = cluster.pick(cluster.managers); // all of them, so that each grows its buffers during warm-up
       const secret = { Name: `secret${turn}-${count}`, Data: randomBytes(100_000).toString('base64') };
       await ask(side, manager, 'POST', '/secrets/create', secret);
       await ask(side, manager, 'DELETE', `/secrets/${secret.Name}`);

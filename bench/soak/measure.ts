@@ -19,10 +19,10 @@ export async function measure(host: Host, layout: HostLayout): Promise<Record<st
     ...Object.entries(paths).map(([name, path]) => `export ${name}=${quoteShellWord(path)}`),
     'daemon=/proc/$(cat /run/shoal.pid); keeper=/proc/$(cat /run/shoal-keeper.pid)',
     'count() { lines=$("$@") && printf %s "$lines" | grep -c ""; }',
-    `sum() { key=$1; shift; cat "$@" 2>/dev/null | awk -v key="$key" '$1 == key { sum += $2 } END { print sum }'; }`,
+    `sum() { key=$1; shift; cat "$@" 2>/dev/null | awk -v key="^$key$" '$1 ~ key { sum += $2 } END { print sum }'; }`,
     'size() { du -skx "$@" | cut -f 1; }',
     `files() { { echo KiB 0; find "$state" -path "$1" -printf 'KiB %k\\n'; } | sum KiB; }`,
-    'metric() { curl -s --unix-socket "$socket" http://localhost/shoal/metrics | sum "$1"; }',
+    'metric() { all=$(curl -sf --unix-socket "$socket" http://localhost/shoal/metrics) && echo $(($(echo "$all" | sum "$1") + 0)); }',
     ...Object.values(quantities).map(({ command }) => `echo "=$(${command})"`),
   ];
   const lines = (await outputOf(host, 'sh', '-c', script.join('\n'))).split('\n');

@@ -8,6 +8,7 @@ export type Rule =
   /** It counts events, of which the run must have one. */
   | { happens: 'somewhere' | 'everywhere' };
 
+/** Sizes are in KiB. */
 const MiB = 1024;
 /** Without those that the kernel expires. */
 const countElements = quoteShellCommand([
@@ -35,7 +36,8 @@ export const quantities: Record<string, Rule & { command: string }> = {
   processes: { command: 'set -- /proc/[0-9]*; echo $#', tolerance: 1 },
 
   'nftables objects': { command: `rules=$(nft -a list ruleset) && echo "$rules" | grep -c '# handle'`, tolerance: 0 },
-  'nftables elements': { command: `nft -j list ruleset | ${countElements}`, tolerance: 0 },
+  // The published port gets a counter when it first has something to count, which may be late.
+  'nftables elements': { command: `nft -j list ruleset | ${countElements}`, tolerance: 1 },
   links: { command: 'count ip -o link', tolerance: 0 },
   addresses: { command: 'count ip -o address', tolerance: 0 },
   routes: { command: 'count ip -o route show table all', tolerance: 0 },
@@ -60,16 +62,22 @@ export const quantities: Record<string, Rule & { command: string }> = {
   },
   'other state (KiB)': { command: 'size --exclude=raft --exclude=logs --exclude=archives "$state"', tolerance: 128 },
   'image archives (KiB)': { command: `files '*/images/archives/*'`, tolerance: 5 * MiB },
+  // The task history is not always full.
+  'stored objects': { command: `metric 'swarm_manager_.*_total.*'`, tolerance: 4 },
+
+  // Three categories of 10,000 events of 512 bytes: docs/reference/operations.md.
   'Raft snapshot (KiB)': {
     command: `find "$state" -name 'snapshot-*' -printf '%k\\n' | { echo 0; cat; } | sort -n | tail -n 1`,
-    tolerance: 128,
+    bound: 15 * MiB,
   },
+  // The 8 MiB that lead to a snapshot of a small cluster (docs/reference/sizing.md), and two segments of 16 MiB.
   'Raft log (KiB)': { command: `files '*/raft/wal-*'`, bound: 40 * MiB },
-  'Raft directory (KiB)': { command: `files '*/raft/*'`, bound: 128 * MiB },
+  // The log, its reserve of 16 MiB, and a snapshot beside its successor.
+  'Raft directory (KiB)': { command: `files '*/raft/*'`, bound: 86 * MiB },
   'log archive (KiB)': { command: `files '*/logs/*'`, bound: 512 * MiB },
 
   'Raft compactions': {
-    command: 'echo $(($(metric swarm_raft_snapshot_latency_seconds_count) + 0))',
+    command: 'metric swarm_raft_snapshot_latency_seconds_count',
     happens: 'somewhere',
   },
   'certificate renewals': {
