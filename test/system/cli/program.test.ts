@@ -22,12 +22,13 @@ describe('bin/shoal', () => {
     assert.equal(status, 1);
   });
 
-  it('starts Node.js with a young generation of fixed size, also through the lab', () => {
-    const [node, flag, program] = shoalCommand();
-    assert.deepEqual(
-      [node, flag, program],
-      [process.execPath, '--max-semi-space-size=16', join(packageRoot(), 'bin', 'shoal')],
-    );
+  it('starts Node.js with a young generation of fixed size and no baseline compiler, also through the lab', () => {
+    assert.deepEqual(shoalCommand(), [
+      process.execPath,
+      '--max-semi-space-size=16',
+      '--no-sparkplug',
+      join(packageRoot(), 'bin', 'shoal'),
+    ]);
   });
 
   it('tells the lab the flags of a daemon in packages and released versions too', () => {
@@ -35,12 +36,12 @@ describe('bin/shoal', () => {
     mkdirSync(join(root, 'bin'));
     const released = '#!/usr/bin/env -S node --max-semi-space-size=32 --\n';
     try {
-      for (const [text, megabytes] of [
-        [launchers.package, 16],
-        [released, 32],
+      for (const [text, flags] of [
+        [launchers.package, nodeFlags()],
+        [released, ['--max-semi-space-size=32']],
       ] as const) {
         writeFileSync(join(root, 'bin', 'shoal'), text);
-        assert.deepEqual(nodeFlags(root), [`--max-semi-space-size=${megabytes}`]);
+        assert.deepEqual(nodeFlags(root), flags);
       }
     } finally {
       rmSync(root, { recursive: true });
