@@ -16,12 +16,15 @@ import { type GuideStep, guidePage, guideSection, stepsIn } from './guide-steps.
 import { hideUnavailablePackages, installDebian } from './machines/debian-tree.js';
 import { Machine } from './machines/machine.js';
 import { copyTo } from './machines/machine-cluster.js';
+import { MachineMemory } from './machines/machine-memory.js';
 import { architecture, buildPackage } from './machines/package-files.js';
 
 const hostname = 'feeds.example.com';
 const images = ['miniflux/miniflux:latest', 'postgres:18', 'restic/restic:0.18.1'] as const;
+/** Of 1 GB (954 MiB), this leaves 254 MiB for the kernel and for services that the machine lacks, such as sshd. systemd and its journal are within the limit. */
+const memory_bytes = 700 * 2 ** 20;
 
-describe('the tutorial, on an empty Debian server', function () {
+describe('the tutorial, on an empty Debian server with 1 GB of memory and no swap', function () {
   this.timeout(600_000);
   this.bail(true); // each test builds on the previous ones
   const folder = mkdtempSync(join(tmpdir(), 'shoal-tutorial-'));
@@ -32,6 +35,8 @@ describe('the tutorial, on an empty Debian server', function () {
   const servers = useBackupServers(() => outside);
   const followed: GuideStep[] = [];
   let machine: Machine;
+  let memory: MachineMemory;
+  let expectedKills = 0;
   let ca: LabCA;
   let reader: GuideReader;
 
@@ -39,7 +44,8 @@ describe('the tutorial, on an empty Debian server', function () {
     this.timeout(900_000); // the tree is downloaded the first time
     const tree = await installDebian();
     await createBridge(layout);
-    machine = new Machine(layout.host(1), tree);
+    memory = new MachineMemory(layout.host(1), memory_bytes);
+    machine = new Machine(layout.host(1), tree, memory.commandPrefix);
     await machine.start();
     hideUnavailablePackages(machine.path('/'));
     for (const format of ['deb', 'tar'] as const) copyTo(machine, await buildPackage(format, folder));
@@ -57,9 +63,15 @@ describe('the tutorial, on an empty Debian server', function () {
       'https://hc-ping.com/YOUR-CHECK': `${ntfyURL}/heartbeats/trigger`,
     });
   });
+  afterEach(() => {
+    const [own, mapped] = Object.values(memory.peak_bytes).map((bytes) => Math.round(bytes / 2 ** 20));
+    if (expectedKills === 0) console.log(`peak memory so far: ${own} MiB; with mapped files ${mapped} MiB`);
+    assert.equal(memory.oomKills, expectedKills, `OOM kills: ${memory.oomKills}`);
+  });
   after(async () => {
     await Promise.all([machine?.remove(), ca?.stop()]);
     await removeNetwork(layout);
+    await memory?.remove();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -127,6 +139,17 @@ describe('the tutorial, on an empty Debian server', function () {
     await received('YOUR-TOPIC', /alert-test.*"white_check_mark"/);
   });
 
+  it('deploys a release during a backup', async () => {
+    await machine.shell(`sed -i 's/^ *BASE_URL:.*/&\\n      BATCH_SIZE: "50"/' /opt/feeds/compose.yml`);
+    const [backup] = await Promise.all([
+      machine.shell('shoal swarm backup'),
+      machine.shell('cd /opt/feeds && shoal stack deploy -c compose.yml feeds'),
+    ]);
+    assert.match(backup, /Backed up feeds_data/);
+    assert.match(await machine.shell('docker inspect $(docker ps -qf name=feeds_web)'), /BATCH_SIZE=50/);
+    await ca.whenServed(hostname, machine.address);
+  });
+
   it('keeps only the data when the Debian package is uninstalled', async () => {
     await follow('Uninstall Shoal', 'install.md');
     await assertUninstalled();
@@ -144,6 +167,12 @@ describe('the tutorial, on an empty Debian server', function () {
   it('keeps only the data when the tarball is uninstalled', async () => {
     await follow('Uninstall the tarball', 'install.md');
     await assertUninstalled();
+  });
+
+  it('kills a command that exceeds the memory of the machine', async () => {
+    const { code } = await machine.tryRun('dd', 'if=/dev/zero', 'of=/dev/null', `bs=${memory_bytes}`, 'count=1');
+    assert.notEqual(code, 0);
+    expectedKills = 1;
   });
 
   it('has no step that these tests skip', () => {

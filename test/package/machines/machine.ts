@@ -24,6 +24,8 @@ export class Machine {
   constructor(
     private readonly layout: HostLayout,
     private readonly tree: string,
+    /** For its boot, and for every command that runs in it. */
+    private readonly commandPrefix: readonly string[] = [],
   ) {}
 
   get name(): string {
@@ -44,7 +46,7 @@ export class Machine {
     writeFileSync(first, unshareScript(this.layout, second));
     const namespaces = ['--mount', '--pid', '--uts', '--ipc', '--fork', '--kill-child', '--mount-proc'];
     const command = [`--net=${namespaceFile}`, 'unshare', ...namespaces, '/bin/sh', first];
-    this.process = identifyProcess(startDetached('nsenter', command, this.log));
+    this.process = identifyProcess(startDetached(...this.nsenter(command), this.log));
     let state = 'starting';
     const hasBooted = async () => {
       if (!isProcessAlive(this.process)) state = 'ended';
@@ -89,17 +91,22 @@ export class Machine {
   }
 
   tryRun(...command: string[]): Promise<CommandOutput> {
-    return tryRun('nsenter', this.enter(command));
+    return tryRun(...this.nsenter(this.enter(command)));
   }
 
   /** Returns the command's output. Throws its error output when it fails. */
   run(...command: string[]): Promise<string> {
-    return run('nsenter', this.enter(command));
+    return run(...this.nsenter(this.enter(command)));
   }
 
   /** Runs a line of a shell, as an operator types it. */
   shell(line: string): Promise<string> {
     return this.run('bash', '-c', line);
+  }
+
+  private nsenter(args: readonly string[]): [program: string, args: string[]] {
+    const [program = '', ...rest] = [...this.commandPrefix, 'nsenter', ...args];
+    return [program, rest];
   }
 
   private enter(command: readonly string[]): string[] {
