@@ -127,6 +127,17 @@ describe('the disk space of a node', () => {
     assert.equal(code, 1);
   });
 
+  it('is freed of the last build of a removed stack once a later build has taken its name', async () => {
+    const names = ['app:latest', 'app:shoal-0123456789ab'];
+    store.listBuilt = async () => names;
+    await store.tag(add(names[0]!), names[1]!);
+    await passChecks(2);
+    assert.deepEqual(present(), names);
+    add(names[0]!, 'rebuilt');
+    await passChecks(2);
+    assert.deepEqual(present(), [names[0]]);
+  });
+
   it('is freed of what would expire when it runs low, and its largest consumers are named', async () => {
     await pull(version(1));
     add('own:1');

@@ -27,9 +27,10 @@ export async function takeInventory(store: ImageStore, records: ImageRecords): P
     const build = classic.find((one) => wasBuilding(one, createdAt_ms));
     if (build) stages.set(image.id, build);
   }
-  const names = [...(await copiedNames(store, records.copies)), ...(await store.listBuilt())];
+  const builtNames = new Set(await store.listBuilt());
+  const names = [...(await copiedNames(store, records.copies)), ...builtNames];
   const versionNames = new Set(names.filter(isVersionName));
-  return { images, held, versionNames, pulled: pulled.filter(({ id }) => present.has(id)), builds, stages };
+  return { images, held, versionNames, builtNames, pulled: pulled.filter(({ id }) => present.has(id)), builds, stages };
 }
 
 /**

@@ -11,6 +11,8 @@ export interface ImageInventory {
   held: ReadonlySet<string>;
   /** The names that the cluster gave to its builds, copies and pins. */
   versionNames: ReadonlySet<string>;
+  /** All names of the images that were built for stacks. */
+  builtNames: ReadonlySet<string>;
   pulled: readonly PulledImage[];
   builds: readonly StackBuild[];
   /** By ID, the images without a name that the classic builder has left: earlier stages, and steps before a failure. */
@@ -32,7 +34,7 @@ export const allReferences = ({ id, names, digests = [] }: ListedImage): string[
 
 /** `isUnused`: whether nothing in the cluster needs a tag, digest or ID. */
 export function planImageRemovals(
-  { images, held, versionNames, pulled, stages }: ImageInventory,
+  { images, held, versionNames, builtNames, pulled, stages }: ImageInventory,
   scope: RemovalScope,
   isUnused: (reference: string) => boolean,
 ): ImageRemoval[] {
@@ -54,7 +56,11 @@ export function planImageRemovals(
     const isFree = !held.has(image.id) && all.every(isUnused);
     // Not by its ID if it has a name: that would also take a tag that a user has just added.
     if (isFree && isOwn(image)) return [{ image, references: all.length > 1 ? all.slice(0, -1) : all, deletes: true }];
-    const references = image.names.filter((name) => versionNames.has(name) && isUnused(name));
+    // The next build takes the plain name, and then only the version name shows that the image is the cluster's.
+    const isLastBuild = (name: string) =>
+      builtNames.has(name) &&
+      image.names.some((other) => !versionNames.has(other) && repositoryOf(other) === repositoryOf(name));
+    const references = image.names.filter((name) => versionNames.has(name) && isUnused(name) && !isLastBuild(name));
     const takesLastTag = references.length === image.names.length; // engines then remove its digests too
     return references.length > 0 && (isFree || !takesLastTag) ? [{ image, references, deletes: false }] : [];
   });
