@@ -2995,6 +2995,142 @@ paths:
                 $ref: "#/components/schemas/Error"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/volumes/{id}/restore-in-place:
+    post:
+      operationId: restoreVolumeInPlace
+      tags:
+        - Volume backups
+      summary: Start overwriting volumes, or one path in a volume, from a snapshot
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: id
+          in: path
+          description: Name of the volume
+          required: true
+          schema:
+            type: string
+        - name: node
+          in: query
+          description: Node that has the volume, if several nodes have a volume of that name
+          schema:
+            type: string
+        - name: dryRun
+          in: query
+          description: Report what would happen, and change nothing
+          schema:
+            type: boolean
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                Repository:
+                  type: string
+                  description: restic repository to use instead of the service's or cluster's. Requires `PasswordSecret`
+                PasswordSecret:
+                  type: string
+                  description: Secret with the repository password
+                CredentialsSecret:
+                  type: string
+                  description: Secret with the S3 or SFTP credentials
+                Snapshot:
+                  type: string
+                  description: "ID of the snapshot (default: the newest good snapshot)"
+                Path:
+                  type: string
+                  description: "File or directory in the volume (default: all volumes of the snapshot)"
+                Node:
+                  type: string
+                  description: Target node
+                Replace:
+                  type: boolean
+                  description: Allow existing data to be replaced
+      responses:
+        "200":
+          description: Dry run
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/VolumeRestore"
+        "201":
+          description: Started
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/VolumeRestore"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        "409":
+          description: The restore would replace data, and `Replace` is not set
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/volumes/{id}/snapshot-files:
+    post:
+      operationId: listSnapshotFiles
+      tags:
+        - Volume backups
+      summary: List a directory of a snapshot
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: id
+          in: path
+          description: Name of the volume
+          required: true
+          schema:
+            type: string
+        - name: node
+          in: query
+          description: Node that has the volume, if several nodes have a volume of that name
+          schema:
+            type: string
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                Repository:
+                  type: string
+                  description: restic repository to use instead of the service's or cluster's. Requires `PasswordSecret`
+                PasswordSecret:
+                  type: string
+                  description: Secret with the repository password
+                CredentialsSecret:
+                  type: string
+                  description: Secret with the S3 or SFTP credentials
+                Snapshot:
+                  type: string
+                  description: "ID of the snapshot (default: the newest good snapshot)"
+                Path:
+                  type: string
+                  description: "Directory or file in the volume (default: `/`)"
+                Offset:
+                  type: integer
+                  description: "`NextOffset` of the previous response"
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/SnapshotFileList"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/backup-checks:
     post:
       operationId: checkRepositories
@@ -4308,6 +4444,11 @@ components:
         ImageError:
           type: string
           description: why images of the cluster state were not saved
+        Direct:
+          type: array
+          description: the volumes that were read while they were in use
+          items:
+            type: string
       required:
         - ID
         - State
@@ -4356,6 +4497,19 @@ components:
           description: "of a cluster state: the names of the image snapshots that it needs; of an image: its ID"
           items:
             type: string
+        Direct:
+          type: array
+          description: the volumes that are read while they are in use
+          items:
+            type: string
+        Excluded:
+          type: array
+          description: as VOLUME/PATH; VOLUME alone stands for all of its contents
+          items:
+            type: string
+        Path:
+          type: string
+          description: of a snapshot that has only what a restore in place has replaced
       required:
         - ID
         - Time
@@ -5774,6 +5928,21 @@ components:
           format: int64
         Hostname:
           type: string
+    InPlaceRestore:
+      type: object
+      properties:
+        Path:
+          type: string
+          description: in each volume; "/" for all of it
+        IsHalfDone:
+          type: boolean
+          description: an earlier attempt may have changed files
+        FormerSnapshotID:
+          type: string
+          description: has what was there before
+        Command:
+          type: string
+          description: repeats it, but for the choice of the snapshot
     InstallPackageRequestInput:
       type: object
       properties:
@@ -8220,6 +8389,39 @@ components:
         - URL
         - Headers
         - Body
+    SnapshotFile:
+      type: object
+      properties:
+        Path:
+          type: string
+          description: in its volume
+        Mode:
+          type: string
+          description: such as drwxr-xr-x
+        Size:
+          type: integer
+          format: int64
+        ModifiedAt:
+          type: string
+      required:
+        - Path
+        - Mode
+    SnapshotFileList:
+      type: object
+      properties:
+        Snapshot:
+          $ref: "#/components/schemas/BackupSnapshot"
+        Files:
+          type: array
+          items:
+            $ref: "#/components/schemas/SnapshotFile"
+        NextOffset:
+          type: integer
+          format: int64
+          description: if there may be more
+      required:
+        - Snapshot
+        - Files
     SpreadOverInput:
       type: object
       properties:
@@ -9190,6 +9392,8 @@ components:
           additionalProperties:
             type: string
           description: of project directories, by volume name
+        InPlace:
+          $ref: "#/components/schemas/InPlaceRestore"
       required:
         - ID
         - Volumes

@@ -109,6 +109,8 @@ const features = {
   'host-paths': 6,
   /** Backups of the cluster state include images. */
   'image-backups': 6,
+  /** Backups read volumes directly, exclude paths, cover global services, and are restored in place; passwords are rotated. */
+  'direct-backups': 6,
   /** Nodes report what anonymous volumes contain, and the store has the data that changes have dropped. */
   'data-guard': 6,
   /** The store has the names, ports and subnets that stacks have given up lately. */

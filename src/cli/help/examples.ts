@@ -207,6 +207,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   'shoal volume backup': { 'Back up a volume to its configured repository': 'shoal volume backup db-data' },
   'shoal volume backups': { 'List the snapshots of a volume': 'shoal volume backups db-data' },
   'shoal volume check': { 'Check all data in the backup repositories': 'shoal volume check --read-all' },
+  'shoal volume files': { 'List a directory of the newest good backup': 'shoal volume files --path /2026 photos' },
   'shoal volume ls': {
     'Find the unused volumes of a stack': 'shoal volume ls --filter stack=shop --filter state=unused',
   },
@@ -218,6 +219,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   'shoal volume restore': {
     "Replace a volume's data with the newest good backup": 'shoal volume restore db-data',
     'Restore into a new volume, keeping the current data': 'shoal volume restore --as db-restored db-data',
+    'Restore one file': 'shoal volume restore --path /2026/cat.jpg photos',
   },
   'shoal volume verify': { 'Check that the last good backup can be restored': 'shoal volume verify db-data' },
 };

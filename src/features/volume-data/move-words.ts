@@ -30,9 +30,9 @@ const kindWords = {
 
 export const wordsOf = ({ Kind = 'move' }: { Kind?: ChangeKind | undefined }) => kindWords[Kind] ?? kindWords.move;
 
-/** Once a promotion or a restore installs, it is carried through. Only one that is held up on another node than the volumes' can still be given up. */
-export function isBeyondCancelling({ Kind, Phase, Awaits, FromNodeID, ToNodeID }: VolumeChange): boolean {
-  return Kind !== 'move' && Phase === 'installing' && (Awaits === '' || FromNodeID === ToNodeID);
+/** Once a promotion or a restore installs, it is carried through. Only one that is held up on another node than the volumes', or restores in place, can still be given up. */
+export function isBeyondCancelling({ Kind, Phase, Awaits, FromNodeID, ToNodeID, Restore }: VolumeChange): boolean {
+  return Kind !== 'move' && Phase === 'installing' && (Awaits === '' || (FromNodeID === ToNodeID && !Restore?.InPlace));
 }
 
 /** Project directories by their host paths, which all commands accept. */

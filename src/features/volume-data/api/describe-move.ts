@@ -57,6 +57,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     StateAt,
     LossMilliseconds,
     IsLossOpen: change.IsLossOpen,
+    InPlace: change.Restore?.InPlace,
     IsAutomatic: change.MaxLossMilliseconds > 0,
     Warnings:
       Phase === 'failed'

@@ -9,7 +9,10 @@ export const backupCommands: FeatureCommands = {
     entry('backups', 'List the snapshots in a backup repository', () =>
       import('./cli/backups-command.js').then((m) => m.volumeBackups),
     ),
-    entry('restore', 'Restore a volume from a backup', () =>
+    entry('files', 'List the files in a backup of a volume', () =>
+      import('./cli/files-command.js').then((m) => m.volumeFiles),
+    ),
+    entry('restore', 'Restore a volume, or one file or directory, from a backup', () =>
       import('./cli/restore-command.js').then((m) => m.volumeRestore),
     ),
     entry('check', 'Check backup repositories for damage, or repair them', () =>

@@ -11,9 +11,11 @@ import type { Random } from '../../../model/random.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { BackupRun, Node, OperationInit, Service, Task, VolumeBackup, VolumeWork } from '../../../model/types.js';
+import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { Change, View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
 import { removeWork } from '../changes/progress.js';
+import { stagedVolumes } from '../machine/volume-paths.js';
 import { hasWorkEnded } from '../work/states.js';
 import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
@@ -166,7 +168,9 @@ export function withRun(view: View, record: VolumeBackup, service: Service, fiel
 }
 
 function creationOf(work: VolumeWork): OperationInit[] {
-  const { CopyID: ID, Stack, Volumes, NodeID } = work;
+  const { CopyID: ID, Stack, NodeID, Backup } = work;
+  const names = stagedVolumes(volumeNamesOf(work), Backup!.Direct, Backup!.Excluded);
+  const Volumes = work.Volumes.filter(({ Name }) => names.includes(Name));
   const staged = { Action: 'create', VolumeCopy: { ID, Purpose: 'staged' as const, Stack, Volumes, NodeID } };
   return [...(ID === '' ? [] : [staged]), { Action: 'create', VolumeWork: work }];
 }

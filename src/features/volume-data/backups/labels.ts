@@ -7,6 +7,7 @@ import { isGlobal } from '../../../model/service/service-mode.js';
 import { secretNamesFor } from '../../../model/service/stack-label.js';
 import { splitWords } from '../../../model/shell-words.js';
 import type { ServiceSpec } from '../../../model/types.js';
+import { cleanPath } from '../../../model/volume/directories.js';
 import { durationBetween } from '../labels.js';
 
 const main = 'shoal.volume.backup';
@@ -57,6 +58,16 @@ const parseCommand = expecting('a command with its arguments, quoted as for a sh
   const words = splitWords(text);
   return words[0] ? words : undefined;
 });
+
+/** Every snapshot has them in its tags. */
+const parsePaths = expecting(
+  'absolute paths in the container, without wildcards, separated by commas (1000 characters at most)',
+  (text) => {
+    const paths = text.split(',').map((path) => path.trim());
+    const isValid = (path: string) => /^(?:\/+(?!\.\.?(?:\/|$))[^/*\p{Cc}]+)+\/*$/u.test(path);
+    return text.length <= 1000 && paths.every(isValid) ? paths.map(cleanPath) : undefined;
+  },
+);
 
 const secretName = matching(/^[A-Za-z0-9][\w.-]{0,63}$/, 'the name of a secret');
 
@@ -110,6 +121,24 @@ export const backupLabels = {
     example: '/data,/wal',
     guide: 'backup.md',
     level: 5,
+  }),
+  direct: labelRow(`${main}.direct`, parsePaths, {
+    flag: 'volume-backup-direct',
+    help: 'Mount paths to back up without a copy or a pause; files that change meanwhile may be inconsistent, which is unsafe for databases',
+    example: '/photos',
+    guide: 'backup.md#back-up-large-volumes-directly',
+    level: 6,
+    // restic opens files by path, so a hostile task could race it with symbolic links to the repository's secrets.
+    role: 'admin',
+    isJoined: true,
+  }),
+  exclude: labelRow(`${main}.exclude`, parsePaths, {
+    flag: 'volume-backup-exclude',
+    help: 'Paths in the container to leave out of backups, separated by commas',
+    example: '/data/cache',
+    guide: 'backup.md#exclude-paths',
+    level: 6,
+    isJoined: true,
   }),
   timezone: labelRow(`${main}.timezone`, parseTimezone, {
     flag: 'volume-backup-timezone',

@@ -2,6 +2,7 @@ import { withPathsInErrors } from '../api/path-errors.js';
 import { backUpAll } from './api/back-up-all.js';
 import { cancelBackup, inspectBackup, listBackups, startBackup } from './api/backups.js';
 import { startRestore } from './api/restore.js';
+import { listFilesOfSnapshot } from './api/snapshot-files.js';
 import { listSnapshots } from './api/snapshots.js';
 
 export const volumeBackupRoutes = withPathsInErrors([
@@ -18,4 +19,12 @@ export const volumeBackupRoutes = withPathsInErrors([
     handle: startRestore,
     supportsDryRun: true,
   },
+  {
+    method: 'POST',
+    pattern: '/shoal/volumes/{id}/restore-in-place',
+    access: 'operators',
+    handle: (api, context) => startRestore(api, context, true),
+    supportsDryRun: true,
+  },
+  { method: 'POST', pattern: '/shoal/volumes/{id}/snapshot-files', access: 'operators', handle: listFilesOfSnapshot },
 ]);

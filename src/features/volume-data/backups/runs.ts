@@ -16,6 +16,7 @@ import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
 import { damagedRepositoryText } from '../machine/backup-machine.js';
+import { stagedVolumes } from '../machine/volume-paths.js';
 import { directoryObstacle } from '../mounts/aliased-volumes.js';
 import { repositoryObstacle } from '../mounts/separate-directories.js';
 import { awaitsVolumeBackups, imagesToSave, stateKeepWithin_ms } from './cluster-state.js';
@@ -24,6 +25,7 @@ import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
 import { whyTooOld } from './old-nodes.js';
 import { overdueAfter } from './planned-runs.js';
+import { backupSelection, directBackupOffer } from './selection.js';
 import { seriesOf } from './series.js';
 import { isCoveredImplicitly } from './settings.js';
 import { isClusterState } from './state-snapshots.js';
@@ -48,9 +50,9 @@ export interface RunStep {
 export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: number, isDue: IsDue): VolumeBackup {
   const work = view.get('VolumeWork', run.WorkID);
   const { State, Err = '', Warning = '', Snapshots: [snapshot] = [], PauseMilliseconds = 0 } = work?.Status ?? {};
-  const { ID: SnapshotID = '', Size = 0, Sizes = {}, Suspicion = '' } = snapshot ?? {};
+  const { ID: SnapshotID = '', Size = 0, Sizes = {}, Suspicion = '', Direct = [] } = snapshot ?? {};
   const { Expired = [], Damage = '', ImageError = '' } = work?.Status ?? {};
-  const saved = { SnapshotID, Size, Sizes, Suspicion, PauseMilliseconds, Expired, Damage, ImageError };
+  const saved = { SnapshotID, Direct, Size, Sizes, Suspicion, PauseMilliseconds, Expired, Damage, ImageError };
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
     endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
@@ -64,6 +66,11 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
   const holding = changesOf(view, record).find(holdsTasks);
   if (holding !== undefined)
     return snapshot ? fail(`a ${holding.Kind} has begun`) : { ...record, Run: { ...run, WorkID: '', StartedAt: '' } };
+  if (State === 'failed' && work?.Status?.OversizedVolume) {
+    const { OversizedVolume, HasExceededPause } = work.Status;
+    const failed = fail(Err + directBackupOffer(view, record, OversizedVolume));
+    return HasExceededPause ? { ...failed, ExceededPauseMilliseconds: work.MaxPauseMilliseconds } : failed;
+  }
   if (State === 'done' || State === 'failed') return fail(Err || 'its node has reported no snapshot');
   if (work === undefined) return fail('it was interrupted by a restore of the cluster');
   const limit_ms = timeLimit_ms(view, record);
@@ -113,6 +120,11 @@ export function startRun(
   const TaskID = isDump && !isClusterState(record) ? runningTaskID(view, record) : '';
   if (TaskID === undefined)
     return fail(`no task of ${record.ServiceName || 'a service'} is running, so the backup command cannot run`);
+  const { Direct, Excluded } = isDump ? { Direct: [], Excluded: [] } : backupSelection(view, record);
+  const lacksSelection = Direct.length + Excluded.length > 0 && whyTooOld(view, NodeID, 'direct-backups');
+  if (lacksSelection) return fail(`${lacksSelection} for direct backups and excluded paths`);
+  const needsCopy = !isDump && stagedVolumes(record.Volumes, Direct, Excluded).length > 0;
+  const MaxPauseMilliseconds = maxPause_ms(view, record);
   const ID = newID();
   const Volumes = record.Volumes.map((name) => ({
     ...view.volumeOn(NodeID, name)?.Description,
@@ -122,9 +134,10 @@ export function startRun(
   const keepWithin_ms = clusterSetting(backupLabels.keepWithin, view.cluster());
   const Keep = (tooOld && keepWithin_ms > 0) || isRetentionSuspended(view, record) ? {} : run.Keep;
   const work = complete('VolumeWork', {
-    ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: isDump ? '' : ID, Repository },
+    ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: needsCopy ? ID : '', Repository },
     Backup: {
-      ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged },
+      ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged, Direct, Excluded },
+      HasExceededPause: MaxPauseMilliseconds <= record.ExceededPauseMilliseconds,
       StopsCommand: hasLimit,
       Images: imagesToSave(view, record),
       RestoredSnapshotID: record.RestoredSnapshotID,
@@ -134,7 +147,7 @@ export function startRun(
       FormerNode: hasMovedAway ? nodeNameByID(view, record.LastGood!.NodeID) : '',
     },
     Rate: volumeDataLabels.rate.read(view.cluster()?.Spec?.Labels),
-    MaxPauseMilliseconds: maxPause_ms(view, record),
+    MaxPauseMilliseconds,
   });
   const StartedAt = new Date(now).toISOString();
   return { record: { ...record, Run: { ...run, Awaits: '', WorkID: ID, NodeID, StartedAt } }, work };
@@ -142,8 +155,8 @@ export function startRun(
 
 /** When a node with these backups begins another. None that hangs blocks it, and the wait grows so that slow ones do not pile up. */
 function nextTurn_ms(works: readonly VolumeWork[], now: number): number {
-  const endOfHeadStart = ({ CreatedAt, CopyID }: VolumeWork) =>
-    (Date.parse(CreatedAt) || now) + headStart_ms[CopyID === '' ? 'dump' : 'files'] * works.length ** 2;
+  const endOfHeadStart = ({ CreatedAt, Backup }: VolumeWork) =>
+    (Date.parse(CreatedAt) || now) + headStart_ms[Backup?.Command.length ? 'dump' : 'files'] * works.length ** 2;
   return Math.max(0, ...works.map(endOfHeadStart));
 }
 
@@ -164,7 +177,7 @@ export function endRun(record: VolumeBackup, run: BackupRun, now: number, fields
   const ended = { ...record, Run: null, Last, RetentionDeferredAt };
   if (Last.SnapshotID === '') return ended;
   const verdict = Last.Suspicion === '' ? { LastGood: Last, Suspect: null, RestoredSnapshotID: '' } : { Suspect: Last };
-  return { ...ended, ...verdict, OverdueAt: overdueAfter(record, now) };
+  return { ...ended, ...verdict, ExceededPauseMilliseconds: 0, OverdueAt: overdueAfter(record, now) };
 }
 
 function changesOf(view: View, { NodeID, Volumes }: BackupSubject): VolumeChange[] {

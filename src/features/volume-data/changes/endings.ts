@@ -32,6 +32,8 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     // An old task without a lease has had the time since the installation was planned, too.
     LossMilliseconds: Math.max(change.LossMilliseconds, change.IsLossOpen ? now - Date.parse(change.StateAt) : 0),
   });
+  const inPlace = change.Restore?.InPlace;
+  if (inPlace && inPlace.Path !== '/') return operations; // like any other write, it continues the history
   operations.push(...changeCopy(view, change, { IsDiscarded: true }), ...followWithStandbys(view, change));
   const current = currentData(view);
   for (const use of change.Uses) {
@@ -53,9 +55,10 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     const FormerNodeIDs = old?.Description?.Alias?.ProjectPath ? [...new Set([...old.FormerNodeIDs, FromNodeID])] : [];
     const arrived = { Owner, FormerNodeIDs, HistoryStartedAt: histories[name] ?? new Date(now).toISOString() };
     // The installation has put the data of an anonymous volume into a real one.
-    const Description = moved?.Description?.Alias?.Volume
-      ? { ...moved.Description, Alias: undefined }
-      : moved?.Description;
+    const Description =
+      moved?.Description?.Alias?.Volume && !(inPlace && FromNodeID === ToNodeID)
+        ? { ...moved.Description, Alias: undefined }
+        : moved?.Description;
     if (moved)
       operations.push(
         updateIfUnchanged('Volume', {
@@ -111,6 +114,7 @@ function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
 export function failChange(view: View, change: VolumeChange, now: number, why: string): OperationInit[] {
   const ErrorStacks = stacksNamedIn(view, why, change);
   const operations = endChange(view, change, now, { Phase: 'failed', Error: why, ErrorStacks });
+  if (change.Restore?.InPlace && change.FromNodeID === change.ToNodeID) return operations;
   const [create, install] = [workOf(view, change, 'create'), workOf(view, change, 'install')];
   const isRefused = install?.Status?.State === 'failed' && !install.Status.IsUndecided;
   const mayBeInstalled = change.Phase === 'installing' && !isRefused;
@@ -123,7 +127,7 @@ export function failChange(view: View, change: VolumeChange, now: number, why: s
     const left = { ID: `${change.ID}-left`, Purpose: 'replaced' as const, StateAt: change.StateAt, ...expiry };
     operations.push(...leaveInPlace(view, change, now, left, change.ToNodeID));
   }
-  if (mayBeInstalled) operations.push(keepFormer(view, change, now));
+  if (mayBeInstalled && !change.Restore?.InPlace) operations.push(keepFormer(view, change, now));
   return operations;
 }
 

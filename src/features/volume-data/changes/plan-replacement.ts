@@ -17,6 +17,7 @@ import type {
 } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { whyTooOld } from '../backups/old-nodes.js';
 import { directoryObstacle, withDirectory } from '../mounts/aliased-volumes.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
 import { groupOfVolumes } from './group.js';
@@ -122,15 +123,20 @@ function replacementOf(
     group,
     (node) =>
       nodeObstacle(node) ??
+      (fields.Restore?.InPlace ? whyTooOld(view, node.ID, 'direct-backups') : undefined) ??
       rivalObstacle(view, from, node, group) ??
       replacementObstacle(view, from, node, [...names, ...emptyOn(node)], group) ??
       (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random, needsHostPaths)),
   );
   if (typeof to === 'string') return to;
+  // On another node, the data of an anonymous volume goes into a real one.
+  const isNew = ({ Alias }: VolumeDescription) => Alias?.Volume && fields.Restore?.InPlace && to.ID !== from?.ID;
   return complete('VolumeChange', {
     ...fields,
     ID: newID(random),
-    Volumes: fields.Volumes.map((volume) => withDirectory(view, volume)),
+    Volumes: fields.Volumes.map((volume) =>
+      isNew(volume) ? { ...volume, Alias: undefined } : withDirectory(view, volume),
+    ),
     Uses: group.uses,
     EmptyVolumes: emptyOn(to),
     FromNodeID: from?.ID ?? '',

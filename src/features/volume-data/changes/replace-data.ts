@@ -31,6 +31,8 @@ import {
 // | filling    | a restore fills a copy on the target                             | serves   |
 // | stopping   | the tasks stop; on a node that is down, their leases end         | stops    |
 // | installing | the copy takes the volumes' names, and what they had is kept     | waits    |
+//
+// A restore in place has no copy: `filling` checks that it can be done, and `installing` writes into the volumes.
 
 /** Before an installation that was interrupted is ordered again. */
 const repeat_ms = 2_000;
@@ -71,9 +73,10 @@ const steps: Readonly<Record<string, (replacement: Replacement) => Step>> = {
     const settingAside = awaitingSetAside(replacement, to);
     if (settingAside !== undefined) return settingAside;
     if (Restore === null) return stopTasks(replacement);
+    const copy = { ID, Purpose: 'incoming' as const, Stack, Volumes, NodeID: to.ID };
     return [
       ...enter(replacement, 'filling'),
-      { Action: 'create', VolumeCopy: { ID, Purpose: 'incoming', Stack, Volumes, NodeID: to.ID } },
+      ...(Restore.InPlace ? [] : [{ Action: 'create', VolumeCopy: copy }]),
       order(change, 'restore', { NodeID: to.ID, Restore, Rate: rateOf(replacement) }),
     ];
   },
@@ -86,6 +89,7 @@ const steps: Readonly<Record<string, (replacement: Replacement) => Step>> = {
     if (isUp(from) ? tasks.length > 0 : tasks.some(isDesiredUp)) return [];
     const lease = from && leaseOfGroup(view, from.ID, group);
     if (lease !== undefined) return awaiting(replacement, `the lease of ${replicaName(lease)} to end`);
+    if (change.Restore?.InPlace) return [...enter(replacement, 'installing'), orderInstallation(replacement, to)];
     const copy = view.get('VolumeCopy', change.CopyID);
     if (copy === undefined || copy.IsDiscarded) return 'its copy was discarded';
     const StateAt = copy.StateAt || change.StateAt;
@@ -127,16 +131,28 @@ function installing(stage: Stage, to: Node): Step {
   const work = workOf(view, change, 'install');
   if (work === undefined) return [orderInstallation(stage, to)];
   const { State, Err = '', IsUndecided } = work.Status ?? {};
+  const { Restore } = change;
+  if (Restore?.InPlace && IsUndecided) {
+    const FormerSnapshotID = work.Status?.Snapshots[0]?.ID ?? Restore.InPlace.FormerSnapshotID;
+    if (!Restore.InPlace.IsHalfDone || FormerSnapshotID !== Restore.InPlace.FormerSnapshotID)
+      return updateChange(stage, {
+        Restore: { ...Restore, InPlace: { ...Restore.InPlace, IsHalfDone: true, FormerSnapshotID } },
+      });
+  }
   if (State === 'failed' && !IsUndecided) return Err;
   const unreported = volumeNamesOf(change).find((name) => view.volumeOn(to.ID, name)?.IsMissing !== false);
   if (State === 'done' && unreported === undefined) return completeChange(view, change, now);
   if (!isUp(to)) return change.FromNodeID === to.ID ? awaiting(stage, `${node} to come back`) : `${node} is down`;
   if (State === 'done') return awaiting(stage, `${node} to report the volume ${unreported}`);
   if (State !== 'failed') return [];
-  if (change.IsCancelled && change.FromNodeID !== to.ID) return 'it was cancelled';
+  if (change.IsCancelled && (change.FromNodeID !== to.ID || Restore?.InPlace)) return 'it was cancelled';
   return now - Date.parse(work.UpdatedAt) >= repeat_ms ? [removeWork(work)] : awaiting(stage, `a retry: ${Err}`);
 }
 
 function orderInstallation({ change }: Stage, to: Node): OperationInit {
-  return order(change, 'install', { NodeID: to.ID, FormerCopyID: formerCopyID(change) });
+  const { Restore } = change;
+  return order(change, 'install', {
+    NodeID: to.ID,
+    ...(Restore?.InPlace ? { Restore } : { FormerCopyID: formerCopyID(change) }),
+  });
 }

@@ -25,3 +25,8 @@ export function explainOldDaemon({ client }: CommandContext, thrown: unknown): n
 }
 
 export const pathOfMove = ({ ID = '' }: Move) => `/shoal/volume-moves/${encodeURIComponent(ID)}`;
+
+/** For the routes that 0.5.0 has added. */
+export function explainMissingRoute({ client }: CommandContext, thrown: unknown): never {
+  throw lacksMoves(thrown) ? new CliError(`${client.host} needs Shoal 0.5.0 or newer for that`) : thrown;
+}

@@ -4,12 +4,16 @@ import { quotePath } from '../../../model/shell-words.js';
 import { joinedNames } from '../../../model/text.js';
 import { formatSpan } from '../../../model/units.js';
 import { shortTime } from '../../../model/wording.js';
+import { shortSnapshotID } from '../backups/labels.js';
 import { formatSeconds, lossText, shownVolumes, wordsOf } from '../move-words.js';
 import type { Move } from './move-client.js';
 
 // What commands say of a move, a promotion or a restore before and after it.
 
-export const volumesOfMove = (move: Move) => joinedNames(shownVolumes(move), 'and');
+export function volumesOfMove(move: Move): string {
+  const { Path = '/' } = move.InPlace ?? {};
+  return (Path === '/' ? '' : `${Path} in `) + joinedNames(shownVolumes(move), 'and');
+}
 
 /** `db-data to node3` */
 export const titleOfMove = (move: Move) =>
@@ -18,7 +22,10 @@ export const titleOfMove = (move: Move) =>
 export function failureText(move: Move): string {
   const { IsCancelled, Error: error = '' } = move;
   const end = IsCancelled ? 'was cancelled' : `has failed: ${oneLine(error).replace(/\.$/, '')}`;
-  return `The ${wordsOf(move).noun} of ${titleOfMove(move)} ${end}.\n${whereDataStays(move)}.`;
+  const state = move.InPlace?.IsHalfDone
+    ? 'The files are only partly restored: repeat the restore'
+    : whereDataStays(move);
+  return `The ${wordsOf(move).noun} of ${titleOfMove(move)} ${end}.\n${state}.${undoText(move)}`;
 }
 
 function whereDataStays({ Kind, FromNode, IsFromNodeRemoved, Services = [], Starting = [] }: Move): string {
@@ -36,7 +43,7 @@ function whereDataStays({ Kind, FromNode, IsFromNodeRemoved, Services = [], Star
 export function successText(move: Move): string {
   const { Kind, OldCopyID, OldCopyNode, OldCopyExpiresAt } = move;
   const done = Kind === 'move' ? movedText(move) : replacedText(move);
-  if (!OldCopyID) return done;
+  if (!OldCopyID) return done + undoText(move);
   const until = OldCopyExpiresAt ? ` until ${shortTime(OldCopyExpiresAt)}` : '';
   if (Kind === 'move')
     return `${done}\nThe old copy stays on ${OldCopyNode}${until}. To remove it now: shoal volume discard ${OldCopyID}`;
@@ -46,6 +53,14 @@ export function successText(move: Move): string {
     `  To roll back: shoal volume promote --copy ${OldCopyID} ${quotePath(shownVolumes(move)[0] ?? '')}`,
     `  To remove it: shoal volume discard ${OldCopyID}`,
   ].join('\n');
+}
+
+function undoText({ InPlace }: Move): string {
+  const id = shortSnapshotID(InPlace?.FormerSnapshotID ?? '');
+  return (
+    id &&
+    `\nThe previous data is kept in the repository, as snapshot ${id}.\n  To roll back: ${InPlace?.Command} --snapshot ${id}`
+  );
 }
 
 function movedText(move: Move): string {
@@ -83,6 +98,10 @@ export function replacementText(move: Move, now_ms: number, isDryRun: boolean): 
   const source = Kind === 'restore' ? 'backup' : 'copy';
   if (!FromNode && Services.length === 0)
     return `${volumesOfMove(move)} ${will} be created on ${ToNode}, from the ${source}${age}.`;
+  if (move.InPlace) {
+    const stop = Services.length > 0 ? ` The tasks of ${joinedNames(Services, 'and')} ${will} stop meanwhile.` : '';
+    return `${titleOfMove(move)} ${will} be overwritten from the backup${age}.${stop}\nLater writes and newer files there ${will} be missing. The previous data ${will} be saved in the repository first.`;
+  }
   const kept =
     FromNode && !IsFromNodeRemoved ? ` The previous data ${will} be kept on ${FromNode} until you discard it.` : '';
   return `${volumesOfMove(move)} ${will} continue on ${ToNode}${tasks}, from the ${source}${age}.\nLater writes ${will} be missing.${kept}`;

@@ -1,14 +1,17 @@
 import { fstatSync, readlinkSync, statSync } from 'node:fs';
 
-// Helper programs neither read nor remove a backup repository inside a host directory, or the neighbours of a single file.
+// Helper programs neither read nor remove a backup repository inside a host directory, the paths that a backup excludes, or the neighbours of a single file.
 
 /** As in `HostDirectory`. */
-type Selection = { excluded: readonly string[]; included?: readonly string[] | undefined };
+export type PathSelection = { excluded: readonly string[]; included?: readonly string[] | undefined };
 
-/** For a container that mounts these directories at /data/0, /data/1 and so on. */
-export function exclusionVariable(roots: readonly (Selection | undefined)[]): string {
-  const excluded = roots.flatMap((root, at) => root?.excluded.map((path) => `/data/${at}/${path}`) ?? []);
-  const included = roots.flatMap((root, at) => (root?.included ? [[`/data/${at}`, root.included]] : []));
+/** For a container that mounts these directories at `targets`. */
+export function exclusionVariable(
+  roots: readonly (PathSelection | undefined)[],
+  targets = roots.map((_, at) => `/data/${at}`),
+): string {
+  const excluded = roots.flatMap((root, at) => root?.excluded.map((path) => `${targets[at]}/${path}`) ?? []);
+  const included = roots.flatMap((root, at) => (root?.included ? [[targets[at], root.included]] : []));
   return `SHOAL_EXCLUDED_PATHS=${JSON.stringify([excluded, included])}`;
 }
 

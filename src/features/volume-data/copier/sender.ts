@@ -103,6 +103,11 @@ export class CopySender {
   /** Measures the volumes, and lets the receiver see whether they will fit. */
   private announce(out: RecordWriter, roots: readonly SentRoot[]): VolumeSize[] {
     const measured = roots.map(({ fd, size }) => ({ before: size, now: measureVolume(fd, () => this.link.tick()) }));
+    const positionOfMost = (of: 'room_bytes' | 'files') => {
+      const amounts = measured.map(({ now }) => now[of]);
+      return amounts.indexOf(Math.max(...amounts));
+    };
+    this.link.report({ is: 'measured', largest: positionOfMost('room_bytes'), withMostFiles: positionOfMost('files') });
     out.begin('growth');
     for (const { before, now } of measured)
       out.number(Math.round(now.room_bytes - before.room_bytes)).number(Math.round(now.files - before.files));

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
-import type { PassProgress, Transfer } from '../machine/volume-machine.js';
+import type { PassProgress, Transfer, TransferRequest } from '../machine/volume-machine.js';
 import { type CopierCommand, CopierFrames, type CopierReport, longestSilence_ms } from './protocol.js';
 
 export interface CopierEnds {
@@ -17,6 +17,7 @@ export interface CopierEnds {
   peerName: string;
   /** The receiver runs with `--base`. */
   hasBase?: boolean | undefined;
+  onMeasured?: TransferRequest['onMeasured'];
 }
 
 type Side = 'sender' | 'receiver';
@@ -135,6 +136,7 @@ class Relay implements Transfer {
 
   private hear(side: Side, report: CopierReport): void {
     if (side === 'receiver' && report.is === 'applied') this.unapplied--;
+    if (report.is === 'measured') this.ends.onMeasured?.(report);
     const trouble = this.explain(side, report);
     const code = report.is === 'failed' ? 'unavailable' : 'failed-precondition';
     if (trouble === undefined) this.call?.onReport(side, report);

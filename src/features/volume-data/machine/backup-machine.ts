@@ -1,8 +1,19 @@
-import type { BackupAccess, BackupSnapshot, RepositoryCheckOrder, VerifyCommand } from '../../../model/types.js';
+import type {
+  BackupAccess,
+  BackupSnapshot,
+  RepositoryCheckOrder,
+  SnapshotFile,
+  VerifyCommand,
+  VolumeDescription,
+  VolumeWorkStatus,
+} from '../../../model/types.js';
 import type { Baseline } from '../backups/suspect-snapshots.js';
 
 /** The end of a command's output is stored in the cluster's state. */
 export const output_max = 8_000;
+
+/** A list is one entry in Raft's log. */
+export const listedFiles_max = 2_000;
 
 /** Without the findings, which may name the files of any stack. */
 export const damagedRepositoryText = 'the repository is damaged: repair it with "shoal volume check --repair"';
@@ -30,12 +41,23 @@ export interface BackupMachine {
   /** Fills a copy on this node, anew. It is complete, and on disk, if this resolves, and never without all the data. */
   restore(use: RepositoryUse, request: SnapshotRestore): Promise<void>;
 
+  /**
+   * Makes a path of the volumes equal to the snapshot, but for what that excludes. First it saves what is there, and reports that snapshot and `IsUndecided`
+   * as findings. Volumes that are missing are created.
+   */
+  restoreInPlace(use: RepositoryUse, request: InPlaceRequest): Promise<void>;
+  /** The entries of a directory, `listedFiles_max` at most, or a single file. */
+  listFiles(use: RepositoryUse, request: FileListing): Promise<SnapshotFile[]>;
   /** Checks or repairs the repository, without a cache. Damage is a finding: it throws only if there is no result. */
   check(use: RepositoryUse, order: RepositoryCheckOrder): Promise<void>;
 
   /** Runs the command of a test restore with only these mounts, and no network. Its output is a finding. Throws unless it succeeds. */
   runIsolated(use: RepositoryUse, command: VerifyCommand, mounts: readonly object[]): Promise<void>;
 }
+
+export type BackupFinding = Partial<
+  Pick<VolumeWorkStatus, 'Damage' | 'Output' | 'Warning' | 'Files' | 'Snapshots' | 'IsUndecided'>
+>;
 
 /** One work's use of a repository. */
 export interface RepositoryUse {
@@ -53,7 +75,7 @@ export interface RepositoryUse {
   onLockedOut(isLockedOut: boolean): void;
   /** The next part waits for its result. */
   onData?(part: Buffer): unknown;
-  onFinding?(finding: { Damage?: string; Output?: string }): void;
+  onFinding?(finding: BackupFinding): void;
 }
 
 export interface SaveRequest {
@@ -64,11 +86,13 @@ export interface SaveRequest {
   volumes: readonly string[];
   /** As in BackupOrder. */
   histories?: Readonly<Record<string, string>>;
+  direct?: readonly string[];
+  excluded?: readonly string[];
   /** As in BackupSnapshot. */
   images?: readonly string[];
   /** Without one, the snapshot is good. */
   baseline?: Baseline | undefined;
-  /** A complete copy of the volumes on this node, or the standard output of a command that succeeds in a running task, and prints something. */
+  /** A complete copy of the `stagedVolumes` on this node, or the standard output of a command that succeeds in a running task, and prints something. */
   source:
     | { copyID: string }
     | { taskID: string; command: readonly string[]; stopsOnAbort?: boolean; secrets: readonly string[] }
@@ -81,4 +105,26 @@ export interface SnapshotRestore {
   copyID: string;
   /** The volumes of the copy, each with its name in the snapshot. */
   volumes: readonly { name: string; source: string }[];
+  /** If there is too little room, volumes that were saved directly are only read, and stay empty. A `Warning` says so. */
+  isTest?: boolean;
+  /** As in RestoreOrder. */
+  shortageAdvice?: string | undefined;
+}
+
+export interface InPlaceRequest {
+  /** The same in all attempts. */
+  restoreID: string;
+  snapshotID: string;
+  stack: string;
+  volumes: readonly VolumeDescription[];
+  path: string;
+  /** `check` changes no file, and throws if the restore would be refused. `resume` saves nothing: the files are half replaced. */
+  step: 'check' | 'begin' | 'resume';
+}
+
+export interface FileListing {
+  snapshotID: string;
+  volume: string;
+  path: string;
+  offset: number;
 }

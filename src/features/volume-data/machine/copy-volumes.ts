@@ -9,8 +9,10 @@ import { recordBeside } from '../../../model/volume/upload-format.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
+import type { PathSelection } from '../copier/excluded-paths.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 import type { VolumeUser } from './volume-machine.js';
+import { withExcluded } from './volume-paths.js';
 
 /** The engine deletes all files before it answers. */
 const removalTimeout_ms = 1_800_000;
@@ -78,6 +80,19 @@ export class CopyVolumes {
       const included = alias.IsFile ? [basename(path), basename(recordBeside(path))] : undefined;
       return { name, path, excluded, included, isInStackDirectory: isInStackDirectory(alias) };
     });
+  }
+
+  /** The mount of the volume's own data, for a helper. */
+  mountOf(name: string, Target: string) {
+    const [directory] = this.directories([name]);
+    return directory
+      ? { Type: 'bind', Source: mountSourceOf(directory), Target }
+      : volumeMount(this.engineName(name), Target);
+  }
+
+  /** What helpers may touch of that mount. `excluded`: as in BackupOrder. */
+  selectionOf(name: string, excluded: readonly string[] = []): PathSelection {
+    return withExcluded(this.directories([name])[0] ?? { excluded: [] }, name, excluded);
   }
 
   find(name: string): Promise<EngineVolume | undefined> {
@@ -184,4 +199,8 @@ export function isCopier({ Labels, Names }: Docker.ContainerInfo): boolean {
 
 function pathOf(name: string): string {
   return `/volumes/${encodeURIComponent(name)}`;
+}
+
+export function volumeMount(Source: string, Target: string) {
+  return { Type: 'volume', Source, Target, VolumeOptions: { NoCopy: true } };
 }

@@ -13,7 +13,7 @@ import { startTransfer } from '../copier/transfer.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 import { ResticMachine } from '../restic/restic-machine.js';
 import { receiverCapabilities, senderCapabilities } from './copier-capabilities.js';
-import { CopyVolumes, copyVolumeNames, mountSourceOf, type NodeAlias, requirePlainVolume } from './copy-volumes.js';
+import { CopyVolumes, copyVolumeNames, type NodeAlias, requirePlainVolume, volumeMount } from './copy-volumes.js';
 import { Freezes } from './freeze/freezes.js';
 import type { PauseSurroundings } from './freeze/pause-records.js';
 import { HostDirectories } from './host-directories.js';
@@ -66,6 +66,8 @@ export class EngineVolumeMachine implements VolumeMachine {
       volumes: this.#volumes,
       containers: this.#containers,
       alone: (copyID, work) => this.#alone(copyID, work),
+      requireSources: (volumes, workID) => this.#requireSources(volumes, workID),
+      provideTargets: (volumes) => this.#provideTargets(volumes),
     });
     this.#incoming = new IncomingTransfers({
       ...options,
@@ -92,7 +94,7 @@ export class EngineVolumeMachine implements VolumeMachine {
 
   async send(request: TransferRequest, cancelled: AbortSignal): Promise<Transfer> {
     const { dialer, clock, nodeID } = this.options;
-    const { volumes: names, rate, peer } = request;
+    const { volumes: names, rate, peer, onMeasured } = request;
     await this.#requireVolumes(names); // before the peer empties its copy
     const signals = [cancelled, this.#closing.signal];
     const call = peer.nodeID === nodeID ? undefined : callReceiver(request, dialer, clock);
@@ -120,7 +122,16 @@ export class EngineVolumeMachine implements VolumeMachine {
       ]);
       if (receiver.errored) throw receiver.errored;
       const hasBase = response?.HasBase;
-      const transfer = startTransfer({ sender, receiver, rate, clock, names, peerName: peer.name, hasBase });
+      const transfer = startTransfer({
+        sender,
+        receiver,
+        rate,
+        clock,
+        names,
+        peerName: peer.name,
+        hasBase,
+        onMeasured,
+      });
       return {
         pass: (options) => transfer.pass(options),
         commit: () => transfer.commit(),
@@ -192,24 +203,32 @@ export class EngineVolumeMachine implements VolumeMachine {
     }
   }
 
-  async #startSender({ copyID, volumes }: TransferRequest): Promise<RunningProgram> {
+  /** Throws unless a helper that mounts the volumes gets their data. */
+  async #requireSources(volumes: readonly string[], workID: string): Promise<void> {
     await this.#containers.image.provide();
     for (const directory of this.#volumes.directories(volumes))
-      await this.#directories.requireRealPath(directory, copyID);
+      await this.#directories.requireRealPath(directory, workID);
     await this.#requireVolumes(volumes); // that took a while, and the engine creates what a container lacks
-    const roots = volumes.map((name, at) => {
-      const [[directory], Target] = [this.#volumes.directories([name]), `/data/${at}`];
-      const mount = directory
-        ? { Type: 'bind', Source: mountSourceOf(directory), Target }
-        : volumeMount(this.#volumes.engineName(name), Target);
-      return { ...mount, ReadOnly: true };
-    });
+  }
+
+  /** Creates those that are missing. */
+  async #provideTargets(volumes: readonly VolumeDescription[]): Promise<void> {
+    for (const volume of volumes) {
+      const [directory] = this.#volumes.directories([volume.Name]);
+      if (directory) await this.#directories.requireReplaceable(directory);
+      else requirePlainVolume(await this.#volumes.create({ ...volume, Name: this.#volumes.engineName(volume.Name) }));
+    }
+  }
+
+  async #startSender({ copyID, volumes, excluded }: TransferRequest): Promise<RunningProgram> {
+    await this.#requireSources(volumes, copyID);
+    const roots = volumes.map((name, at) => ({ ...this.#volumes.mountOf(name, `/data/${at}`), ReadOnly: true }));
     return this.#containers.start({
       name: `send-${copyID}`,
       program: 'volume-copier',
       args: ['send', '/scratch', ...roots.map(({ Target }) => Target)],
       capabilities: senderCapabilities,
-      variables: [exclusionVariable(volumes.map((name) => this.#volumes.directories([name])[0]))],
+      variables: [exclusionVariable(volumes.map((name) => this.#volumes.selectionOf(name, excluded)))],
       mountsHostPaths: roots.some(({ Type }) => Type === 'bind'),
       mounts: [{ Type: 'volume', Target: '/scratch' }, ...roots], // a volume without a name goes with its container
     });
@@ -283,8 +302,4 @@ export class EngineVolumeMachine implements VolumeMachine {
         if (copy.calls === 0 && copy.receiver === undefined) this.#copies.delete(copyID);
       });
   }
-}
-
-function volumeMount(Source: string, Target: string) {
-  return { Type: 'volume', Source, Target, VolumeOptions: { NoCopy: true } };
 }

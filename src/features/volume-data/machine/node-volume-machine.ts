@@ -16,6 +16,8 @@ export class NodeVolumeMachine implements VolumeMachine {
     list: async (...args) => (await this.#load()).backups.list(...args),
     readDump: async (...args) => (await this.#load()).backups.readDump(...args),
     restore: async (...args) => (await this.#load()).backups.restore(...args),
+    restoreInPlace: async (...args) => (await this.#load()).backups.restoreInPlace(...args),
+    listFiles: async (...args) => (await this.#load()).backups.listFiles(...args),
     check: async (...args) => (await this.#load()).backups.check(...args),
     runIsolated: async (...args) => (await this.#load()).backups.runIsolated(...args),
   };

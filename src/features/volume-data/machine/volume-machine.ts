@@ -85,6 +85,10 @@ export interface TransferRequest {
   copyID: string;
   volumes: readonly string[];
   peer: { nodeID: string; address: string; name: string };
+  /** As in BackupOrder. */
+  excluded?: readonly string[];
+  /** With positions in `volumes`. */
+  onMeasured?(found: { largest: number; withMostFiles: number }): void;
   /** Bytes a second; 0: no limit. */
   rate: number;
 }

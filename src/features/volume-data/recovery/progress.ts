@@ -1,9 +1,11 @@
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
+import { complete } from '../../../model/encoding/codec.js';
 import { messageOf } from '../../../model/errors.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import type { LostData, LostDataState, LostNode, Node, Recovery, VolumeChange } from '../../../model/types.js';
+import { isDirectoryName } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
 import { describeMove } from '../api/describe-move.js';
 import { historiesOfSnapshot } from '../backups/history.js';
@@ -69,6 +71,8 @@ function restoreOf(view: View, data: LostData, to: Node | undefined, now: number
     Sources,
     Histories: historiesOfSnapshot(snapshot),
     RequiresEmptyDirectories: true,
+    // The engine's disk may have no room for a copy of such a directory.
+    ...(snapshot.Direct.some(isDirectoryName) && { InPlace: complete('InPlaceRestore', { Path: '/' }) }),
   };
   const [from, stack] = [nodeOrRemoved(view, NodeID), lost[0]?.Owner?.Stack ?? ''];
   return planRestore(view, { volumes, stack, from, to, restore, stateAt: snapshot.Time }, now, random);

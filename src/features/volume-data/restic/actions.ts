@@ -1,12 +1,14 @@
 import { maskKnown, plainText, secretsWithin } from '../../../model/access/mask-output.js';
-import { messageOf, ShoalError } from '../../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupRepository, BackupSnapshot } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { expiredReplacedData } from '../backups/replaced-data.js';
 import { expiredSnapshots } from '../backups/retention.js';
 import { imageSnapshotName, isClusterState } from '../backups/state-snapshots.js';
 import { isAlternative, isGood, sharesHistory } from '../backups/suspect-snapshots.js';
-import type { RepositoryUse } from '../machine/backup-machine.js';
-import { takeConsistentState } from '../work/consistent-state.js';
+import type { InPlaceRequest, RepositoryUse } from '../machine/backup-machine.js';
+import { stagedVolumes } from '../machine/volume-paths.js';
+import { SpoiledFreeze, takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
 import { saveImages, unneededImages } from './save-images.js';
 import { saveState } from './save-state.js';
@@ -28,7 +30,7 @@ export async function backUp(context: WorkContext): Promise<void> {
   // First, so that no task stands still for a backup that cannot be saved.
   const earlier = await backups.prepare(use, { series: Series, mayCreate: !ExpectsRepository });
   const isDump = Command.length > 0;
-  const time_ms = isDump ? context.clock.now() : await stage(context);
+  const time_ms = work.CopyID === '' ? context.clock.now() : await stage(context);
   report({ Step: 'saving', DoneBytes: 0 });
   const secrets = isDump ? [...context.secretsOf(TaskID), ...secretsWithin(Command.join(' '))] : [];
   const source = isDump
@@ -49,6 +51,8 @@ export async function backUp(context: WorkContext): Promise<void> {
     volumes: volumeNamesOf(work),
     source,
     histories: order.Histories,
+    direct: order.Direct,
+    excluded: order.Excluded,
     images: order.Images.map(({ Reference }) => imageSnapshotName(Reference)),
     baseline: order.IsAccepted ? undefined : { snapshots, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
   };
@@ -72,6 +76,7 @@ async function applyRetention(
   const history = [...earlier.filter((one) => sharesHistory(one, snapshot)), snapshot];
   const { Keep: keep, KeepWithinMilliseconds: within_ms, DefersRetention } = context.work.Backup!;
   const expired = expiredSnapshots(history, { keep, within_ms, now_ms: context.clock.now() });
+  expired.push(...expiredReplacedData(earlier, snapshot));
   if (isClusterState(snapshot)) expired.push(...unneededImages([...earlier, snapshot], snapshot.Series, expired));
   const Expired = expired.slice(0, listedSnapshots_max).map(({ ID, Time }) => ({ ID, Time, IsRemoved: false }));
   context.report({ Expired });
@@ -100,7 +105,9 @@ export async function reportSnapshots(context: WorkContext): Promise<void> {
   const { work, report } = context;
   const { backups, use } = open(context, work.Repository);
   const names = volumeNamesOf(work);
-  const { IDPrefix = '', Series = '', Stacks = [] } = work.SnapshotFilter ?? {};
+  const { IDPrefix = '', Series = '', Stacks = [], Path: path, Offset: offset = 0 } = work.SnapshotFilter ?? {};
+  if (path)
+    return report({ Files: await backups.listFiles(use, { snapshotID: IDPrefix, volume: names[0]!, path, offset }) });
   const found = (await backups.list(use)).filter(
     (snapshot) =>
       snapshot.ID.startsWith(IDPrefix) &&
@@ -118,10 +125,34 @@ export async function reportSnapshots(context: WorkContext): Promise<void> {
 
 export async function restoreSnapshot(context: WorkContext): Promise<void> {
   const { work } = context;
-  const { Repository, SnapshotID, Sources } = given(work.Restore, 'what to restore');
+  const {
+    Repository,
+    SnapshotID,
+    Sources,
+    InPlace,
+    ShortageAdvice: shortageAdvice,
+  } = given(work.Restore, 'what to restore');
+  if (InPlace) return runInPlace(context, 'check');
   const { backups, use } = open(context, Repository);
   const volumes = volumeNamesOf(work).map((name, at) => ({ name, source: Sources[at] ?? name }));
-  await backups.restore(use, { snapshotID: SnapshotID, copyID: work.CopyID, volumes });
+  await backups.restore(use, { snapshotID: SnapshotID, copyID: work.CopyID, volumes, shortageAdvice });
+}
+
+/** The part of a restore in place for which the tasks have stopped. */
+export async function installSnapshot(context: WorkContext): Promise<void> {
+  const { machine, work, report } = context;
+  const IsUndecided = Boolean(work.Restore?.InPlace?.IsHalfDone || work.Status?.IsUndecided);
+  report({ IsUndecided });
+  const user = (await machine.users(volumeNamesOf(work))).find(({ isRunning }) => isRunning);
+  if (user) throw new ShoalError('failed-precondition', `the container ${user.name} uses the data; stop it first`);
+  await runInPlace(context, IsUndecided ? 'resume' : 'begin');
+}
+
+function runInPlace(context: WorkContext, step: InPlaceRequest['step']): Promise<void> {
+  const { CopyID: restoreID, Stack: stack, Volumes: volumes, Restore } = context.work;
+  const { Repository, SnapshotID: snapshotID, InPlace } = Restore!;
+  const { backups, use } = open(context, Repository);
+  return backups.restoreInPlace(use, { restoreID, snapshotID, stack, volumes, path: InPlace!.Path, step });
 }
 
 /** Fills the work's copy, on this node, with a state that the volumes had at one moment, and resolves with that moment. */
@@ -131,11 +162,20 @@ async function stage(context: WorkContext): Promise<number> {
   // A work that begins again may find its copy committed, and so closed to transfers.
   await machine.remove(work.CopyID);
   const peer = { nodeID: work.NodeID, address: '', name: 'this node' };
-  const request = { workID: work.ID, copyID: work.CopyID, volumes: volumeNamesOf(work), peer, rate: work.Rate };
-  const transfer = await machine.send(request, signal);
+  const { Direct, Excluded: excluded } = work.Backup!;
+  const volumes = stagedVolumes(volumeNamesOf(work), Direct, excluded);
+  let measured = { largest: 0, withMostFiles: 0 };
+  const request = { workID: work.ID, copyID: work.CopyID, volumes, excluded, peer, rate: work.Rate };
+  const transfer = await machine.send({ ...request, onMeasured: (found) => (measured = found) }, signal);
   try {
-    const { frozenAt_ms } = await takeConsistentState(context, transfer);
+    const { frozenAt_ms } = await takeConsistentState(context, transfer, volumes);
     return Math.floor(clock.now() - (clock.monotonic() - frozenAt_ms));
+  } catch (error) {
+    if (error instanceof SpoiledFreeze && error.isTooLong)
+      report({ OversizedVolume: volumes[measured.withMostFiles]!, HasExceededPause: true });
+    // A transfer to a new copy is refused only for lack of room.
+    if (codeOf(error) === 'failed-precondition') report({ OversizedVolume: volumes[measured.largest]! });
+    throw error;
   } finally {
     await transfer.close();
   }

@@ -3,7 +3,14 @@
 
 import type { ErrorCode } from '../../../model/errors.js';
 import type { BackupSnapshot } from '../../../model/types.js';
-import type { SaveRequest } from '../machine/backup-machine.js';
+import type { PathSelection } from '../copier/excluded-paths.js';
+import type {
+  BackupFinding,
+  FileListing,
+  InPlaceRequest,
+  SaveRequest,
+  SnapshotRestore,
+} from '../machine/backup-machine.js';
 
 export const jobFrames = {
   /** The first: a Job as JSON. */
@@ -43,12 +50,17 @@ export interface RepositoryCredentials {
 
 export type JobTask =
   | { is: 'prepare'; mayCreate: boolean }
-  | ({ is: 'save'; isDump: boolean } & Omit<SaveRequest, 'source'>)
+  | ({ is: 'save'; isDump: boolean; live: LiveVolumes } & Omit<SaveRequest, 'source'>)
   | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
   | { is: 'read'; snapshotID: string; name: string }
   | { is: 'check'; Subset: string; Repair: string }
-  | { is: 'restore'; snapshotID: string; sources: readonly string[] };
+  | ({ is: 'files' } & FileListing)
+  | ({ is: 'restore-in-place'; live: LiveVolumes } & Omit<InPlaceRequest, 'volumes'>)
+  | ({ is: 'restore'; sources: readonly string[] } & Omit<SnapshotRestore, 'copyID' | 'volumes'>);
+
+/** By name: the volumes that are mounted themselves, and not as a copy. */
+export type LiveVolumes = Readonly<Record<string, PathSelection>>;
 
 /** Jobs that read snapshots use none: a cache would hide damage to the repository. */
 export const usesPersistentCache = ({ is }: JobTask): boolean => ['prepare', 'save', 'forget'].includes(is);
@@ -58,7 +70,7 @@ export type TaskOf<Kind> = Extract<JobTask, { is: Kind }>;
 export type JobReport =
   | { is: 'progress'; done_bytes: number; total_bytes: number }
   | { is: 'lock'; isLockedOut: boolean }
-  | { is: 'finding'; finding: { Damage?: string; Output?: string } }
+  | { is: 'finding'; finding: BackupFinding }
   | { is: 'snapshot'; snapshot: BackupSnapshot }
   /** It takes a dump from now on. */
   | { is: 'ready' }

@@ -2,17 +2,34 @@ import { createHash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { Runtime } from '../../../model/runtime.js';
-import type { BackupSnapshot, RepositoryCheckOrder, VerifyCommand } from '../../../model/types.js';
+import type {
+  BackupSnapshot,
+  RepositoryCheckOrder,
+  SnapshotFile,
+  VerifyCommand,
+  VolumeDescription,
+} from '../../../model/types.js';
 import { copyVolumeName } from '../../../model/volume/copies.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import type { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import { ToolImages } from '../../../worker/helper-containers/tool-images.js';
 import { runIsolated } from '../backups/verification/isolated-command.js';
+import { exclusionVariable } from '../copier/excluded-paths.js';
 import { volumeDataLabels } from '../labels.js';
-import type { BackupMachine, RepositoryUse, SaveRequest, SnapshotRestore } from '../machine/backup-machine.js';
-import { type CopyVolumes, copyVolumeNames } from '../machine/copy-volumes.js';
+import type {
+  BackupFinding,
+  BackupMachine,
+  FileListing,
+  InPlaceRequest,
+  RepositoryUse,
+  SaveRequest,
+  SnapshotRestore,
+} from '../machine/backup-machine.js';
+import { type CopyVolumes, copyVolumeNames, volumeMount } from '../machine/copy-volumes.js';
+import { stagedVolumes } from '../machine/volume-paths.js';
 import { readCommandOutput } from './command-output.js';
 import { kindOf, readCredentials } from './credentials.js';
+import type { LiveVolumes } from './job.js';
 import { folderInSnapshot, type JobTask, places, usesPersistentCache } from './job.js';
 import { type DumpSource, runJob } from './job-run.js';
 import { repositoryProxy } from './repository-proxy.js';
@@ -24,6 +41,9 @@ export interface ResticMachineParts extends Pick<Runtime, 'clock' | 'log'> {
   containers: ProgramContainers;
   /** Runs `work` when nothing else works on the copy. */
   alone(copyID: string, work: () => Promise<void>): Promise<void>;
+  /** Before volumes themselves are read or written. A machine that only reads repositories has neither. */
+  requireSources?(volumes: readonly string[], workID: string): Promise<void>;
+  provideTargets?(volumes: readonly VolumeDescription[]): Promise<void>;
 }
 
 interface JobContainer {
@@ -64,8 +84,16 @@ export class ResticMachine implements BackupMachine {
 
   async save(use: RepositoryUse, { source, ...request }: SaveRequest): Promise<BackupSnapshot> {
     const { engine, clock } = this.parts;
-    const { series, volumes } = request;
-    const task = { is: 'save', ...request, isDump: !('copyID' in source) } as const;
+    const { series, volumes, direct = [], excluded = [] } = request;
+    const staged = stagedVolumes(volumes, direct, excluded);
+    const unstaged = volumes.filter((name) => !staged.includes(name));
+    if (unstaged.length > 0) await this.parts.requireSources?.(unstaged, use.workID);
+    const task = {
+      is: 'save',
+      ...request,
+      isDump: !('copyID' in source),
+      live: this.#selections(unstaged, excluded),
+    } as const;
     const input: Partial<JobContainer> = !('copyID' in source)
       ? {
           mounts: [{ Type: 'volume', Target: places.volumes }],
@@ -74,7 +102,7 @@ export class ResticMachine implements BackupMachine {
               ? readCommandOutput(engine, clock, { ...source, write, signal })
               : writeInParts('data' in source ? [source.data] : source.stream, write),
         }
-      : { mounts: await this.#stagedMounts(source.copyID, volumes), capabilities: ['DAC_OVERRIDE'] };
+      : { mounts: await this.#stagedMounts(source.copyID, staged), capabilities: ['DAC_OVERRIDE'] };
     const [snapshot] = await this.#run(use, { task, subject: series, ...input });
     return snapshot!;
   }
@@ -99,7 +127,7 @@ export class ResticMachine implements BackupMachine {
     await this.#run(use, { task: { is: 'read', snapshotID, name }, subject: `read ${use.workID}` });
   }
 
-  restore(use: RepositoryUse, { snapshotID, copyID, volumes }: SnapshotRestore): Promise<void> {
+  restore(use: RepositoryUse, { snapshotID, copyID, volumes, ...options }: SnapshotRestore): Promise<void> {
     const sources = volumes.map(({ source }) => source);
     // They become paths, patterns and an argument, and anybody with the password can write a snapshot.
     if (!/^[\da-f]+$/.test(snapshotID) || !sources.every((name) => /^[a-z\d][\w.-]*$/i.test(name)))
@@ -116,9 +144,30 @@ export class ResticMachine implements BackupMachine {
           volumeMount(copyVolumeName(copyID, name), places.restored + folderInSnapshot(source)),
         ),
       ];
-      const task = { is: 'restore', snapshotID, sources } as const;
+      const task = { is: 'restore', snapshotID, sources, ...options } as const;
       await this.#run(use, { task, subject: copyID, mounts, capabilities: restoreCapabilities });
     });
+  }
+
+  async restoreInPlace(use: RepositoryUse, { volumes: all, ...request }: InPlaceRequest): Promise<void> {
+    const volumes: VolumeDescription[] = [];
+    // A check creates no volume: the leader would take it for somebody's data.
+    for (const one of all)
+      if (request.step !== 'check' || one.Alias || (await this.parts.volumes.find(one.Name))) volumes.push(one);
+    await this.parts.provideTargets?.(volumes);
+    const task = {
+      is: 'restore-in-place',
+      ...request,
+      live: this.#selections(volumes.map(({ Name }) => Name)),
+    } as const;
+    await this.#run(use, { task, subject: request.restoreID, capabilities: restoreCapabilities });
+  }
+
+  async listFiles(use: RepositoryUse, request: FileListing): Promise<SnapshotFile[]> {
+    const files: SnapshotFile[] = [];
+    const onFinding = ({ Files = [] }: BackupFinding) => files.push(...Files);
+    await this.#run({ ...use, onFinding }, { task: { is: 'files', ...request }, subject: use.workID });
+    return files;
   }
 
   async check(use: RepositoryUse, { Subset, Repair }: RepositoryCheckOrder): Promise<void> {
@@ -129,7 +178,12 @@ export class ResticMachine implements BackupMachine {
     return runIsolated(this.parts, use, command, mounts);
   }
 
+  #selections(volumes: readonly string[], excluded?: readonly string[]): LiveVolumes {
+    return Object.fromEntries(volumes.map((name) => [name, this.parts.volumes.selectionOf(name, excluded)]));
+  }
+
   async #stagedMounts(copyID: string, volumes: readonly string[]): Promise<object[]> {
+    if (volumes.length === 0) return [];
     const names = copyVolumeNames(copyID, volumes);
     // The engine would create those that are missing, empty.
     if ((await this.parts.volumes.findAll(names)).length < names.length)
@@ -177,10 +231,18 @@ export class ResticMachine implements BackupMachine {
     const digest = createHash('sha256').update(JSON.stringify([nodeID, use.location, subject]));
     const name = `restic-${digest.digest('hex').slice(0, 16)}`;
     const isLocal = folder !== undefined;
+    const live = 'live' in task ? task.live : {};
+    const ReadOnly = task.is !== 'restore-in-place' || task.step === 'check';
+    const liveMounts = Object.keys(live).map((one) => ({
+      ...this.parts.volumes.mountOf(one, folderInSnapshot(one)),
+      ReadOnly,
+    }));
     return containers.start({
       name,
       program: 'volume-restic',
       args: [],
+      variables: [exclusionVariable(Object.values(live), Object.keys(live).map(folderInSnapshot))],
+      mountsHostPaths: liveMounts.some(({ Type }) => Type === 'bind'),
       capabilities: [...new Set([...capabilities, ...(isLocal ? ['DAC_OVERRIDE'] : [])])],
       mounts: [
         { Type: 'tmpfs', Target: places.secrets, TmpfsOptions: { Mode: 0o700 } },
@@ -188,6 +250,7 @@ export class ResticMachine implements BackupMachine {
         ...(usesPersistentCache(task) ? [cacheMount] : []),
         ...(isLocal ? [{ Type: 'bind', Source: folder, Target: places.repository, ReadOnly: task.is === 'list' }] : []),
         ...mounts,
+        ...liveMounts,
       ],
       overrides: {
         config: {
@@ -229,10 +292,6 @@ async function writeInParts(
   for await (const data of source)
     for (let at = 0; at < data.length; at += 2 ** 20) await write(data.subarray(at, at + 2 ** 20));
   return '';
-}
-
-function volumeMount(Source: string, Target: string) {
-  return { Type: 'volume', Source, Target, VolumeOptions: { NoCopy: true } };
 }
 
 /** The engine has no code of its own for that. */

@@ -1,7 +1,7 @@
 import { codeOf } from '../../../model/errors.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { checkRepository, testRestore } from '../backups/verification/actions.js';
-import { backUp, forgetSnapshots, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
+import { backUp, forgetSnapshots, installSnapshot, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
 import { keepCopy } from './keep.js';
 import { sendVolumes } from './send.js';
 import type { WorkContext } from './work-context.js';
@@ -11,7 +11,9 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
   create: ({ machine, work }) => machine.create(work.Volumes),
   send: sendVolumes,
   keep: keepCopy,
-  async install({ machine, work, report }) {
+  async install(context) {
+    const { machine, work, report } = context;
+    if (work.Restore) return installSnapshot(context);
     const { hadData } = await machine.install(work.CopyID, work.Volumes, work.FormerCopyID).catch((error) => {
       report({ IsUndecided: codeOf(error) !== 'not-found' && codeOf(error) !== 'failed-precondition' });
       throw error;

@@ -21,7 +21,7 @@ import type {
 } from '../../../model/types.js';
 import type { Commit } from '../../../store/view.js';
 import { accessFor } from '../backups/access.js';
-import { output_max } from '../machine/backup-machine.js';
+import { listedFiles_max, output_max } from '../machine/backup-machine.js';
 import { withCurrentAliases } from '../mounts/aliased-volumes.js';
 import { hasWorkEnded } from './states.js';
 
@@ -37,10 +37,12 @@ function bounded(status: VolumeWorkStatus): VolumeWorkStatus {
     Step: truncate(Step) as WorkStep,
     Warning: truncate(Warning),
     ImageError: truncate(status.ImageError),
+    OversizedVolume: truncate(status.OversizedVolume),
   };
   const Expired = status.Expired.slice(0, snapshots_max);
   const findings = { Damage: truncate(status.Damage), Output: status.Output.slice(-output_max) };
-  return { ...status, ...texts, ...findings, Snapshots: Snapshots.slice(-snapshots_max), Expired };
+  const Files = status.Files.slice(0, listedFiles_max);
+  return { ...status, ...texts, ...findings, Snapshots: Snapshots.slice(-snapshots_max), Expired, Files };
 }
 
 /** Tells nodes their work with volumes, and stores what they report of it, on any manager. */

@@ -7,6 +7,12 @@ const backup = 'ID from the list of volume backups';
 const query = { node: volumeNode };
 const usage = flag("Query the nodes' engines for `Size` (otherwise -1) and `Containers`");
 const Rate = integer("Bytes per second. 0: the cluster's setting; -1: no limit");
+const Snapshot = text('ID of the snapshot (default: the newest good snapshot)');
+const Replace = flag('Allow existing data to be replaced');
+const restoreResponses = {
+  responses: { ...ok(output('VolumeRestore'), 'Dry run'), 201: response('Started', json(output('VolumeRestore'))) },
+  errors: { 409: 'The restore would replace data, and `Replace` is not set' },
+};
 const Cancel = flag('Cancel the run that is in progress');
 const repository = {
   Repository: text("restic repository to use instead of the service's or cluster's. Requires `PasswordSecret`"),
@@ -178,15 +184,51 @@ export const volumeOperations: OperationGroups = {
           {},
           {
             ...repository,
-            Snapshot: text('ID of the snapshot (default: the newest good snapshot)'),
+            Snapshot,
             As: text('Restore only this volume, under this name'),
             Node: text('Target node'),
-            Replace: flag('Allow existing data to be replaced'),
+            Replace,
           },
         ),
       ),
-      responses: { ...ok(output('VolumeRestore'), 'Dry run'), 201: response('Started', json(output('VolumeRestore'))) },
-      errors: { 409: 'The restore would replace data, and `Replace` is not set' },
+      ...restoreResponses,
+    },
+    'POST /shoal/volumes/{id}/restore-in-place': {
+      id: 'restoreVolumeInPlace',
+      summary: 'Start overwriting volumes, or one path in a volume, from a snapshot',
+      path: volume,
+      query,
+      body: json(
+        object(
+          {},
+          {
+            ...repository,
+            Snapshot,
+            Path: text('File or directory in the volume (default: all volumes of the snapshot)'),
+            Node: text('Target node'),
+            Replace,
+          },
+        ),
+      ),
+      ...restoreResponses,
+    },
+    'POST /shoal/volumes/{id}/snapshot-files': {
+      id: 'listSnapshotFiles',
+      summary: 'List a directory of a snapshot',
+      path: volume,
+      query,
+      body: json(
+        object(
+          {},
+          {
+            ...repository,
+            Snapshot,
+            Path: text('Directory or file in the volume (default: `/`)'),
+            Offset: integer('`NextOffset` of the previous response'),
+          },
+        ),
+      ),
+      responses: ok(output('SnapshotFileList')),
     },
     'POST /shoal/backup-checks': {
       id: 'checkRepositories',

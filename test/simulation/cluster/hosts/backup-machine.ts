@@ -8,7 +8,7 @@ import type {
 } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
-import type { BackupSnapshot } from '../../../../src/model/types.js';
+import type { BackupSnapshot, SnapshotFile } from '../../../../src/model/types.js';
 import { taskOf } from './engine.js';
 import type { MachineSteps } from './machine-steps.js';
 import type { Repository } from './repository.js';
@@ -99,6 +99,15 @@ export class SimulatedBackupMachine implements BackupMachine {
       const { contents } = find(repository);
       disk.commit(copyID, new Map(volumes.map(({ name, source }) => [name, contents.get(source)])));
     });
+  }
+
+  /** Simulated volumes have no files. */
+  restoreInPlace(): Promise<void> {
+    return Promise.reject(new ShoalError('not-supported', 'a simulated node restores only whole copies'));
+  }
+
+  listFiles(use: RepositoryUse): Promise<SnapshotFile[]> {
+    return this.inRepository(use, () => []);
   }
 
   /** Its repository is never damaged. */

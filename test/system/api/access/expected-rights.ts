@@ -29,6 +29,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /shoal/volumes/{id}/move, POST /shoal/volumes/{id}/promote, POST /shoal/volume-moves/{id}/cancel, DELETE /shoal/volume-copies/{id},
     POST /shoal/volumes/{id}/backup, POST /shoal/volume-backups/{id}/cancel, POST /shoal/volume-snapshots, POST /shoal/volumes/{id}/restore,
     POST /shoal/backup-checks, GET /shoal/backup-checks/{id}, POST /shoal/volumes/{id}/verify,
+    POST /shoal/volumes/{id}/restore-in-place, POST /shoal/volumes/{id}/snapshot-files,
     POST /shoal/image-updates/check`,
   operatorsOfAll: `
     POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain, POST /shoal/doctor`,

@@ -60,6 +60,10 @@ export const volumeScenarios: Scenarios = {
     await call(`GET /shoal/backup-checks/${Runs[0].ID}`);
     cluster.setSnapshots({});
     await call('POST /shoal/volume-snapshots', { Volume: 'shop_data' });
+    await call('POST /shoal/volumes/shop_data/snapshot-files', { Path: '/', Offset: 0 });
+    await call('POST /shoal/volumes/shop_data/restore-in-place?dryRun=true');
+    const { Move } = await call('POST /shoal/volumes/shop_data/restore-in-place', { Path: '/a', Replace: true });
+    cluster.commit({ Action: 'remove', Kind: 'VolumeChange', ID: Move.ID });
     await call('POST /shoal/volumes/shop_data/restore?dryRun=true');
     await call('POST /shoal/volumes/shop_data/restore', {}, { status: 409 });
     await call('POST /shoal/volumes/shop_data/restore', { Replace: true });

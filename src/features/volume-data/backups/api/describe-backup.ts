@@ -14,6 +14,7 @@ import { projectHostPaths } from '../../mounts/project-directories.js';
 import { latestTasksOf } from '../../mounts/writable-mounts.js';
 import { percentOf } from '../../move-words.js';
 import { isOverdue } from '../planned-runs.js';
+import { selectionWarnings } from '../selection.js';
 import { locationOf, verificationOf } from '../verification/checks.js';
 
 export function describeBackups(view: View, now_ms: number): VolumeBackupInfo[] {
@@ -33,6 +34,7 @@ export function describeBackup(view: View, record: VolumeBackup, now_ms: number)
     ...verificationOf(view, record),
     Warnings: [
       ...leftOutWarnings(view, 'the backup', [record], Volumes, NodeID),
+      ...selectionWarnings(view, record),
       ...(service && (Run ?? Last)?.Command.length
         ? dumpWarnings(view, service.Spec!, latestTasksOf(view, service).get(record.Slot))
         : []),
@@ -53,6 +55,7 @@ function describeRun(view: View, run: BackupRun): BackupRunInfo {
     ImageError: run.ImageError,
     Suspicion: withHostPaths(view, run.Suspicion),
     Expired: run.Expired,
+    Direct: run.Direct,
     IsDump: run.Command.length > 0,
   });
 }

@@ -32,10 +32,16 @@ export interface OpenedRepository {
   stack: string;
 }
 
-export function requireBackups(view: View): void {
-  if (isEnabled('volume-data', view.cluster())) return;
-  const version = versionOfLevel(levelOf('volume-data'));
-  throw new ShoalError('not-supported', `backups of volumes need shoal ${version} or newer on all managers`);
+export function requireBackups(
+  view: View,
+  feature: 'volume-data' | 'direct-backups' = 'volume-data',
+  what = 'backups of volumes',
+): void {
+  if (isEnabled(feature, view.cluster())) return;
+  throw new ShoalError(
+    'not-supported',
+    `${what} need shoal ${versionOfLevel(levelOf(feature))} or newer on all managers`,
+  );
 }
 
 export const nodeOf = resolveTarget;

@@ -15,7 +15,7 @@ import { toJSON } from '../../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { stackLabel, stackOf } from '../../../../model/service/stack-label.js';
 import { joinedNames } from '../../../../model/text.js';
-import type { BackupRepository, BackupSnapshot, Node, Volume, VolumeChange } from '../../../../model/types.js';
+import type { RestoreOrder, Volume, VolumeChange } from '../../../../model/types.js';
 import { quotedValue } from '../../../../model/validate/check.js';
 import { volumeNameProblem } from '../../../../model/validate/mounts.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
@@ -28,9 +28,10 @@ import { resolveSource } from '../../api/resolve-nodes.js';
 import { planRestore } from '../../changes/plan-replacement.js';
 import { creationOfChange } from '../../changes/steps.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
-import { historiesOfSnapshot } from '../history.js';
+import { historiesOf, historiesOfSnapshot } from '../history.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
 import { whyTooOld } from '../old-nodes.js';
+import { isReplacedData } from '../replaced-data.js';
 import { isUnwritten } from '../runs.js';
 import { Subjects } from '../subjects.js';
 import { snapshotWarnings } from '../suspect-snapshots.js';
@@ -46,30 +47,20 @@ import {
   requireOwnVolumes,
 } from './requests.js';
 import { restorableVolumes } from './restorable-volumes.js';
+import type { FoundRestore } from './restore-mode.js';
+import { contentWarnings, requestedPath, restoreMode } from './restore-mode.js';
 import { readerOf, readSnapshots } from './snapshots.js';
 
-interface Restore {
-  repository: BackupRepository;
-  snapshot: BackupSnapshot;
-  /** The snapshot's volumes that are restored. */
-  sources: string[];
-  warnings: string[];
-  /** Of the volume that was asked for, in the snapshot. */
-  name: string;
-  /** '': all volumes of the snapshot, under their own names. */
-  as: string;
-  from: Node | undefined;
-  to: Node | undefined;
-}
-
 /** Waits for a node to list the repository, also in a dry run. Data is replaced only with `Replace`. */
-export async function startRestore(api: Api, context: RequestContext): Promise<void> {
+export async function startRestore(api: Api, context: RequestContext, isInPlace = false): Promise<void> {
   const manager = requireManager(api);
   const body = new JSONBody((await readJSON(api, context)) ?? {});
-  const restore = await findRestore(api, context, await manager.read(), body);
+  const path = isInPlace ? requestedPath(manager.view, body) : undefined;
+  const found = await findRestore(api, context, await manager.read(), body);
+  const restore = path && body.string('Path') ? { ...found, sources: [found.name] } : found;
   await retryOnConflict(async () => {
     const view = await manager.read();
-    const { change, replaced } = planned(api, context.caller, view, restore);
+    const { change, replaced } = planned(api, context.caller, view, restore, restoreMode(view, restore, body, path));
     const Replaces = replaced.filter((one) => !one.IsMissing && !isUnwritten(wholeView(view), one)).map(nameOfVolume);
     if (!isDryRun(context)) {
       if (Replaces.length > 0 && !body.boolean('Replace'))
@@ -83,13 +74,19 @@ export async function startRestore(api: Api, context: RequestContext): Promise<v
       Move: describeMove(view, change),
       Snapshot: restore.snapshot,
       Replaces,
-      SnapshotWarnings: restore.warnings,
+      SnapshotWarnings: [...restore.warnings, ...contentWarnings(view, restore, !isInPlace && Replaces.length > 0)],
     };
     sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeRestore', answer));
   });
 }
 
-async function findRestore(api: Api, context: RequestContext, view: View, body: JSONBody): Promise<Restore> {
+/** Throws unless the caller may read the volume's data in the snapshot. */
+export async function findRestore(
+  api: Api,
+  context: RequestContext,
+  view: View,
+  body: JSONBody,
+): Promise<FoundRestore> {
   requireBackups(view);
   const [name, as, id] = [
     volumeNameFor(view, context.params.id!, body.string('Repository')),
@@ -107,14 +104,15 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
   const source = as === '' ? currentVolume(view, name, from, '--from') : sources.length === 1 ? sources[0] : undefined;
   const opened = givenRepository(context.caller, view, body) ?? labelledRepository(context.caller, view, name, source);
   const reader = to ?? readerOf(api, view, opened.repository, source);
-  const { Snapshots } = await readSnapshots(api, context, opened, reader, { name, id });
+  const listed = await readSnapshots(api, context, opened, reader, { name, id });
+  const Snapshots = listed.Snapshots.filter((one) => id !== '' || !isReplacedData(one));
   const all = wholeView(view);
   const { subject, labelled } = source ? new Subjects(all).ofVolume(source) : {};
   const files = Snapshots.filter(({ IsDump }) => !IsDump); // nothing else can take a volume's place
   const candidates = as === '' && id === '' && files.length > 0 ? files : Snapshots;
   const snapshot = chooseSnapshot(all, candidates, { name, id, subject: labelled?.subject ?? subject });
   const { repository } = opened;
-  const warnings = snapshotWarnings(candidates, snapshot);
+  const warnings = isReplacedData(snapshot) ? [] : snapshotWarnings(candidates, snapshot);
   const tooOld = whyTooOld(all, reader.ID);
   if (tooOld && id === '') warnings.push(`this is the newest snapshot; to skip those that look wrong, ${tooOld}`);
   const wanted = as === '' ? [...new Set(snapshot.Volumes)].sort() : [name];
@@ -131,7 +129,8 @@ async function findRestore(api: Api, context: RequestContext, view: View, body: 
       `${one} is not restored, because it does not belong to the stack; an admin can restore the whole snapshot`,
     );
   return {
-    repository,
+    ...opened,
+    reader,
     snapshot,
     sources: allowed,
     warnings,
@@ -148,7 +147,13 @@ function checkVolumeName(name: string): void {
 }
 
 /** `replaced`: the volumes that have the names now. */
-function planned(api: Api, caller: Caller, view: View, restore: Restore): { change: VolumeChange; replaced: Volume[] } {
+function planned(
+  api: Api,
+  caller: Caller,
+  view: View,
+  restore: FoundRestore,
+  mode: Partial<RestoreOrder>,
+): { change: VolumeChange; replaced: Volume[] } {
   const { snapshot, sources: Sources, name, as, to } = restore;
   const all = wholeView(view);
   const names = as === '' ? Sources : [as];
@@ -165,6 +170,15 @@ function planned(api: Api, caller: Caller, view: View, restore: Restore): { chan
     );
   if (replaced.some(({ Description }) => Description?.Labels[copyLabel] !== undefined))
     throw new ShoalError('failed-precondition', `${as || name} is part of a copy, which is not restored`);
+  if (
+    mode.InPlace &&
+    (from?.Status?.State !== 'ready' || (to ?? from).ID !== from.ID || first?.IsMissing) &&
+    (mode.InPlace.Path !== '/' || !names.some(isDirectoryName))
+  )
+    throw new ShoalError(
+      'failed-precondition',
+      `--path and --in-place need the current volume ${name}, on its own node; restore it without them`,
+    );
   const stack = first ? (first.Owner?.Stack ?? '') : stackOfNew(caller, all, restore);
   requireOwnVolumes(caller, replaced);
   for (const one of names)
@@ -175,15 +189,15 @@ function planned(api: Api, caller: Caller, view: View, restore: Restore): { chan
       all.volumeOn(from?.ID ?? '', Name)?.Description ??
       complete('VolumeDescription', { Name, Driver: 'local', Labels }),
   );
-  const Histories = historiesOfSnapshot(snapshot);
-  const order = { Repository: restore.repository, SnapshotID: snapshot.ID, Sources, Histories };
+  const Histories = isReplacedData(snapshot) ? historiesOf(all, from?.ID ?? '', names) : historiesOfSnapshot(snapshot);
+  const order = { Repository: restore.repository, SnapshotID: snapshot.ID, Sources, Histories, ...mode };
   const request = { volumes, stack, from, to, restore: order, stateAt: snapshot.Time };
   const plan = (whole: View) => planRestore(whole, request, api.clock.now(), api.random);
   return { change: planReplacementWithinStacks(caller, view, { Volumes: volumes }, plan, 'restore'), replaced };
 }
 
 /** The stack's label lets a token of that stack mount the volume, also on a cluster where the stack is deployed later. */
-function stackOfNew(caller: Caller, view: View, { snapshot, name, as }: Restore): string {
+function stackOfNew(caller: Caller, view: View, { snapshot, name, as }: FoundRestore): string {
   const target = as || name;
   const mounting = stacksThatMount(view, target);
   if (mounting.length === 1) return mounting[0]!;

@@ -8,7 +8,14 @@ import { toJSON } from '../../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { newID } from '../../../../model/ids.js';
 import { nodeDisplayName } from '../../../../model/node/node-names.js';
-import type { BackupRepository, BackupSnapshotList, Node, Volume, VolumeWorkStatus } from '../../../../model/types.js';
+import type {
+  BackupRepository,
+  BackupSnapshotList,
+  Node,
+  SnapshotFilterInit,
+  Volume,
+  VolumeWorkStatus,
+} from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { nodeObstacle } from '../../changes/obstacles.js';
 import { projectHostPaths } from '../../mounts/project-directories.js';
@@ -67,34 +74,16 @@ export function readerOf(api: Api, view: View, { Location }: BackupRepository, v
 export async function readSnapshots(
   api: Api,
   context: RequestContext,
-  { repository: Repository, stack: Stack }: OpenedRepository,
+  opened: OpenedRepository,
   node: Node,
   { name, id }: { name: string; id: string },
 ): Promise<BackupSnapshotList> {
   const manager = requireManager(api);
-  const refusal = (why: string) =>
-    new ShoalError('failed-precondition', `cannot list ${Repository.Location} on ${nodeDisplayName(node)}: ${why}`);
-  const obstacle = nodeObstacle(node);
-  if (obstacle !== undefined) throw refusal(obstacle);
-  const others = [...manager.view.list('VolumeWork')].filter(
-    (work) =>
-      work.Action === 'snapshots' && work.NodeID === node.ID && work.Stack === Stack && !hasWorkEnded(work.Status),
-  );
-  if (others.length >= listings_max)
-    throw new ShoalError('too-many-requests', `${nodeDisplayName(node)} is busy with other listings; try again later`);
-  const ID = newID(api.random);
-  const Volumes = name === '' ? [] : [{ Name: name }];
   const { stack } = context.caller;
-  const SnapshotFilter = { IDPrefix: id, Stacks: stack === '' || /[*?]/.test(stack) ? [] : [stack] };
-  const VolumeWork = { ID, Action: 'snapshots', NodeID: node.ID, Stack, Volumes, Repository, SnapshotFilter };
-  await propose(api, manager, [{ Action: 'create', VolumeWork }]);
-  const status = await outcomeOf(api, context, ID, node);
-  // If this fails, the leader removes it later.
-  await propose(api, manager, [{ Action: 'remove', Kind: 'VolumeWork', ID }]).catch(() => {});
-  if (typeof status === 'string') throw refusal(status);
-  if (status.State === 'failed') throw refusal(status.Err);
+  const filter = { IDPrefix: id, Stacks: stack === '' || /[*?]/.test(stack) ? [] : [stack] };
+  const status = await orderListing(api, context, opened, node, name, filter);
   // Another cluster may use the repository too, and have a stack of the same name.
-  const isShared = isSharedRepository(context.caller, manager.view, Repository);
+  const isShared = isSharedRepository(context.caller, manager.view, opened.repository);
   const Snapshots = status.Snapshots.filter(
     (one) =>
       (name === '' || one.Volumes.includes(name)) &&
@@ -113,6 +102,38 @@ export async function readSnapshots(
       Snapshots.flatMap((one) => one.Volumes),
     ),
   };
+}
+
+/** Resolves with what the node has found. */
+export async function orderListing(
+  api: Api,
+  context: RequestContext,
+  { repository: Repository, stack: Stack }: OpenedRepository,
+  node: Node,
+  name: string,
+  SnapshotFilter: SnapshotFilterInit,
+): Promise<VolumeWorkStatus> {
+  const manager = requireManager(api);
+  const refusal = (why: string) =>
+    new ShoalError('failed-precondition', `cannot list ${Repository.Location} on ${nodeDisplayName(node)}: ${why}`);
+  const obstacle = nodeObstacle(node);
+  if (obstacle !== undefined) throw refusal(obstacle);
+  const others = [...manager.view.list('VolumeWork')].filter(
+    (work) =>
+      work.Action === 'snapshots' && work.NodeID === node.ID && work.Stack === Stack && !hasWorkEnded(work.Status),
+  );
+  if (others.length >= listings_max)
+    throw new ShoalError('too-many-requests', `${nodeDisplayName(node)} is busy with other listings; try again later`);
+  const ID = newID(api.random);
+  const Volumes = name === '' ? [] : [{ Name: name }];
+  const VolumeWork = { ID, Action: 'snapshots', NodeID: node.ID, Stack, Volumes, Repository, SnapshotFilter };
+  await propose(api, manager, [{ Action: 'create', VolumeWork }]);
+  const status = await outcomeOf(api, context, ID, node);
+  // If this fails, the leader removes it later.
+  await propose(api, manager, [{ Action: 'remove', Kind: 'VolumeWork', ID }]).catch(() => {});
+  if (typeof status === 'string') throw refusal(status);
+  if (status.State === 'failed') throw refusal(status.Err);
+  return status;
 }
 
 /** Or why there is none. */

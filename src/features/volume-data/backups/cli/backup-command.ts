@@ -161,6 +161,9 @@ export function backupSuccessText(backup: Backup): string {
   const { SnapshotID = '', Size = 0, PauseMilliseconds, IsDump, Suspicion, Expired = [] } = backup.Last ?? {};
   const [service] = backup.Services ?? [];
   const pause = PauseMilliseconds && service ? `; ${service} paused for ${formatSeconds(PauseMilliseconds)}` : '';
+  const direct = shownVolumes({ ...backup, Volumes: backup.Last?.Direct ?? [] });
+  const which = direct.length < (backup.Volumes?.length ?? 0) ? `${joinedNames(direct, 'and')} ` : '';
+  const mode = direct.length > 0 ? `; ${which}read directly` : '';
   const size = `${IsDump ? 'a dump of ' : ''}${formatBytes(Size)}`;
   const outcome = Size === 0 ? 'Found no data in' : Suspicion ? 'Saved a suspect backup of' : 'Backed up';
   const removals = Expired.map((one) =>
@@ -168,5 +171,5 @@ export function backupSuccessText(backup: Backup): string {
       ? `\nRemoved snapshot ${snapshotTitle(one)}.`
       : `\nSnapshot ${snapshotTitle(one)} will be removed later.`,
   );
-  return `${outcome} ${volumesOf(backup)}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${pause}.${removals.join('')}`;
+  return `${outcome} ${volumesOf(backup)}: snapshot ${shortSnapshotID(SnapshotID)}, ${size}${mode}${pause}.${removals.join('')}`;
 }

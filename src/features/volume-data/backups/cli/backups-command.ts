@@ -23,7 +23,7 @@ const listing: ListFormat<ApiType<BackupSnapshot>> = {
     { name: 'ID', header: 'ID', value: ({ ID = '' }) => shortSnapshotID(ID) },
     { name: 'Time', header: 'TIME', value: ({ Time }) => shortTime(Time) },
     { name: 'Volumes', header: 'VOLUMES', value: ({ Volumes = [] }) => Volumes.join(',') },
-    { name: 'Kind', header: 'KIND', value: ({ IsDump }) => (IsDump ? 'dump' : 'files') },
+    { name: 'Kind', header: 'KIND', value: kindOf },
     { name: 'Size', header: 'SIZE', value: ({ Size = 0 }) => formatBytes(Size) },
     { name: 'Series', header: 'SERIES', value: ({ Series = '' }) => Series },
     { name: 'Stack', header: 'STACK', value: ({ Stack = '' }) => Stack },
@@ -45,3 +45,9 @@ export const volumeBackups = withPathOperands({
     context.out.write(await formatList(listing, rows, values));
   },
 });
+
+function kindOf({ IsDump, Path, Direct = [], Volumes = [] }: ApiType<BackupSnapshot>): string {
+  if (Path) return `replaced ${Path}`;
+  if (Direct.length > 0) return Direct.length < Volumes.length ? 'partly direct' : 'direct';
+  return IsDump ? 'dump' : 'files';
+}

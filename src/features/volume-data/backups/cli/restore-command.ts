@@ -9,12 +9,10 @@ import { printWarnings } from '../../../../cli/base/output/warnings.js';
 import { askYesOrNo } from '../../../../cli/base/prompt.js';
 import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
-import { joinedNames } from '../../../../model/text.js';
 import type { VolumeRestore } from '../../../../model/types.js';
 import { cancelChange, followToEnd } from '../../cli/follow-moves.js';
-import { explainOldDaemon } from '../../cli/move-client.js';
-import { replacementText } from '../../cli/move-texts.js';
-import { shownVolumes } from '../../move-words.js';
+import { explainMissingRoute, explainOldDaemon } from '../../cli/move-client.js';
+import { replacementText, volumesOfMove } from '../../cli/move-texts.js';
 import { shortSnapshotID } from '../labels.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
@@ -32,6 +30,11 @@ const fromFlag = textFlag('from', 'Node whose volume to replace, if the name exi
 const nodeFlag = textFlag('node', 'Node to restore the volume to (default: its current node, or any eligible node)', {
   values: 'node',
 });
+const inPlaceFlag = booleanFlag(
+  'in-place',
+  'Overwrite the data while its tasks are stopped, without disk space for a second copy',
+);
+const pathFlag = textFlag('path', 'Restore only this file or directory of the volume, in place');
 const quietFlag = booleanFlag('quiet', 'Suppress progress output', { short: 'q' });
 const snapshotFlag = textFlag('snapshot', 'ID of the snapshot to restore (default: the newest good snapshot)');
 const planFlag = { ...dryRunFlag, usage: 'Show what would be restored, and where (--dry-run=json for JSON)' };
@@ -45,7 +48,9 @@ export const volumeRestore = withPathOperands({
     planFlag,
     forceFlag,
     fromFlag,
+    inPlaceFlag,
     nodeFlag,
+    pathFlag,
     quietFlag,
     snapshotFlag,
     ...repositoryFlags,
@@ -58,13 +63,19 @@ export const volumeRestore = withPathOperands({
       return cancelChange(context, 'restore', As ?? volume, from, lines);
     }
     const given = { ...repositoryFields(values), As, Node: values.get(nodeFlag), Snapshot: values.get(snapshotFlag) };
+    const Path = values.get(pathFlag);
+    if (Path === '') throw new CliError('--path is empty; give / for the whole volume', { exitCode: 125 });
+    // An older daemon would ignore a new field, and restore everything.
+    const action = Path || values.get(inPlaceFlag) ? 'restore-in-place' : 'restore';
     const send = (fields: object, query = {}) =>
       context.client
-        .post<Restore>(objectPath('shoal/volumes', volume, 'restore'), {
+        .post<Restore>(objectPath('shoal/volumes', volume, action), {
           query: { node: from, ...query },
-          body: { ...given, ...fields },
+          body: { ...given, Path, ...fields },
         })
-        .catch((thrown) => explainOldDaemon(context, thrown));
+        .catch((thrown) =>
+          action === 'restore' ? explainOldDaemon(context, thrown) : explainMissingRoute(context, thrown),
+        );
     const plan = dryRun !== undefined || !values.get(forceFlag) ? await send({}, dryRunQuery) : undefined;
     if (dryRun === 'json') return void context.out.write(`${JSON.stringify(plan, undefined, 4)}\n`);
     if (plan) printRestoreWarnings(context, plan);
@@ -95,10 +106,11 @@ function planText({ clock }: CommandContext, { Move = {}, Snapshot = {} }: Resto
 }
 
 async function confirm(context: CommandContext, plan: Restore): Promise<void> {
-  const names = joinedNames(shownVolumes({ ...plan.Move, Volumes: plan.Replaces }), 'and');
+  const names = volumesOfMove({ ...plan.Move, Volumes: plan.Replaces });
   context.err.write(`${planText(context, plan, false)}\n`);
   const isConfirmed = await askYesOrNo(context.input, context.err, `Replace the data of ${names}?`);
   if (isConfirmed) return;
   if (isConfirmed === false) throw new CliError('Nothing was restored.');
-  throw new CliError(`\nNothing was restored: add --force to replace the data, or --as NAME to keep it in use.`);
+  const alternative = plan.Move?.InPlace ? '' : ', or --as NAME to keep it in use';
+  throw new CliError(`\nNothing was restored: add --force to replace the data${alternative}.`);
 }

@@ -30,7 +30,7 @@ export async function testRestore(context: WorkContext): Promise<void> {
   await machine.remove(work.CopyID); // after a restart of the daemon, the command may have changed it
   try {
     const volumes = names.map((name) => ({ name, source: name }));
-    await backups.restore(use, { snapshotID: snapshot.ID, copyID: work.CopyID, volumes });
+    await backups.restore(use, { snapshotID: snapshot.ID, copyID: work.CopyID, volumes, isTest: true });
     if (Command === null) return;
     const wanted = snapshot.IsDump
       ? [{ Source: names[0]!, Target: dumpDirectory, VolumeOptions: null }]

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
+import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { isEnabled } from '../../../../model/feature-level.js';
@@ -137,9 +138,15 @@ function watchRun({ view, Time, isDue, Operations }: Planning, check: BackupChec
     if (obstacle) throw new ShoalError('unavailable', obstacle);
     return check;
   }
-  const { State, Err, Damage, Output, Snapshots } = work.Status!;
+  const { State, Err, Damage, Output, Snapshots, Warning } = work.Status!;
+  const note = Warning && `${withHostPaths(view, Warning)}\n`;
   if (State === 'failed' && Snapshots.length === 0) throw new ShoalError('unavailable', Err);
-  const ended = { ...run, Output: run.Output + Output, SnapshotID: Snapshots[0]?.ID ?? '', Error: Err || Damage };
+  const ended = {
+    ...run,
+    Output: run.Output + note + Output,
+    SnapshotID: Snapshots[0]?.ID ?? '',
+    Error: Err || Damage,
+  };
   if (work.TestRestore)
     return endRun(check, { ...ended, Command: work.TestRestore.Command?.Container?.Command ?? [] }, Time);
   if (run.Repair === '')

@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { ShoalError } from '../../../../model/errors.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
+import type { Outcome } from './restic.js';
 import { type Restic, type ResticRunOptions, resticCodes } from './restic.js';
 import { describeSnapshot, ownTag, type ResticSnapshot } from './snapshot-tags.js';
 
@@ -96,3 +97,13 @@ export async function askForSnapshots(
   restic.check(await restic.run(['snapshots', '--no-lock', ...filter], { ...options, onMessage }), 'read');
   return found;
 }
+
+export async function requireSnapshot(restic: Restic, id: string): Promise<ResticSnapshot> {
+  const [snapshot] = await askForSnapshots(restic, ['--', id], { isBrief: true });
+  if (snapshot === undefined) throw new ShoalError('not-found', `the repository ${restic.name} has no snapshot ${id}`);
+  return snapshot;
+}
+
+/** Downloads all data below the path, which restic compares with its checksums. */
+export const readAndDiscard = (restic: Restic, snapshotID: string, path: string): Promise<Outcome> =>
+  restic.run(['dump', '--no-lock', '--no-cache', '--target=/dev/null', snapshotID, path]);

@@ -6,6 +6,8 @@ import { codeOf, messageOf } from '../../../../model/errors.js';
 import { type Job, type JobReport, jobFrames, places, usesPersistentCache } from '../job.js';
 import { cacheDirectoryOf, trimCaches } from './cache.js';
 import { checkOrRepair, dropLostPacks } from './check-job.js';
+import { listSnapshotFiles } from './files-job.js';
+import { restoreInPlace } from './in-place-job.js';
 import { forget, list, prepare, readDump } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
@@ -29,6 +31,8 @@ async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<v
   else if (task.is === 'read') await readDump(restic, task);
   else if (task.is === 'list') await list(restic);
   else if (task.is === 'check') await checkOrRepair(restic, task);
+  else if (task.is === 'files') await listSnapshotFiles(restic, task);
+  else if (task.is === 'restore-in-place') await restoreInPlace(restic, task);
   else await restore(restic, task);
 }
 

@@ -12,7 +12,7 @@ export const resticCodes = { incomplete: 3, missing: 10, locked: 11, wrongPasswo
 const opening = { ms_max: 60_000, retries_max: 3 };
 const interruption_ms_max = 8_000;
 const complaint_max = 600;
-const readingCommands = ['version', 'cat', 'list', 'snapshots', 'dump', 'restore', 'check'];
+const readingCommands = ['version', 'cat', 'list', 'ls', 'snapshots', 'dump', 'restore', 'check'];
 /** restic 0.18 calls chmod before it deletes a file, even its own lock. Some mounts of SMB and WebDAV lack that. */
 const chmodFailure = /^Remove\(.*chmod .*not (?:supported|implemented)$/;
 export const chmodAdvice =

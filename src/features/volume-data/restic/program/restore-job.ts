@@ -4,8 +4,8 @@ import { ShoalError } from '../../../../model/errors.js';
 import { openRootFolder, syncFileSystem } from '../../copier/system-calls.js';
 import { emptyFolder } from '../../copier/tree-receiver.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
-import { requireRoom } from './disk-room.js';
-import { askForSnapshots } from './repository-jobs.js';
+import { requireRoom, shortageAt } from './disk-room.js';
+import { readAndDiscard, requireSnapshot } from './repository-jobs.js';
 import { type Restic, type ResticMessage, resticCodes } from './restic.js';
 import { describeSnapshot, type ResticSnapshot, roomOf } from './snapshot-tags.js';
 
@@ -14,7 +14,10 @@ const checkEvery_ms = 100;
 const flushEvery_ms = 500;
 
 /** Fills a copy, and marks it as complete once all of it is verified and on disk. */
-export async function restore(restic: Restic, { snapshotID, sources }: TaskOf<'restore'>): Promise<void> {
+export async function restore(
+  restic: Restic,
+  { snapshotID, sources, isTest, shortageAdvice }: TaskOf<'restore'>,
+): Promise<void> {
   const marker = join(places.state, 'complete');
   if (existsSync(marker)) return;
   const folders = sources.map((source) => places.restored + folderInSnapshot(source));
@@ -22,15 +25,17 @@ export async function restore(restic: Restic, { snapshotID, sources }: TaskOf<'r
     for (const folder of folders) emptyFolder(openRootFolder(folder), () => {});
   };
   empty();
-  const [snapshot] = await askForSnapshots(restic, [snapshotID], { isBrief: true });
-  if (snapshot === undefined)
-    throw new ShoalError('not-found', `the repository ${restic.name} has no snapshot ${snapshotID}`);
-  const selection = select(snapshot, sources, folders[0]!);
-  const needed_bytes = sources.reduce((sum, source) => sum + roomOf(snapshot, source), 0);
-  requireRoom(folders[0]!, 'the backup', needed_bytes);
+  const snapshot = await requireSnapshot(restic, snapshotID);
+  const roomFor = (names: readonly string[]) => names.reduce((sum, name) => sum + roomOf(snapshot, name), 0);
+  const unwritten = isTest && shortageAt(folders[0]!, roomFor(sources)) ? describeSnapshot(snapshot).Direct : [];
+  const written = sources.filter((source) => !unwritten.includes(source));
+  const selection = select(snapshot, written, folders[0]!);
+  if (unwritten.length > 0) await verifyByReading(restic, snapshot, unwritten);
+  if (written.length === 0) return;
+  requireRoom(folders[0]!, 'the backup', roomFor(written), shortageAdvice);
   const roots = folders.map(openRootFolder);
   try {
-    await fill(restic, selection, folders[0]!, roots[0]!);
+    await runRestore(restic, selection, folders[0]!, roots[0]!);
   } catch (error) {
     empty();
     throw error;
@@ -38,6 +43,12 @@ export async function restore(restic: Restic, { snapshotID, sources }: TaskOf<'r
   for (const root of roots) await syncFileSystem(root);
   writeFileSync(marker, '');
   await syncFileSystem(openRootFolder(places.state));
+}
+
+async function verifyByReading(restic: Restic, { id }: ResticSnapshot, volumes: readonly string[]): Promise<void> {
+  for (const name of volumes) restic.check(await readAndDiscard(restic, id, folderInSnapshot(name)), 'restore from');
+  const Warning = `The node has no room for a second copy of ${volumes.join(', ')}: all of that data was downloaded and verified, but not written, so a command does not see it.`;
+  restic.report({ is: 'finding', finding: { Warning } });
 }
 
 /** The arguments that say what is restored, and where to. restic would restore nothing, and succeed, for a volume that the snapshot lacks. */
@@ -51,7 +62,8 @@ function select(snapshot: ResticSnapshot, sources: readonly string[], firstFolde
   return [ID, `--target=${places.restored}`, ...sources.map((source) => `--include=${folderInSnapshot(source)}`)];
 }
 
-async function fill(restic: Restic, selection: string[], folder: string, root: number): Promise<void> {
+/** Stops before the disk of `folder` loses its reserve. `root`: that folder, opened. */
+export async function runRestore(restic: Restic, selection: string[], folder: string, root: number): Promise<void> {
   const ending = new AbortController();
   const end = (error: unknown) => ending.abort(error);
   let flushing: Promise<void> | undefined;

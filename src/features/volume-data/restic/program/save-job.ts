@@ -7,7 +7,8 @@ import { measureVolume } from '../../copier/volume-size.js';
 import { damagedRepositoryText } from '../../machine/backup-machine.js';
 import { folderInSnapshot, places, type TaskOf } from '../job.js';
 import { requireRoom } from './disk-room.js';
-import { askForSnapshots, removeSnapshots } from './repository-jobs.js';
+import { excludeUnselected } from './path-patterns.js';
+import { askForSnapshots, readAndDiscard, removeSnapshots } from './repository-jobs.js';
 import { type Restic, type ResticMessage, resticCodes } from './restic.js';
 import { describeSnapshot, tagsOf, textTag } from './snapshot-tags.js';
 
@@ -21,10 +22,10 @@ const checkEvery_bytes = 4 * 1024 ** 2;
 export type DumpInput = (take: (data: Buffer | string) => void) => void;
 
 export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: DumpInput): Promise<void> {
-  const { series, volumes, isDump, baseline } = task;
+  const { series, volumes, isDump, baseline, live, direct = [] } = task;
   const paths = (isDump ? volumes.slice(0, 1) : volumes).map(folderInSnapshot);
   const errors = isDump ? await receiveDump(restic, paths[0]!, dumpInput) : '';
-  if (!isDump && !existsSync(join(places.state, 'complete')))
+  if (!isDump && Object.keys(live).length < volumes.length && !existsSync(join(places.state, 'complete')))
     throw new ShoalError('failed-precondition', `the copy of ${volumes.join(', ')} on this node is incomplete`);
   const sizes = paths.map((path) => closing(openRootFolder(path), (root) => measureVolume(root, () => {})));
   const tags = tagsOf(task, sizes, errors);
@@ -32,19 +33,29 @@ export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: Dump
   const planned = { id: '', time, hostname: series, paths, tags };
   const Size = sizes.reduce((sum, { length_bytes }) => sum + length_bytes, 0);
   tags.push(...textTag('suspect', baseline ? findSuspicion({ ...describeSnapshot(planned), Size }, baseline) : ''));
-  const labels = [
-    `--host=${series}`,
-    `--time=${time.replace('T', ' ').slice(0, -1)}`,
-    ...tags.map((tag) => `--tag=${tag}`),
-  ];
-  // --force: in a copy, neither inode nor time of change says whether a file is that of the snapshot before.
-  const summary = await backUp(restic, task, ['--force', ...labels, ...paths]);
+  // restic skips the files that have the inode and change time of the parent snapshot. Those of a copy never do, and a damaged parent may lack their data.
+  const force = direct.length === 0 || restic.isDamaged ? ['--force'] : [];
+  const summary = await createSnapshot(restic, { ...task, tags, total_bytes: Size }, [
+    ...force,
+    ...excludeUnselected(live),
+    ...paths,
+  ]);
   const saved = { ...planned, id: summary.snapshot_id!, summary };
   restic.report({ is: 'snapshot', snapshot: describeSnapshot(saved) });
 }
 
+type NewSnapshot = Pick<TaskOf<'save'>, 'series' | 'time_ms' | 'direct'> & { tags: string[]; total_bytes: number };
+
+/** A task has removed or replaced the file since restic listed its directory. */
+const hasVanished = ({ item = '', error }: ResticMessage, direct: readonly string[]) =>
+  direct.some((name) => item.startsWith(`${folderInSnapshot(name)}/`)) &&
+  /(?:no such file or directory|not a directory|changed type, refusing to archive)$/.test(error?.message ?? '');
+
 /** Resolves with the summary of a snapshot that has every file. */
-async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Promise<ResticMessage> {
+export async function createSnapshot(restic: Restic, task: NewSnapshot, selection: string[]): Promise<ResticMessage> {
+  const { series, tags, total_bytes, direct = [] } = task;
+  const time = new Date(task.time_ms).toISOString().replace('T', ' ').slice(0, -1);
+  const args = ['--no-scan', `--host=${series}`, `--time=${time}`, ...tags.map((tag) => `--tag=${tag}`), ...selection];
   const ending = new AbortController();
   const end = (why: string) => ending.abort(new ShoalError('unavailable', why));
   const standstill = setTimeout(
@@ -53,10 +64,14 @@ async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Pro
   );
   let summary: ResticMessage | undefined;
   let before_bytes = -1;
-  let lacksFiles = false;
+  let [lacksFiles, haveFilesVanished] = [false, false];
   const onMessage = (said: unknown) => {
     const message = said as ResticMessage;
-    const { message_type, bytes_done: done_bytes = 0, total_bytes = 0 } = message;
+    const { message_type, bytes_done: done_bytes = 0 } = message;
+    if (message_type === 'error' && hasVanished(message, direct)) {
+      haveFilesVanished = true;
+      return;
+    }
     if (message_type === 'summary') summary = message;
     lacksFiles ||= message_type === 'error';
     // It would go on, and make a snapshot without that file.
@@ -69,7 +84,8 @@ async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Pro
   try {
     const outcome = await restic.runWithLock(['backup', ...args], lockWait_ms, { onMessage, signal: ending.signal });
     ending.signal.throwIfAborted();
-    restic.check(outcome, outcome.code === resticCodes.incomplete ? 'save all files in' : 'save in');
+    const isIncomplete = outcome.code === resticCodes.incomplete;
+    if (!isIncomplete || !haveFilesVanished) restic.check(outcome, isIncomplete ? 'save all files in' : 'save in');
     if (!summary?.snapshot_id) throw new ShoalError('unavailable', 'restic exited without a snapshot');
     if (restic.isDamaged) await readBack(restic, summary.snapshot_id);
     return summary;
@@ -83,14 +99,7 @@ async function backUp(restic: Restic, task: TaskOf<'save'>, args: string[]): Pro
 
 /** restic uploads nothing that its index lists, so a new snapshot may refer to corrupt data. */
 async function readBack(restic: Restic, snapshotID: string): Promise<void> {
-  const { code, complaint } = await restic.run([
-    'dump',
-    '--no-lock',
-    '--no-cache',
-    '--target=/dev/null',
-    snapshotID,
-    '/',
-  ]);
+  const { code, complaint } = await readAndDiscard(restic, snapshotID, '/');
   if (code !== 0)
     throw new ShoalError(
       'failed-precondition',
@@ -99,7 +108,7 @@ async function readBack(restic: Restic, snapshotID: string): Promise<void> {
 }
 
 /** By its time: a restic that is interrupted may have saved it without saying so. */
-async function removeIncomplete(restic: Restic, { series, time_ms }: TaskOf<'save'>): Promise<void> {
+async function removeIncomplete(restic: Restic, { series, time_ms }: NewSnapshot): Promise<void> {
   for (const { id, time } of await askForSnapshots(restic, [`--host=${series}`], {})) {
     if (Date.parse(time) === time_ms) await removeSnapshots(restic, [id], lockWait_ms);
   }

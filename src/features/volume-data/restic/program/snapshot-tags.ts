@@ -1,6 +1,6 @@
 // What Shoal notes in the tags of a snapshot: `shoal`, `dump`, `stack=NAME`, `suspect=REASON`, `errors=MESSAGES`, and for each volume `volume=NAME`,
 // `room=NAME:BYTES`, `size=NAME:BYTES` and `history=NAME:TIME`. A cluster state has `image=NAME` for each image that it needs,
-// and an image has `image=ID`.
+// and an image has `image=ID`. `direct=NAME` and `exclude=NAME/PATH` say how files were saved; replaced data has `path=PATH` and `restore=ID`.
 
 import { unescape as decode } from 'node:querystring';
 import type { BackupSnapshot } from '../../../../model/types.js';
@@ -25,13 +25,15 @@ export interface ResticSnapshot {
 
 /** `sizes`: of each volume, or of the dump. `room` is what it takes on a disk: restic knows only the lengths of files, which include their holes. */
 export function tagsOf(task: TaskOf<'save'>, sizes: readonly VolumeSize[], errors: string): string[] {
-  const { stack, isDump, volumes, histories = {}, images = [] } = task;
+  const { stack, isDump, volumes, histories = {}, images = [], direct = [], excluded = [] } = task;
   const roomAt = (at: number) => Math.ceil(sizes[isDump ? 0 : at]!.room_bytes);
   return [
     ownTag,
     ...(isDump ? ['dump'] : volumes.map((volume, at) => `size=${volume}:${sizes[at]!.length_bytes}`)),
     ...textTag('stack', stack),
     ...textTag('errors', errors),
+    ...direct.map((name) => `direct=${name}`),
+    ...excluded.flatMap((path) => textTag('exclude', path)),
     ...images.map((name) => `image=${name}`),
     ...volumes.flatMap((volume, at) => [`volume=${volume}`, `room=${volume}:${roomAt(at)}`]),
     ...Object.entries(histories).map(([volume, history]) => `history=${volume}:${history}`),
@@ -42,8 +44,16 @@ export function tagsOf(task: TaskOf<'save'>, sizes: readonly VolumeSize[], error
 export const textTag = (name: string, text: string): string[] =>
   text === '' ? [] : [`${name}=${encodeURIComponent(Buffer.from(text).toString())}`];
 
-const valuesOf = ({ tags = [] }: ResticSnapshot, prefix: string) =>
-  tags.filter((tag) => tag.startsWith(prefix)).map((tag) => tag.slice(prefix.length, text_max));
+const valuesOf = ({ tags = [] }: ResticSnapshot, prefix: string, length_max = text_max) =>
+  tags.filter((tag) => tag.startsWith(prefix)).map((tag) => tag.slice(prefix.length, length_max));
+
+/** Enough for the longest path, with every byte encoded. */
+const pathTag_max = 13_000;
+const pathsOf = (snapshot: ResticSnapshot, name: string) =>
+  valuesOf(snapshot, `${name}=`, pathTag_max).map((text) => decode(text));
+
+/** All of them, unlike in its description. */
+export const excludedFrom = (snapshot: ResticSnapshot): string[] => pathsOf(snapshot, 'exclude');
 
 export const roomOf = (snapshot: ResticSnapshot, volume: string): number =>
   Number(valuesOf(snapshot, `room=${volume}:`)[0]) || 0;
@@ -70,5 +80,10 @@ export function describeSnapshot(snapshot: ResticSnapshot): BackupSnapshot {
     Suspicion: isUnjudgedEmpty ? 'it is empty' : textOf('suspect'),
     DumpErrors: textOf('errors'),
     Images: valuesOf(snapshot, 'image='),
+    Direct: Volumes.filter((name) => snapshot.tags?.includes(`direct=${name}`)),
+    Excluded: excludedFrom(snapshot)
+      .slice(0, volumes_max)
+      .map((path) => path.slice(0, text_max)),
+    Path: pathsOf(snapshot, 'path')[0] ?? '',
   };
 }

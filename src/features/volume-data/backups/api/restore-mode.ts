@@ -1,0 +1,103 @@
+import type { JSONBody } from '../../../../api/http/request-body.js';
+import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
+import { complete } from '../../../../model/encoding/codec.js';
+import { ShoalError } from '../../../../model/errors.js';
+import { nodeReference } from '../../../../model/node/node-names.js';
+import { quoteShellWord } from '../../../../model/shell-words.js';
+import type { BackupSnapshot, Node, RestoreOrder } from '../../../../model/types.js';
+import { quotedValue } from '../../../../model/validate/check.js';
+import { isDirectoryName } from '../../../../model/volume/aliases.js';
+import { cleanPath, isPathWithin } from '../../../../model/volume/directories.js';
+import type { View } from '../../../../store/view.js';
+import { labelledDirectory } from '../../mounts/aliased-volumes.js';
+import { shortSnapshotID } from '../labels.js';
+import { isReplacedData } from '../replaced-data.js';
+import type { OpenedRepository } from './requests.js';
+import { currentVolumes, requireBackups } from './requests.js';
+
+export interface FoundRestore extends OpenedRepository {
+  /** The node that has listed the repository. */
+  reader: Node;
+  snapshot: BackupSnapshot;
+  /** The snapshot's volumes that are restored. */
+  sources: string[];
+  warnings: string[];
+  /** Of the volume that was asked for, in the snapshot. */
+  name: string;
+  /** '': all volumes of the snapshot, under their own names. */
+  as: string;
+  from: Node | undefined;
+  to: Node | undefined;
+}
+
+/** The field `Path`, from the top of the volume. */
+export function requestedPath(view: View, body: JSONBody): string {
+  requireBackups(view, 'direct-backups', 'restores in place and lists of files');
+  const text = body.string('Path');
+  const names = text.split('/').filter((name) => name !== '.');
+  if (names.includes('..') || text.includes('\0') || Buffer.byteLength(text) > 3_800)
+    throw new ShoalError('invalid-argument', `${quotedValue(text)} is not a path in a volume, such as /2026/cat.jpg`);
+  return cleanPath(names.join('/'));
+}
+
+/** The fields of the order that say how the data gets into the volumes. `Path`: of a restore in place. */
+export function restoreMode(
+  view: View,
+  restore: FoundRestore,
+  body: JSONBody,
+  Path: string | undefined,
+): Partial<RestoreOrder> {
+  const { snapshot, name, as, from } = restore;
+  const id = shortSnapshotID(snapshot.ID);
+  const commandFor = (path: string) => {
+    const flags = {
+      path,
+      from: from && nodeReference(view, from),
+      node: body.string('Node'),
+      repository: body.string('Repository'),
+      'password-secret': body.string('PasswordSecret'),
+      'credentials-secret': body.string('CredentialsSecret'),
+    };
+    const words = Object.entries(flags).flatMap(([flag, value]) => (value ? [`--${flag}`, value] : []));
+    return [
+      'shoal',
+      'volume',
+      'restore',
+      labelledDirectory(view, name) ?? name,
+      ...(path ? [] : ['--in-place']),
+      ...words,
+    ]
+      .map(quoteShellWord)
+      .join(' ');
+  };
+  if (
+    isReplacedData(snapshot) &&
+    snapshot.Path !== '/' &&
+    !(Path && snapshot.Path && isPathWithin(Path, snapshot.Path))
+  )
+    throw new ShoalError(
+      'failed-precondition',
+      `the snapshot ${id} has only what a restore has replaced: run "${commandFor(snapshot.Path)} --snapshot ${id}"`,
+    );
+  if (Path && as) throw new ShoalError('invalid-argument', '--as cannot be combined with --path or --in-place');
+  if (Path) return { InPlace: complete('InPlaceRestore', { Path, Command: commandFor(body.string('Path') && Path) }) };
+  if (snapshot.IsDump) return {};
+  if (as) return { ShortageAdvice: '. To get single files back, use --path instead of --as' };
+  if (!isDirectoryName(name) && currentVolumes(view, name).length === 0) return {};
+  return {
+    ShortageAdvice: `. To overwrite the data without a second copy, while its tasks are stopped, run "${commandFor('')} --snapshot ${id}"`,
+  };
+}
+
+/** What the snapshot does not guarantee. `isSwapped`: current data makes way for it as a whole. */
+export function contentWarnings(view: View, { snapshot, sources }: FoundRestore, isSwapped: boolean): string[] {
+  const direct = snapshot.Direct.filter((name) => sources.includes(name));
+  const excluded = isSwapped ? snapshot.Excluded.filter((path) => sources.includes(path.split('/')[0]!)) : [];
+  return [
+    ...direct.map((name) => `${name} was backed up directly: files that were being written may be inconsistent`),
+    ...excluded.map(
+      (path) =>
+        `${path} is excluded from the backup, and will be only in the previous data; --in-place leaves it where it is`,
+    ),
+  ].map((text) => withHostPaths(view, text));
+}

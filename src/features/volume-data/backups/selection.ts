@@ -1,0 +1,110 @@
+import { replicaOf } from '../../../manager/volumes/changes.js';
+import { mountsByNode } from '../../../manager/volumes/task-volumes.js';
+import { groupBy } from '../../../model/collections.js';
+import { stackOf } from '../../../model/service/stack-label.js';
+import { quoteShellWord } from '../../../model/shell-words.js';
+import { joinedNames } from '../../../model/text.js';
+import type { BackupOrder, ServiceSpec } from '../../../model/types.js';
+import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
+import { cleanPath, hostPathOf, isPathWithin } from '../../../model/volume/directories.js';
+import type { View } from '../../../store/view.js';
+import { groupOfVolumes } from '../changes/group.js';
+import { backupLabels } from './labels.js';
+import type { BackupSubject } from './subjects.js';
+
+// Labels name paths in containers, and nodes need paths in volumes. Services of one stack that share a volume share its settings.
+
+interface VolumeMount {
+  spec: ServiceSpec;
+  target: string;
+  volume: string;
+  /** The part of the volume that is mounted, with a leading slash; '' for all of it. */
+  subpath: string;
+}
+
+/** Which volumes are read directly, and which paths are left out. */
+export function backupSelection(view: View, subject: BackupSubject): Pick<BackupOrder, 'Direct' | 'Excluded'> {
+  const mounts = mountsOf(view, subject);
+  const Excluded = mounts.flatMap((mount) =>
+    (backupLabels.exclude.read(mount.spec.Labels) ?? [])
+      .filter((path) => isInMount(path, mount, mounts))
+      .map((path) => mount.volume + mount.subpath + path.slice(mount.target.length)),
+  );
+  const isListed = ({ spec, target }: VolumeMount) => backupLabels.direct.read(spec.Labels)?.includes(target);
+  const Direct = subject.Volumes.filter((name) => {
+    const all = mounts.filter(({ volume }) => volume === name);
+    // The rest of a volume that is mounted in parts may be a database.
+    return all.some((mount) => isListed(mount) && (mount.subpath === '' || all.every(isListed)));
+  });
+  return { Direct, Excluded: [...new Set(Excluded)] };
+}
+
+/** For the paths in the service's labels that have no effect. */
+export function selectionWarnings(view: View, subject: BackupSubject): string[] {
+  const { direct, exclude } = backupLabels;
+  const spec = view.byName('Service', subject.ServiceName)?.Spec;
+  if (!spec || !(direct.name in spec.Labels || exclude.name in spec.Labels)) return [];
+  const mounts = mountsOf(view, subject).filter((mount) => mount.spec.Name === spec.Name);
+  const { Direct } = backupSelection(view, subject);
+  return [
+    ...(direct.read(spec.Labels) ?? [])
+      .filter((path) => !mounts.some(({ target, volume }) => target === path && Direct.includes(volume)))
+      .map(
+        (path) =>
+          `${path} in the label ${direct} has no effect: ${spec.Name} mounts no whole volume of the backup there`,
+      ),
+    ...(exclude.read(spec.Labels) ?? [])
+      .filter((path) => !mounts.some((mount) => isInMount(path, mount, mounts)))
+      .map(
+        (path) => `${path} in the label ${exclude} has no effect: in ${spec.Name} it lies in no volume of the backup`,
+      ),
+  ];
+}
+
+/** The sentences that follow the error of a backup whose consistent copy of `volume` is too large. */
+export function directBackupOffer(view: View, subject: BackupSubject, volume: string): string {
+  const mounts = mountsOf(view, subject).filter((mount) => mount.volume === volume);
+  const spec = (mounts.find(({ subpath }) => subpath === '') ?? mounts[0])?.spec;
+  if (spec === undefined) return '';
+  const { direct } = backupLabels;
+  const targets = mounts.filter((mount) => mount.spec === spec).map(({ target }) => target);
+  const paths = [...new Set([...(direct.read(spec.Labels) ?? []), ...targets])].join(',');
+  return [
+    '. A direct backup needs no copy and no pause, but may save a file that is being written half changed, and different files as of different moments.',
+    `That suits photos and uploads, not a database: use --volume-backup-command for that. If ${joinedNames(targets, 'or')} has no database,`,
+    `run "shoal service update --detach --${direct.flag} ${quoteShellWord(paths)} ${spec.Name}"`,
+    ...(subject.Stack ? [`and add ${direct}=${paths} to deploy.labels in the stack file`] : []),
+  ].join(' ');
+}
+
+/** Not if a deeper mount hides the path. */
+function isInMount(path: string, { spec, target }: VolumeMount, all: readonly VolumeMount[]): boolean {
+  const targets = [
+    ...all.filter((one) => one.spec === spec).map((one) => one.target),
+    ...(spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).map(({ Target }) => cleanPath(Target)),
+  ];
+  return isPathWithin(path, target) && !targets.some((one) => one.length > target.length && isPathWithin(path, one));
+}
+
+function mountsOf(view: View, { ServiceName, Slot, Stack, NodeID, Volumes }: BackupSubject): VolumeMount[] {
+  const uses = [{ ServiceName, Slot }, ...groupOfVolumes(view, NodeID, Volumes).uses];
+  return [...groupBy(uses, (use) => use.ServiceName)].flatMap(([name, [use]]) => {
+    const service = view.byName('Service', name);
+    if (!service?.Spec || stackOf(service) !== Stack) return [];
+    const spec = service.Spec;
+    const mounts = (spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).map((mount) =>
+      mountsByNode(view, mount, replicaOf(use!))(NodeID),
+    );
+    return Volumes.flatMap((volume) => {
+      const anonymous = parseAnonymousName(volume);
+      if (anonymous?.serviceName === name) return { spec, volume, target: anonymous.target, subpath: '' };
+      const root = view.volumeOn(NodeID, volume)?.Description?.Alias?.Directory || `/${volume}`;
+      return mounts.flatMap((mount) => {
+        const source = hostPathOf(mount, view.volumeOn(NodeID, mount.Source)?.Description);
+        const path = cleanPath(`${source ?? mount.Source}/${mount.VolumeOptions?.Subpath ?? ''}`);
+        if (isDirectoryName(volume) !== (source !== undefined) || !isPathWithin(path, root)) return [];
+        return { spec, volume, target: cleanPath(mount.Target), subpath: path.slice(root.length) };
+      });
+    });
+  });
+}

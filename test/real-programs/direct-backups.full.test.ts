@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Host } from '../../src/lab/hosts/host.js';
+import { splitWords } from '../../src/model/shell-words.js';
+import { eventually } from '../helpers/eventually.js';
+import { docker, dockerOutput, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
+import { loadImage } from '../helpers/real-programs/images.js';
+import { useProgram } from '../helpers/real-programs/programs.js';
+import { argumentsIn } from '../helpers/suggested-commands.js';
+
+describe('a server whose volumes fill most of its disk', function () {
+  this.timeout(300_000);
+  const programs = useProgram('restic');
+  const lab = useTestLab(2);
+  let host: Host;
+  const at = (name: string) => join(lab().layout.directory, name);
+  const type = (line: string) => shoalOutput(host, ...splitWords(line));
+  const follow = (message: string, start: string, ...more: string[]) =>
+    shoalOutput(host, ...argumentsIn(message, start), ...more);
+  const restic = (line: string) =>
+    execFileSync(join(programs, 'bin/restic'), [
+      '--no-cache',
+      '-r',
+      at('backups'),
+      '-p',
+      at('password'),
+      ...splitWords(line),
+    ]).toString();
+
+  async function refusal(line: string): Promise<string> {
+    const { code, stdout, stderr } = await shoal(host, ...splitWords(line));
+    assert.equal(code, 1, stdout);
+    return stderr;
+  }
+
+  async function inside(script: string, service = 'app'): Promise<string> {
+    const container = async () => (await docker(host, 'engine', 'ps', '-qf', `name=^${service}\\.`)).stdout.trim();
+    await eventually(async () => (await container()) !== '', `a task of ${service}`);
+    return dockerOutput(host, 'exec', await container(), 'sh', '-ec', script);
+  }
+
+  before(async () => {
+    host = lab().hosts[0]!;
+    for (const [position, one] of lab().hosts.entries())
+      await one.exec([
+        'mount',
+        '-t',
+        'tmpfs',
+        '-o',
+        'size=100m',
+        'small',
+        `${lab().layout.host(position + 1).dataDirectory}/volumes`,
+      ]);
+    await Promise.all([loadImage(lab().hosts, 'restic/restic:0.18.1'), type('swarm init')]);
+    writeFileSync(at('password'), 'for-restic\n');
+    await type(`secret create password ${at('password')}`);
+    await type(`swarm update --backup manual --backup-repository ${at('backups')} --backup-password password`);
+  });
+  const create = (line: string) => type(`service create -d --init --no-resolve-image ${line} shoal/web:1`);
+
+  describe('with a database and photos', () => {
+    const odd = '/photos/[a]* b:$c\\';
+
+    before(async () => {
+      await create(
+        '--name app --mount source=db,target=/db --mount source=photos,target=/photos --volume-backup-exclude /db/tmp,/photos/[t]',
+      );
+      await inside(`mkdir /db/tmp '/photos/[t]' /photos/t '${odd}'; echo row >/db/rows; head -c 25000000 /dev/urandom >/db/tmp/sort
+        cd /photos; head -c 50000000 /dev/urandom >film; echo thumb >'[t]/one'; echo kept >t/one; ln -s /etc link
+        cd '${odd}'; echo 1 >'?'; echo 2 >x; chown 70:71 .`);
+    });
+    after(() => type('service rm app'));
+
+    it('offers a direct backup of the photos alone, which leaves out the excluded paths', async () => {
+      const offer = await refusal('volume backup app');
+      assert.match(offer, /not enough disk space.*half changed.*--volume-backup-direct \/photos app"/);
+      await follow(offer, 'service update');
+      const told = await type('volume backup app');
+      assert.match(told, /photos read directly; app paused/);
+      const files = restic(`ls ${/snapshot (\w+)/.exec(told)![1]}`);
+      assert.match(files, /db\/rows\n.*photos\/t\/one\n/s);
+      assert.doesNotMatch(files, /db\/tmp|photos\/\[t\]/);
+      assert.match(await type('volume backups photos'), /partly direct/);
+    });
+
+    it('reads only the copy and the changed photos again', async () => {
+      await inside('touch -r /db/rows /time; echo new >/db/rows; touch -r /time /db/rows');
+      const id = (await type('volume backup -q app')).trim();
+      const [{ summary }] = JSON.parse(restic(`snapshots --json ${id}`));
+      assert.deepEqual([summary.files_unmodified, summary.files_changed, summary.files_new], [4, 1, 0]);
+      assert.equal(restic(`dump ${id} /volumes/db/rows`), 'new\n');
+    });
+
+    it('verifies the photos by reading them, and says so', async () => {
+      assert.match(
+        await type('volume verify --command "grep new /db/rows" app'),
+        /no room for a second copy of photos.*Verified/s,
+      );
+    });
+
+    it('lists and restores one file with an odd name, and can undo that', async () => {
+      const path = odd.replace('/photos', '');
+      assert.equal(
+        (await type(`volume files --format {{.Path}} --path '${path}' photos`)).trim(),
+        `${path}/?\n${path}/x`,
+      );
+      await inside(`cd '${odd}'; echo 3 >'?'; echo 4 >x; echo 5 >y`);
+      const told = await type(`volume restore -f --path '${path}/?' photos`);
+      assert.equal(await inside(`cat '${odd}'/*`), '1\n4\n5');
+      await follow(told, 'volume restore', '-f');
+      assert.equal(await inside(`cat '${odd}'/*`), '3\n4\n5');
+      await inside(`rm -r '${odd}'`);
+      await type(`volume restore -f --path '${path}/x' photos`);
+      assert.equal(await inside(`cd '${odd}'; ls; stat -c %u:%g .`), 'x\n70:71');
+    });
+
+    it('stops no task for a path that is missing, excluded or behind a link', async () => {
+      const task = await inside('rm -r /photos/t; ln -s /volumes/photos /photos/t; hostname');
+      assert.match(await refusal('volume restore -f --path /nothing photos'), /has no \/nothing in photos/);
+      assert.match(await refusal('volume restore -f --path /[t]/one photos'), /is excluded/);
+      assert.match(await refusal('volume restore -f --path /t/one photos'), /\/t is now a file or a symbolic link/);
+      assert.equal(await inside('hostname'), task);
+    });
+
+    it('restores everything in place as the refusal advises, and keeps the excluded paths', async () => {
+      await inside('echo bad >/db/rows; echo more >>/photos/film; touch /photos/later');
+      await follow(await refusal('volume restore -f app'), 'volume restore', '-f');
+      const found = await inside(
+        "cd /photos; cat /db/rows t/one '[t]/one'; ls /db/tmp; stat -c %s film; readlink link; test ! -e later -a ! -e one",
+      );
+      assert.equal(found, 'new\nkept\nthumb\nsort\n50000000\n/etc');
+    });
+  });
+
+  describe('with a library on another disk', () => {
+    it('backs it up without a pause while files come and go', async () => {
+      mkdirSync(at('library'));
+      await create(
+        `--name library --mount type=bind,source=${at('library')},target=/data --volume-directories ${at('library')} --mount source=index,target=/index --volume-backup-direct /data,/index`,
+      );
+      const churn = 'while [ ! -e /end ]; do mkdir -p a/b a/c; touch a/b/1 a/c/2 a/3; rm -r a; done >/dev/null 2>&1 &';
+      await inside(`echo 1 >/index/a; cd /data; yes | head -c 120000000 >album; ${churn}`, 'library');
+      assert.match(await type('volume backup library'), /MiB; read directly\.$/m);
+      await inside('touch /end', 'library');
+    });
+
+    it('comes back on a machine whose engine has no room for a copy', async () => {
+      await type('swarm backup');
+      await host.crash();
+      rmSync(at('library'), { recursive: true });
+      host = lab().hosts[1]!;
+      await type(`swarm restore --force --repository ${at('backups')} --password-file ${at('password')}`);
+      assert.equal(await inside('stat -c %s /data/album; cat /index/a', 'library'), '120000000\n1');
+    });
+  });
+});
