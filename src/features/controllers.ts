@@ -26,6 +26,7 @@ export { createScheduleController } from './schedules/controller.js';
 export { createStackHistoryController } from './stacks/controller.js';
 export { createDeploymentOutcomeController } from './stacks/history/outcome-controller.js';
 export { createBackupController } from './volume-data/backups/controller.js';
+export { createPasswordRotationController } from './volume-data/backups/passwords/controller.js';
 export { createBackupCheckController } from './volume-data/backups/verification/controller.js';
 export { createVolumeDataController } from './volume-data/controller.js';
 export { createFailoverController } from './volume-data/failover/controller.js';

@@ -21,6 +21,7 @@ export { probeStatus } from './releases/probe/status.js';
 export { schedulesStatus } from './schedules/status.js';
 export { stacksStatus } from './stacks/status.js';
 export { endedBackupsStatus } from './volume-data/backups/ended-backups.js';
+export { passwordRotationStatus } from './volume-data/backups/passwords/status.js';
 export { backupsStatus } from './volume-data/backups/status.js';
 export { backupChecksStatus } from './volume-data/backups/verification/status.js';
 export { lostVolumesStatus } from './volume-data/lost/status.js';

@@ -82,6 +82,7 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   StackProject: { word: 'project', stackOf: ({ ID }) => ID, onlyByAdmins: false },
   ComposeTakeover: { word: 'takeover', onlyByAdmins: 'seen' },
   Reservation: { word: 'reservation', onlyByAdmins: 'seen' },
+  PasswordRotation: { word: 'password rotation', onlyByAdmins: 'seen' },
   NodePaths: { word: 'report of host paths', onlyByAdmins: 'seen' },
 };
 

@@ -60,6 +60,7 @@ describe('restic in a container of the engine', function () {
       Password: Buffer.from(Password),
       Credentials: Buffer.from(credentials),
       Passphrase: Buffer.alloc(0),
+      OtherPassword: Buffer.alloc(0),
       IsReadOnly: false,
       UsesHostNetwork: false,
       UsesProxy: false,

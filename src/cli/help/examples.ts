@@ -221,6 +221,11 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Restore into a new volume, keeping the current data': 'shoal volume restore --as db-restored db-data',
     'Restore one file': 'shoal volume restore --path /2026/cat.jpg photos',
   },
+  'shoal volume rotate-password': {
+    'Change the password in the secret backup-password':
+      'shoal volume rotate-password backup-password new-password.txt',
+    'Continue a rotation that has stopped': 'shoal volume rotate-password',
+  },
   'shoal volume verify': { 'Check that the last good backup can be restored': 'shoal volume verify db-data' },
 };
 

@@ -64,10 +64,15 @@ declare module '../../model/status/problem-codes.js' {
 
     // Volume backups: guide/backup.md
     /**
-     * The last volume backup failed, or a secret that it needs is missing.
+     * The last volume backup failed, or a secret that it needs is missing or does not open the repository.
      * @fix Fix the reported cause, and run `shoal volume backup VOLUME`. For the cluster state, run `shoal swarm backup`.
      */
     'volume-backup-failed': 'problem';
+    /**
+     * The rotation of a backup password has stopped. Backups go on, and the old password may still work.
+     * @fix Fix the reported cause, and run `shoal volume rotate-password`.
+     */
+    'backup-rotation-failed': 'problem';
     /**
      * The last backup of the cluster state lacks an image that only nodes have.
      * @fix Start a node that has the image, or deploy the service again. Then run `shoal swarm backup`.

@@ -10,8 +10,10 @@ import type {
   NodeInit,
   NodePathsInit,
   OperationInit,
+  PasswordRotationInit,
   ReceiverInit,
   RecoveryInit,
+  SecretInit,
   ServiceInit,
   TaskInit,
   VolumeBackupInit,
@@ -32,8 +34,10 @@ interface Updatable {
   ComposeTakeover: ComposeTakeoverInit;
   NodePaths: NodePathsInit;
   Network: NetworkInit;
+  PasswordRotation: PasswordRotationInit;
   Receiver: ReceiverInit;
   Recovery: RecoveryInit;
+  Secret: SecretInit;
   Service: ServiceInit;
   Task: TaskInit;
   Volume: VolumeInit;

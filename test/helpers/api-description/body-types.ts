@@ -15,9 +15,11 @@ import type { LocalStatus } from '../../../src/model/status/local-status.js';
 import type { StatusReport } from '../../../src/model/status/report.js';
 import type { Rollout } from '../../../src/model/status/rollout.js';
 import type * as model from '../../../src/model/types.js';
+import type { PasswordRotationInfo } from '../../../src/model/types.js';
 
 /** The bodies that handlers send or read without `toJSON` and `fromJSON`, by their names in the description. */
 export interface BodyTypes {
+  PasswordRotationInfo: PasswordRotationInfo;
   BackupCheckInfo: model.BackupCheckInfo;
   Certificate: CertificateRow;
   CheckedService: CheckedService;

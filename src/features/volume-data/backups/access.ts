@@ -18,6 +18,8 @@ export function accessFor(view: View, work: VolumeWork): BackupAccess | null {
   const node = view.get('Node', work.NodeID);
   // An older node would write locks.
   if (access.IsReadOnly && (!node || supportedLevelOf(node) < levelOf('volume-recovery'))) return null;
+  const rotation = view.get('PasswordRotation', work.ID);
+  if (rotation) return { ...access, OtherPassword: rotation.OtherPassword };
   if (work.Action !== 'backup' || !volumeNamesOf(work).includes(stateName)) return access;
   const { password = '', passphrase = password } = clusterBackupSettings(view.cluster()?.Spec?.Labels);
   const Passphrase = view.byName('Secret', passphrase)?.Spec?.Data;

@@ -46,6 +46,10 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
     warnings.push(
       `this disables the backups to ${before.repository}; run "shoal swarm backup" to fill the new repository`,
     );
+  if (before.repository === Location && before.password !== settings.password)
+    warnings.push(
+      'this does not change the password of the repository: see "shoal volume rotate-password --help". "shoal status" reports if the secret does not open it',
+    );
   if (isFolder(Location))
     warnings.push(
       `${Location} must be the same network mount on every node, or the backups are lost with the machines`,

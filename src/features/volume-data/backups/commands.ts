@@ -15,6 +15,9 @@ export const backupCommands: FeatureCommands = {
     entry('restore', 'Restore a volume, or one file or directory, from a backup', () =>
       import('./cli/restore-command.js').then((m) => m.volumeRestore),
     ),
+    entry('rotate-password', 'Change the password of backup repositories, and of their secret', () =>
+      import('./passwords/rotate-command.js').then((m) => m.volumeRotatePassword),
+    ),
     entry('check', 'Check backup repositories for damage, or repair them', () =>
       import('./verification/commands.js').then((m) => m.volumeCheck),
     ),

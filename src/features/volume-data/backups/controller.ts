@@ -20,6 +20,7 @@ import { hasWorkEnded } from '../work/states.js';
 import { isStateBehind, stateService, stateSubject } from './cluster-state.js';
 import { planDeferredRetention } from './deferred-retention.js';
 import { backupLabels } from './labels.js';
+import { planSecretsTests } from './passwords/secrets-test.js';
 import { nextAfter, overdueAfter, retryTime, withLabels } from './planned-runs.js';
 import { endRun, type RunStep, startRun, timeLimit_ms, watchRun } from './runs.js';
 import { backupLabelsOf, isCoveredImplicitly, settingsOf } from './settings.js';
@@ -103,6 +104,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
   }
   Operations.push(...leftovers(planning, named));
   if (Operations.length === 0) Operations.push(...planDeferredRetention(view, isDue, random));
+  if (Operations.length === 0) Operations.push(...planSecretsTests(view, now, isDue));
   if (Operations.length === 0) return { transactions: [], wakeAt };
   return { transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }], wakeAt: now };
 }

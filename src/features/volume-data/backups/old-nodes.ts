@@ -1,5 +1,5 @@
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
-import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { View } from '../../../store/view.js';
 
 /** Undefined if the node has the feature. One of 0.3.0 neither judges, checks nor verifies snapshots, and its retention spares none. */
@@ -12,3 +12,9 @@ export function whyTooOld(
   if (node === undefined || supportedLevelOf(node) >= level) return undefined;
   return `${nodeDisplayName(node)} needs Shoal ${versionOfLevel(level)} or newer`;
 }
+
+/** Also if it is down. */
+export const whyNodeUnfit: typeof whyTooOld = (view, nodeID, feature) =>
+  view.get('Node', nodeID)?.Status?.State === 'ready'
+    ? whyTooOld(view, nodeID, feature)
+    : `${nodeNameByID(view, nodeID)} is down`;

@@ -4,6 +4,7 @@ import { cancelBackup, inspectBackup, listBackups, startBackup } from './api/bac
 import { startRestore } from './api/restore.js';
 import { listFilesOfSnapshot } from './api/snapshot-files.js';
 import { listSnapshots } from './api/snapshots.js';
+import { inspectRotation, rotatePassword } from './passwords/requests.js';
 
 export const volumeBackupRoutes = withPathsInErrors([
   { method: 'POST', pattern: '/shoal/volumes/{id}/backup', access: 'operators', handle: startBackup },
@@ -27,4 +28,6 @@ export const volumeBackupRoutes = withPathsInErrors([
     supportsDryRun: true,
   },
   { method: 'POST', pattern: '/shoal/volumes/{id}/snapshot-files', access: 'operators', handle: listFilesOfSnapshot },
+  { method: 'POST', pattern: '/shoal/backup-password-rotation', access: 'admins', handle: rotatePassword },
+  { method: 'GET', pattern: '/shoal/backup-password-rotation', access: 'admins', handle: inspectRotation },
 ]);

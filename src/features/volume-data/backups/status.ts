@@ -11,6 +11,7 @@ import { projectHostPaths } from '../mounts/project-directories.js';
 import { shownVolumes } from '../move-words.js';
 import { endedBackups } from './ended-backups.js';
 import { shortSnapshotID } from './labels.js';
+import { secretsAdvice } from './passwords/secrets-test.js';
 import { isOverdue, retryTime } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, settingsOf } from './settings.js';
@@ -77,7 +78,8 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   const { ID, Last, LastGood, Run, Volumes, ServiceName: service } = record;
   const isRecent = record.Schedule !== '' || now_ms - Date.parse(Last?.EndedAt ?? '') < failureShown_ms;
   const failure = Last?.Error && isRecent && !(Last.IsCancelled && Last.SnapshotID === '') ? Last : undefined;
-  const unusable = failure ? undefined : whyUnusable(view, record);
+  const refusal = record.SecretsTest?.Error || undefined;
+  const unusable = refusal ?? (failure ? undefined : whyUnusable(view, record));
   const suspect = record.Location === '' ? null : record.Suspect;
   if (!suspect && failure === undefined && unusable === undefined && !isOverdue(record, now_ms)) return [];
   const [subject, node] = [subjectOf(view, record), record.NodeID && nodeNameByID(view, record.NodeID)];
@@ -94,10 +96,12 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
   const impossible = obstacle && `No backup is possible now: ${obstacle}.`;
   const problems: Problem[] = [];
   if (unusable !== undefined) {
-    const Remedy = 'Create the secret, or correct the label that names it.';
+    const advice = refusal
+      ? secretsAdvice(view, record)
+      : { Remedy: 'Create the secret, or correct the label that names it.' };
     const Message = `${subject} cannot be backed up`;
     problems.push(
-      newProblem('volume-backup-failed', ID, { Severity: 'warning', Message, Details: unusable, Remedy, Facts }),
+      newProblem('volume-backup-failed', ID, { Severity: 'warning', Message, Details: unusable, ...advice, Facts }),
     );
   }
   if (suspect) {
@@ -116,7 +120,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
       Alternatives: obstacle ? [] : [accept],
     });
   }
-  if (failure !== undefined) {
+  if (failure !== undefined && !refusal) {
     const retry = retryTime(record) && ` It is retried at ${shortTime(retryTime(record))}.`;
     const isMade = failure.SnapshotID !== '';
     problems.push(

@@ -1,9 +1,7 @@
 import { fstatSync, readlinkSync, statSync } from 'node:fs';
+import type { PathSelection } from '../machine/volume-paths.js';
 
 // Helper programs neither read nor remove a backup repository inside a host directory, the paths that a backup excludes, or the neighbours of a single file.
-
-/** As in `HostDirectory`. */
-export type PathSelection = { excluded: readonly string[]; included?: readonly string[] | undefined };
 
 /** For a container that mounts these directories at `targets`. */
 export function exclusionVariable(

@@ -48,6 +48,8 @@ export interface BackupMachine {
   restoreInPlace(use: RepositoryUse, request: InPlaceRequest): Promise<void>;
   /** The entries of a directory, `listedFiles_max` at most, or a single file. */
   listFiles(use: RepositoryUse, request: FileListing): Promise<SnapshotFile[]>;
+  /** Afterwards the `OtherPassword` opens the repository, or does not. The `Password` always does. */
+  changeKeys(use: RepositoryUse, request: KeyChange): Promise<void>;
   /** Checks or repairs the repository, without a cache. Damage is a finding: it throws only if there is no result. */
   check(use: RepositoryUse, order: RepositoryCheckOrder): Promise<void>;
 
@@ -127,4 +129,10 @@ export interface FileListing {
   volume: string;
   path: string;
   offset: number;
+}
+
+export interface KeyChange {
+  change: 'add' | 'remove';
+  /** A repository that no backup has created yet needs no change. */
+  mayBeMissing: boolean;
 }

@@ -9,9 +9,9 @@ import { recordBeside } from '../../../model/volume/upload-format.js';
 import { labelNames } from '../../../worker/container/labels.js';
 import type { EngineAccess } from '../../../worker/engine/engine-requests.js';
 import { ignoreStatuses } from '../../../worker/engine/engine-requests.js';
-import type { PathSelection } from '../copier/excluded-paths.js';
 import type { VolumeProtection } from '../protection/volume-protection.js';
 import type { VolumeUser } from './volume-machine.js';
+import type { PathSelection } from './volume-paths.js';
 import { withExcluded } from './volume-paths.js';
 
 /** The engine deletes all files before it answers. */

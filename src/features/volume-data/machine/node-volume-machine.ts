@@ -18,6 +18,7 @@ export class NodeVolumeMachine implements VolumeMachine {
     restore: async (...args) => (await this.#load()).backups.restore(...args),
     restoreInPlace: async (...args) => (await this.#load()).backups.restoreInPlace(...args),
     listFiles: async (...args) => (await this.#load()).backups.listFiles(...args),
+    changeKeys: async (...args) => (await this.#load()).backups.changeKeys(...args),
     check: async (...args) => (await this.#load()).backups.check(...args),
     runIsolated: async (...args) => (await this.#load()).backups.runIsolated(...args),
   };

@@ -1,4 +1,5 @@
-import type { PathSelection } from '../copier/excluded-paths.js';
+/** As in `HostDirectory`. */
+export type PathSelection = { excluded: readonly string[]; included?: readonly string[] | undefined };
 
 /** Adds those of a backup's `Excluded` that lie in the volume. */
 export function withExcluded(

@@ -6,7 +6,7 @@ import { expiredReplacedData } from '../backups/replaced-data.js';
 import { expiredSnapshots } from '../backups/retention.js';
 import { imageSnapshotName, isClusterState } from '../backups/state-snapshots.js';
 import { isAlternative, isGood, sharesHistory } from '../backups/suspect-snapshots.js';
-import type { InPlaceRequest, RepositoryUse } from '../machine/backup-machine.js';
+import type { InPlaceRequest, KeyChange, RepositoryUse } from '../machine/backup-machine.js';
 import { stagedVolumes } from '../machine/volume-paths.js';
 import { SpoiledFreeze, takeConsistentState } from '../work/consistent-state.js';
 import type { WorkContext } from '../work/work-context.js';
@@ -153,6 +153,11 @@ function runInPlace(context: WorkContext, step: InPlaceRequest['step']): Promise
   const { Repository, SnapshotID: snapshotID, InPlace } = Restore!;
   const { backups, use } = open(context, Repository);
   return backups.restoreInPlace(use, { restoreID, snapshotID, stack, volumes, path: InPlace!.Path, step });
+}
+
+export function changePassword(context: WorkContext, change: KeyChange['change']): Promise<void> {
+  const { backups, use } = open(context, context.work.Repository);
+  return backups.changeKeys(use, { change, mayBeMissing: !context.work.Backup?.ExpectsRepository });
 }
 
 /** Fills the work's copy, on this node, with a state that the volumes had at one moment, and resolves with that moment. */

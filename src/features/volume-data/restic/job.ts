@@ -3,14 +3,15 @@
 
 import type { ErrorCode } from '../../../model/errors.js';
 import type { BackupSnapshot } from '../../../model/types.js';
-import type { PathSelection } from '../copier/excluded-paths.js';
 import type {
   BackupFinding,
   FileListing,
   InPlaceRequest,
+  KeyChange,
   SaveRequest,
   SnapshotRestore,
 } from '../machine/backup-machine.js';
+import type { PathSelection } from '../machine/volume-paths.js';
 
 export const jobFrames = {
   /** The first: a Job as JSON. */
@@ -53,6 +54,8 @@ export type JobTask =
   | ({ is: 'save'; isDump: boolean; live: LiveVolumes } & Omit<SaveRequest, 'source'>)
   | { is: 'forget'; snapshotIDs: readonly string[] }
   | { is: 'list' }
+  /** `otherPassword`: in base64. */
+  | { is: 'keys'; change: KeyChange['change']; otherPassword: string }
   | { is: 'read'; snapshotID: string; name: string }
   | { is: 'check'; Subset: string; Repair: string }
   | ({ is: 'files' } & FileListing)

@@ -21,6 +21,7 @@ import type {
   BackupMachine,
   FileListing,
   InPlaceRequest,
+  KeyChange,
   RepositoryUse,
   SaveRequest,
   SnapshotRestore,
@@ -170,6 +171,14 @@ export class ResticMachine implements BackupMachine {
     return files;
   }
 
+  async changeKeys(use: RepositoryUse, { change, mayBeMissing }: KeyChange): Promise<void> {
+    await this.#provideImage(use); // a missing image must not pass for a missing repository
+    const otherPassword = Buffer.from(use.access.OtherPassword).toString('base64');
+    await this.#run(use, { task: { is: 'keys', change, otherPassword }, subject: 'keys' }).catch((error) => {
+      if (!mayBeMissing || codeOf(error) !== 'not-found') throw error;
+    });
+  }
+
   async check(use: RepositoryUse, { Subset, Repair }: RepositoryCheckOrder): Promise<void> {
     await this.#run(use, { task: { is: 'check', Subset, Repair }, subject: 'check' });
   }
@@ -226,8 +235,7 @@ export class ResticMachine implements BackupMachine {
 
   async #start(use: RepositoryUse, { task, subject, mounts = [], capabilities = [] }: JobContainer, folder?: string) {
     const { containers, nodeID } = this.parts;
-    await containers.removeLeftovers(); // not later: it would take the container of which the image is made
-    const image = await this.#unlessCancelled(use.signal, this.#images.provide(use.access.Image));
+    const image = await this.#provideImage(use);
     const digest = createHash('sha256').update(JSON.stringify([nodeID, use.location, subject]));
     const name = `restic-${digest.digest('hex').slice(0, 16)}`;
     const isLocal = folder !== undefined;
@@ -270,6 +278,11 @@ export class ResticMachine implements BackupMachine {
         },
       },
     });
+  }
+
+  async #provideImage({ signal, access }: RepositoryUse) {
+    await this.parts.containers.removeLeftovers(); // not later: it would take the container of which the image is made
+    return this.#unlessCancelled(signal, this.#images.provide(access.Image));
   }
 
   /** `work` goes on, as others may wait for it too. */

@@ -1,7 +1,14 @@
 import { codeOf } from '../../../model/errors.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { checkRepository, testRestore } from '../backups/verification/actions.js';
-import { backUp, forgetSnapshots, installSnapshot, reportSnapshots, restoreSnapshot } from '../restic/actions.js';
+import {
+  backUp,
+  changePassword,
+  forgetSnapshots,
+  installSnapshot,
+  reportSnapshots,
+  restoreSnapshot,
+} from '../restic/actions.js';
 import { keepCopy } from './keep.js';
 import { sendVolumes } from './send.js';
 import type { WorkContext } from './work-context.js';
@@ -33,6 +40,8 @@ export const workActions: Readonly<Record<string, (context: WorkContext) => Prom
       await context.machine.create(Volumes.filter(({ Alias }) => Alias?.Directory));
     await restoreSnapshot(context);
   },
+  'add-password': (context) => changePassword(context, 'add'),
+  'remove-password': (context) => changePassword(context, 'remove'),
   check: checkRepository,
   verify: testRestore,
 };

@@ -1,5 +1,5 @@
 import { json, nameOrID, type OperationGroups, ok, response, volumeNode } from '../operation.js';
-import { flag, integer, list, object, output, text, typed } from '../schema.js';
+import { base64, flag, integer, list, object, output, text, typed } from '../schema.js';
 
 const volume = 'Name of the volume';
 const move = 'ID of the move, promotion or restore';
@@ -229,6 +229,26 @@ export const volumeOperations: OperationGroups = {
         ),
       ),
       responses: ok(output('SnapshotFileList')),
+    },
+    'POST /shoal/backup-password-rotation': {
+      id: 'rotateBackupPassword',
+      summary: 'Start or continue changing the password of backup repositories',
+      body: json(
+        object(
+          {},
+          {
+            Secret: text('Secret with the current password (default: continue the last rotation)'),
+            Password: base64('The new password'),
+          },
+        ),
+      ),
+      responses: ok(typed('PasswordRotationInfo')),
+      errors: { 409: 'Another rotation is not finished' },
+    },
+    'GET /shoal/backup-password-rotation': {
+      id: 'getBackupPasswordRotation',
+      summary: 'Get the state of the last password rotation',
+      responses: ok(typed('PasswordRotationInfo')),
     },
     'POST /shoal/backup-checks': {
       id: 'checkRepositories',

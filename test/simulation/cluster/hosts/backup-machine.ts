@@ -110,6 +110,10 @@ export class SimulatedBackupMachine implements BackupMachine {
     return this.inRepository(use, () => []);
   }
 
+  changeKeys(): Promise<void> {
+    return Promise.reject(new ShoalError('not-supported', 'a simulated repository has one password'));
+  }
+
   /** Its repository is never damaged. */
   check(use: RepositoryUse): Promise<void> {
     return this.inRepository(use, () => {});

@@ -35,7 +35,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     POST /nodes/{id}/update, POST /shoal/nodes/{id}/drain, POST /shoal/doctor`,
   admins: `
     DELETE /nodes/{id}, GET /swarm, POST /swarm/init, POST /swarm/join, POST /swarm/leave, POST /swarm/update, GET /swarm/unlockkey,
-    POST /shoal/volume-backups, GET /shoal/recovery, POST /shoal/recovery,
+    POST /shoal/volume-backups, GET /shoal/recovery, POST /shoal/recovery, GET /shoal/backup-password-rotation, POST /shoal/backup-password-rotation,
     GET /shoal/upgrade, POST /shoal/upgrade/runs/{id}, DELETE /shoal/upgrade/runs/{id},
     POST /swarm/unlock, POST /shoal/backup, POST /shoal/backup/check, POST /shoal/restore, POST /shoal/import, POST /shoal/tasks/{id}/stop,
     GET /shoal/import/survey, POST /shoal/stacks/{name}/takeover/mounts, GET /shoal/stacks/{name}/takeover, DELETE /shoal/stacks/{name}/takeover,

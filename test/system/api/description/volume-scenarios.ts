@@ -58,6 +58,8 @@ export const volumeScenarios: Scenarios = {
     await call('POST /shoal/backup-checks', { ReadAll: true });
     const { Runs } = await call('POST /shoal/volumes/shop_data/verify', {});
     await call(`GET /shoal/backup-checks/${Runs[0].ID}`);
+    await call('POST /shoal/backup-password-rotation', { Secret: 'word', Password: btoa('new') });
+    await call('GET /shoal/backup-password-rotation');
     cluster.setSnapshots({});
     await call('POST /shoal/volume-snapshots', { Volume: 'shop_data' });
     await call('POST /shoal/volumes/shop_data/snapshot-files', { Path: '/', Offset: 0 });

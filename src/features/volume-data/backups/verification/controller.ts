@@ -6,7 +6,6 @@ import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { isEnabled } from '../../../../model/feature-level.js';
 import { newID } from '../../../../model/ids.js';
-import { nodeNameByID } from '../../../../model/node/node-names.js';
 import type { Random } from '../../../../model/random.js';
 import { isRehearsal } from '../../../../model/recovery.js';
 import type { BackupCheck, BackupCheckRun, Node, OperationInit, VolumeWork } from '../../../../model/types.js';
@@ -15,7 +14,7 @@ import { removeWork } from '../../changes/progress.js';
 import { volumeDataLabels } from '../../labels.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { isFolder } from '../labels.js';
-import { whyTooOld } from '../old-nodes.js';
+import { whyNodeUnfit } from '../old-nodes.js';
 import { nextAfter } from '../planned-runs.js';
 import { backupsIn } from './checks.js';
 import { orderOf } from './orders.js';
@@ -103,8 +102,8 @@ function startRun(planning: Planning, check: BackupCheck, run: BackupCheckRun): 
   const { view, Time, random, isDue, checks, Operations } = planning;
   const { Stack, Repository, BackupID } = check;
   const managers = needsItsNode(check) ? [] : [...view.list('Node')].filter(({ Spec }) => Spec?.Role === 'manager');
-  const NodeID = [check.NodeID, ...managers.map(({ ID }) => ID)].find((id) => !whyUnfit(view, id)) ?? check.NodeID;
-  const unfit = whyUnfit(view, NodeID);
+  const NodeID = [check.NodeID, ...managers.map(({ ID }) => ID)].find((id) => !whyNodeUnfit(view, id)) ?? check.NodeID;
+  const unfit = whyNodeUnfit(view, NodeID);
   if (unfit) throw new ShoalError('unavailable', unfit);
   const hasTurn = ({ Run, BackupID: other }: BackupCheck) =>
     Run?.WorkID && Run.NodeID === NodeID && !other === !BackupID && !isDue(Date.parse(Run.StartedAt) + turn_ms);
@@ -134,7 +133,7 @@ function watchRun({ view, Time, isDue, Operations }: Planning, check: BackupChec
   if (work === undefined) return { ...check, Run: null }; // the cluster's state was restored
   if (!hasWorkEnded(work.Status)) {
     const isLate = isDue(Date.parse(run.StartedAt) + run_ms_max);
-    const obstacle = isLate ? `it did not finish within ${run_ms_max / hour_ms} hours` : whyUnfit(view, run.NodeID);
+    const obstacle = isLate ? `it did not finish within ${run_ms_max / hour_ms} hours` : whyNodeUnfit(view, run.NodeID);
     if (obstacle) throw new ShoalError('unavailable', obstacle);
     return check;
   }
@@ -170,7 +169,3 @@ function endRun(check: BackupCheck, run: BackupCheckRun, EndedAt: string): Backu
 const needsItsNode = ({ BackupID, Repository }: BackupCheck) => BackupID !== '' || isFolder(Repository!.Location);
 
 const isUp = (view: View, nodeID: string) => view.get('Node', nodeID)?.Status?.State === 'ready';
-
-function whyUnfit(view: View, nodeID: string): string | undefined {
-  return isUp(view, nodeID) ? whyTooOld(view, nodeID) : `${nodeNameByID(view, nodeID)} is down`;
-}

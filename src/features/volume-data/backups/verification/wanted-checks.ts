@@ -29,7 +29,7 @@ export function wantedChecks(view: View, now: number): Map<string, BackupCheck> 
   for (const record of [...view.list('VolumeBackup')].sort((a, b) => rank(a) - rank(b))) {
     const { ID: BackupID, Stack, NodeID, Last, LastGood } = record;
     const labels = record.Location ? backupLabelsOf(view, view.byName('Service', record.ServiceName)?.Spec) : undefined;
-    const Repository = repositoryOf(view, record);
+    const Repository = currentRepositoryOf(view, record);
     if (!Repository || Repository.Location !== locationOf(record)) continue;
     const id = repositoryCheckID(Repository.Location, NodeID);
     const own = verificationLabels.schedule.read(labels);
@@ -57,7 +57,7 @@ export function wantedChecks(view: View, now: number): Map<string, BackupCheck> 
 }
 
 /** With the current secrets: those of its last run may have been replaced. */
-function repositoryOf(
+export function currentRepositoryOf(
   view: View,
   { Location, ServiceName, Run, Last }: VolumeBackup,
 ): BackupRepository | null | undefined {

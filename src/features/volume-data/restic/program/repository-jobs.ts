@@ -64,9 +64,12 @@ export async function removeSnapshots(restic: Restic, ids: readonly string[], lo
 
 export async function list(restic: Restic): Promise<void> {
   // A long list takes its time, which a server that does not answer should not get.
-  if (!restic.name.startsWith('/') && !(await open(restic)))
-    throw new ShoalError('not-found', `there is no repository at ${restic.name}`);
+  if (!restic.name.startsWith('/')) await requireRepository(restic);
   await reportSnapshots(restic);
+}
+
+export async function requireRepository(restic: Restic): Promise<void> {
+  if (!(await open(restic))) throw new ShoalError('not-found', `there is no repository at ${restic.name}`);
 }
 
 async function reportSnapshots(restic: Restic): Promise<void> {

@@ -8,6 +8,7 @@ import { cacheDirectoryOf, trimCaches } from './cache.js';
 import { checkOrRepair, dropLostPacks } from './check-job.js';
 import { listSnapshotFiles } from './files-job.js';
 import { restoreInPlace } from './in-place-job.js';
+import { changeKeys } from './keys-job.js';
 import { forget, list, prepare, readDump } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
@@ -33,6 +34,7 @@ async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<v
   else if (task.is === 'check') await checkOrRepair(restic, task);
   else if (task.is === 'files') await listSnapshotFiles(restic, task);
   else if (task.is === 'restore-in-place') await restoreInPlace(restic, task);
+  else if (task.is === 'keys') await changeKeys(restic, task);
   else await restore(restic, task);
 }
 
