@@ -94,6 +94,9 @@ export const impacts: { readonly [Name in SettingName]?: SettingImpact } = {
   'volume-backup-keep-within': { concerns: hasBackups },
   'volume-backup-timeout': { concerns: hasBackups, dependency: slowBackup },
   'backup-retries': { concerns: hasBackups },
+  'backup-global-services': {
+    concerns: (context, service) => Boolean(service.Spec?.Mode?.Global) && hasVolumes(context, service),
+  },
   'backup-check': { concerns: hasBackups },
   'task-ports': { concerns: isPublished },
   'firewall-match': {

@@ -68,6 +68,8 @@ function volumeNameOf(task: Task, mount: WritableMount): string {
 
 function advise(view: View, service: Service, mounts: readonly WritableMount[], hasSpareNode: boolean) {
   const help = 'in "shoal service update --help"';
+  if (service.Spec?.Mode?.Global)
+    return { Remedy: `Named volumes of a global service can be backed up: see --volume-backup ${help}.` };
   if (!tracksData(service))
     return { Remedy: 'Copies and backups need a replicated service without --volume-placement ignore.' };
   if (mounts.every(({ kind }) => kind === 'directory'))

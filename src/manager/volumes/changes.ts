@@ -34,8 +34,9 @@ function changeOf(view: View, replica: Replica, matches: (change: VolumeChange) 
   return undefined;
 }
 
-export function holdingChangeOf(view: View, replica: Replica): VolumeChange | undefined {
-  return changeOf(view, replica, holdsTasks);
+/** `nodeID`: of the slot of a global service. */
+export function holdingChangeOf(view: View, replica: Replica, nodeID = ''): VolumeChange | undefined {
+  return changeOf(view, replica, (change) => holdsTasks(change) && (replica.slot !== 0 || change.ToNodeID === nodeID));
 }
 
 /** Whether a change has taken the task's replica to another node since the task was created, or is about to. It may have no volume of its own. */

@@ -140,6 +140,10 @@ const rows = {
     values: { '0.1': 'off', '0.5': 'on' },
     effect: 'Cluster backups include the images that were built or loaded on nodes',
   },
+  'backup-global-services': {
+    values: { '0.1': 'off', '0.5': 'on' },
+    effect: 'Cluster backups include the named volumes of global services, on each node',
+  },
   'backup-check': {
     values: { '0.1': 'off', '0.4': '0 5 * * 0' },
     effect: 'Backup repositories are checked for damage every Sunday',

@@ -134,7 +134,7 @@ export function tasksOfUse(view: View, { ServiceName, Slot }: VolumeUse): Task[]
 /** Undefined if the replica runs, or is not to run. */
 function startingReplica(view: View, change: VolumeChange, use: VolumeUse): StartingReplica | undefined {
   const nodeID = change.Phase === 'done' ? change.ToNodeID : change.FromNodeID;
-  const tasks = tasksOfUse(view, use);
+  const tasks = tasksOfUse(view, use).filter(({ TargetNodeID }) => use.Slot !== 0 || TargetNodeID === nodeID);
   const wanted = tasks.filter((task) => isDesiredUp(task) && !isFinal(task.Status?.State ?? ''));
   if (wanted.some(({ NodeID, Status }) => NodeID === nodeID && Status?.State === 'running')) return undefined;
   const failed = tasks.find(

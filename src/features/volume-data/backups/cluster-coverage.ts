@@ -3,6 +3,7 @@
 import { serviceProblem } from '../../../manager/status/judgement.js';
 import { canBeCopied, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
+import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { settingOf } from '../../../model/defaults/settings.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
@@ -14,15 +15,17 @@ import { isDataFile } from '../mounts/host-files.js';
 import {
   databasesWithoutJournal,
   dumpWarnings,
+  futureTask,
   leftOutOfSpec,
   leftOutOfTasks,
   leftOutWarning,
   leftOutWarnings,
   unmanagedMounts,
 } from '../mounts/left-out.js';
+import { latestTasksOf, writableMountsOf } from '../mounts/writable-mounts.js';
 import { clusterBackupLabels } from './cluster-labels.js';
 import { backupLabels, inherited, optedOut } from './labels.js';
-import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
+import { backupLabelsOf, canBeCovered, isCoveredImplicitly } from './settings.js';
 
 /** The writable mounts that no backup has, of services that have not opted out. */
 export const leftOutOfClusterBackups = (view: View): string[] =>
@@ -32,6 +35,12 @@ function leftOutOfService(view: View, service: Service): string[] {
   const { Spec } = service;
   if (!Spec || backupLabels.times.read(Spec.Labels) === optedOut) return [];
   if (tracksData(service)) return [...leftOutOfSpec(view, 'the backup', Spec), ...leftOutOfTasks(view, service)];
+  if (canBeCovered(view, Spec)) {
+    const mounts = writableMountsOf(view, latestTasksOf(view, service).get(0) ?? futureTask(Spec, 0)).filter(
+      ({ kind }) => kind !== 'named',
+    );
+    return [...mounts.map((mount) => leftOutWarning('the backup', Spec, mount)), ...leftOutOfTasks(view, service)];
+  }
   return leftOutWarnings(view, 'the backup', [{ ServiceName: Spec.Name, Slot: isGlobal(Spec.Mode) ? 0 : 1 }], []);
 }
 
@@ -88,13 +97,23 @@ export function coverageProblems(view: View): Problem[] {
           'Directories can be included, single files cannot. For a stack, add the label to the stack file too. Then run "shoal swarm backup".',
           includeCommand(view, service.Spec!),
         ]
-      : ['Backups need a replicated service without --volume-placement ignore.', ''];
+      : untrackedAdvice(view, service.Spec!);
     return problem(
       leftOut.join('; '),
       `If this data needs no backup, give the service the label ${label}. ${how}`,
       command,
     );
   });
+}
+
+function untrackedAdvice(view: View, spec: ServiceSpec): [how: string, command: string] {
+  const asking = { ...spec, Labels: { ...spec.Labels, [backupLabels.times.name]: inherited } };
+  if (!canBeCovered(view, asking)) return ['Backups need a replicated service without --volume-placement ignore.', ''];
+  const isOptional = !canBeCovered(view, spec) && namedMountsOf(spec.TaskTemplate).length > 0;
+  return [
+    'Of a global service, only named volumes can be backed up.',
+    isOptional ? `shoal service update --detach --volume-backup ${inherited} ${spec.Name}` : '',
+  ];
 }
 
 /** Also with the service's own schedule: its other project paths are backed up without a label, so its owner expects the same of single files. */

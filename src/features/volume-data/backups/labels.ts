@@ -3,7 +3,6 @@ import { ShoalError } from '../../../model/errors.js';
 import { type LabelMap, type LabelRow, labelRow, reachingNode } from '../../../model/labels/label-row.js';
 import { expecting, matching, oneOf, parsePairs, parseTimezone } from '../../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
-import { isGlobal } from '../../../model/service/service-mode.js';
 import { secretNamesFor } from '../../../model/service/stack-label.js';
 import { splitWords } from '../../../model/shell-words.js';
 import type { ServiceSpec } from '../../../model/types.js';
@@ -205,8 +204,8 @@ function whyNoBackups({ Labels, Mode }: ServiceSpec): string | undefined {
   ];
   const missing = needed.find(({ name }) => Labels[name] === undefined);
   if (missing !== undefined && Labels[main] !== inherited) return `needs the label ${missing}`;
-  if (!isGlobal(Mode) && volumePlacementOf(Labels) !== 'ignore') return undefined;
-  return `is not supported for global services or services with ${volumePlacementLabel}=ignore, because Shoal does not track their data`;
+  if (!Mode?.GlobalJob && volumePlacementOf(Labels) !== 'ignore') return undefined;
+  return `is not supported for global jobs or services with ${volumePlacementLabel}=ignore, because Shoal does not track their data`;
 }
 
 /** Whether a service's own labels ask for backups. `backupLabelsOf` also knows the cluster's. */

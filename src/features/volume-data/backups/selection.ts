@@ -2,7 +2,7 @@ import { replicaOf } from '../../../manager/volumes/changes.js';
 import { mountsByNode } from '../../../manager/volumes/task-volumes.js';
 import { groupBy } from '../../../model/collections.js';
 import { stackOf } from '../../../model/service/stack-label.js';
-import { quoteShellWord } from '../../../model/shell-words.js';
+import { quotePath } from '../../../model/shell-words.js';
 import { joinedNames } from '../../../model/text.js';
 import type { BackupOrder, ServiceSpec } from '../../../model/types.js';
 import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
@@ -72,7 +72,7 @@ export function directBackupOffer(view: View, subject: BackupSubject, volume: st
   return [
     '. A direct backup needs no copy and no pause, but may save a file that is being written half changed, and different files as of different moments.',
     `That suits photos and uploads, not a database: use --volume-backup-command for that. If ${joinedNames(targets, 'or')} has no database,`,
-    `run "shoal service update --detach --${direct.flag} ${quoteShellWord(paths)} ${spec.Name}"`,
+    `run "shoal service update --detach --${direct.flag} ${quotePath(paths)} ${spec.Name}"`,
     ...(subject.Stack ? [`and add ${direct}=${paths} to deploy.labels in the stack file`] : []),
   ].join(' ');
 }

@@ -1,6 +1,7 @@
 import { parseAnonymousName } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
 import { replicaName } from '../changes/group.js';
+import { isGlobalSubject } from './global-services.js';
 import type { BackupSubject } from './subjects.js';
 
 const idLength = 8;
@@ -24,6 +25,7 @@ const clusterPart = (view: View) => `@${view.cluster()?.ID.slice(0, idLength)}`;
 
 /** Volumes without a replica that have one name, such as those of a global service, differ by their node alone. */
 function ownerOf(view: View, subject: BackupSubject): string {
+  if (isGlobalSubject(subject)) return `${subject.ServiceName}.node-${subject.NodeID.slice(0, idLength)}`;
   if (subject.ServiceName !== '') return replicaName(subject);
   const hasTwin = [...view.volumesNamed(subject.Volumes[0] ?? '')].some(
     ({ NodeID, IsGivenUp }) => NodeID !== subject.NodeID && !IsGivenUp,

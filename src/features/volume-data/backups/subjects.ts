@@ -11,6 +11,7 @@ import type { View } from '../../../store/view.js';
 import { groupsOn, type MovingGroup, replicaName } from '../changes/group.js';
 import { isUnmanagedDirectory } from '../mounts/aliased-volumes.js';
 import { latestTasksOf } from '../mounts/writable-mounts.js';
+import { globalUsers, globalVolumes } from './global-services.js';
 import { backupLabels } from './labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from './settings.js';
 
@@ -46,6 +47,7 @@ export class Subjects {
    */
   ofService(service: Service): BackupSubject[] {
     const [ServiceName, Stack] = [service.Spec?.Name ?? '', stackOf(service)];
+    if (service.Spec?.Mode?.Global) return this.#ofGlobalService(service);
     const sources = namedMountsOf(service.Spec?.TaskTemplate).map(({ Source }) => Source);
     const replicas = [...this.view.tasksOfService(service.ID)].filter((task) => isDesiredUp(task) || task.IsSuspended);
     const slots = new Set(replicas.map(({ Slot }) => Slot));
@@ -69,6 +71,23 @@ export class Subjects {
     return found.length > 0 || isCoveredImplicitly(service.Spec) ? found : [subject(1, '', [])];
   }
 
+  #ofGlobalService(service: Service): BackupSubject[] {
+    const { Name: ServiceName, Labels } = service.Spec!;
+    const common = { Stack: stackOf(service), ServiceName, Slot: 0 };
+    const dump = backupLabels.command.read(Labels) ? [dumpName(ServiceName)] : [];
+    const found = [...globalVolumes(this.view, service)]
+      .map(([NodeID, names]) => ({
+        ...common,
+        ID: `${ServiceName}.${NodeID}`,
+        NodeID,
+        Volumes: names.length > 0 ? names : dump,
+      }))
+      .filter(({ Volumes }) => Volumes.length > 0);
+    return found.length > 0 || isCoveredImplicitly(service.Spec)
+      ? found
+      : [{ ...common, ID: replicaName(common), NodeID: '', Volumes: [] }];
+  }
+
   /** For a run by hand. `labelled`: the subject that a service's labels back up, if there is one; those that mount the volume come first. */
   ofVolume(volume: Volume): { subject: BackupSubject; labelled?: { service: Service; subject: BackupSubject } } {
     const [name, { NodeID }, Stack] = [nameOfVolume(volume), volume, volume.Owner?.Stack ?? ''];
@@ -79,14 +98,14 @@ export class Subjects {
       (a, b) => Number(mountsIt(b.ServiceName)) - Number(mountsIt(a.ServiceName)) || a.Slot - b.Slot,
     );
     const services = uses.flatMap((use) => this.view.byName('Service', use.ServiceName) ?? []);
-    const [labelled] = services
+    const [labelled] = [...services, ...globalUsers(this.view, NodeID, [name])]
       .filter(({ Spec }) => backupLabelsOf(this.view, Spec))
       .sort((a, b) => Number(isCoveredImplicitly(a.Spec)) - Number(isCoveredImplicitly(b.Spec)))
       .flatMap((service) => this.ofService(service).map((subject) => ({ service, subject })))
       .filter(({ subject }) => subject.NodeID === NodeID && subject.Volumes.includes(name));
     const { ServiceName = '', Slot = 0 } = labelled?.subject ?? uses.find((use) => mountsIt(use.ServiceName)) ?? {};
     const Volumes = this.#volumesWith(NodeID, name, Stack);
-    const ID = `${ServiceName === '' ? NodeID : replicaName({ ServiceName, Slot })}.${Volumes[0]}`;
+    const ID = `${Slot === 0 ? NodeID : replicaName({ ServiceName, Slot })}.${Volumes[0]}`;
     return { subject: { ID, Stack, ServiceName, Slot, NodeID, Volumes }, ...(labelled && { labelled }) };
   }
 
@@ -94,7 +113,8 @@ export class Subjects {
   #ofDump({ NodeID, Owner }: Volume): ReturnType<Subjects['ofVolume']> {
     const { ServiceName, Slot, Stack } = Owner!;
     const service = this.view.byName('Service', ServiceName)!;
-    const own = { ID: replicaName(Owner!), Stack, ServiceName, Slot, NodeID, Volumes: [dumpName(ServiceName)] };
+    const ID = Slot === 0 ? `${ServiceName}.${NodeID}` : replicaName(Owner!);
+    const own = { ID, Stack, ServiceName, Slot, NodeID, Volumes: [dumpName(ServiceName)] };
     const subject = { ...own, ID: `${own.ID}.${own.Volumes[0]}` };
     return { subject, ...(backupLabelsOf(this.view, service.Spec) && { labelled: { service, subject: own } }) };
   }

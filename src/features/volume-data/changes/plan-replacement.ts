@@ -17,6 +17,7 @@ import type {
 } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
+import { withGlobalUses } from '../backups/global-services.js';
 import { whyTooOld } from '../backups/old-nodes.js';
 import { directoryObstacle, withDirectory } from '../mounts/aliased-volumes.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
@@ -110,6 +111,8 @@ function replacementOf(
   const unlabelled = names.map((name) => directoryObstacle(view, name, fields.Stack)).find(Boolean);
   if (unlabelled !== undefined) return unlabelled;
   const group = groupOfVolumes(view, from?.ID ?? '', names);
+  const groupOn = ({ ID }: Node) =>
+    withGlobalUses(view, group, { Kind: fields.Kind!, FromNodeID: from?.ID ?? '', ToNodeID: ID });
   const emptyOn = (node: Node) =>
     group.names
       .filter((name) => !names.includes(name))
@@ -125,7 +128,7 @@ function replacementOf(
       nodeObstacle(node) ??
       (fields.Restore?.InPlace ? whyTooOld(view, node.ID, 'direct-backups') : undefined) ??
       rivalObstacle(view, from, node, group) ??
-      replacementObstacle(view, from, node, [...names, ...emptyOn(node)], group) ??
+      replacementObstacle(view, from, node, [...names, ...emptyOn(node)], groupOn(node)) ??
       (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random, needsHostPaths)),
   );
   if (typeof to === 'string') return to;
@@ -137,7 +140,7 @@ function replacementOf(
     Volumes: fields.Volumes.map((volume) =>
       isNew(volume) ? { ...volume, Alias: undefined } : withDirectory(view, volume),
     ),
-    Uses: group.uses,
+    Uses: groupOn(to).uses,
     EmptyVolumes: emptyOn(to),
     FromNodeID: from?.ID ?? '',
     ToNodeID: to.ID,

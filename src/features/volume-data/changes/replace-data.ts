@@ -5,6 +5,7 @@ import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, OperationInit, Task } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { withGlobalUses } from '../backups/global-services.js';
 import { hasRejoinedWithData } from '../lost/lost-source.js';
 import { completeChange, formerCopyID } from './endings.js';
 import { groupOfChange, leaseOfGroup, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
@@ -54,7 +55,7 @@ export function stepOfReplacement(stage: Stage): Step {
   if (to === undefined || (from === undefined && change.FromNodeID !== '')) return 'one of its nodes was removed';
   if ((change.IsSourceLost && isUp(from)) || hasRejoinedWithData(view, change))
     return `${nodeDisplayName(from!)} is back, with newer data`;
-  const group = groupOfChange(view, change);
+  const group = withGlobalUses(view, groupOfChange(view, change), change);
   const names = [...volumeNamesOf(change), ...change.EmptyVolumes];
   const obstacle = nodeObstacle(to) ?? failedWork(stage) ?? replacementObstacle(view, from, to, names, group);
   if (obstacle !== undefined) return obstacle;

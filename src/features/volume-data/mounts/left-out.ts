@@ -51,7 +51,9 @@ export function leftOutWarnings(
   const warnings = replicas.flatMap(({ ServiceName, Slot }) => {
     const service = view.byName('Service', ServiceName);
     if (!service?.Spec) return [];
-    const task = latestTasksOf(view, service).get(Slot) ?? futureTask(service.Spec, Slot);
+    const global =
+      Slot === 0 ? [...view.tasksOfService(service.ID)].findLast(({ NodeID }) => NodeID === nodeID) : undefined;
+    const task = global ?? latestTasksOf(view, service).get(Slot) ?? futureTask(service.Spec, Slot);
     return leftOutMounts(view, task, included).map((mount) => leftOutWarning(operation, service.Spec!, mount));
   });
   return [...new Set(warnings)];

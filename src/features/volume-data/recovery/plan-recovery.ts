@@ -1,8 +1,9 @@
 import { nodeImagesInUse, nodeImagesOf } from '../../../manager/images/needed-images.js';
 import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
-import { removedNodes } from '../../../manager/volumes/removed-nodes.js';
+import { nodeOrRemoved, removedNodes } from '../../../manager/volumes/removed-nodes.js';
 import { withHostPaths } from '../../../manager/volumes/shown-text.js';
+import { complete } from '../../../model/encoding/codec.js';
 import { messageOf, ShoalError } from '../../../model/errors.js';
 import { constraintText, matchesForLostNode, parseConstraints, satisfies } from '../../../model/node/constraints.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
@@ -16,11 +17,12 @@ import type {
 } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { accessTo } from '../backups/access.js';
+import { isGlobalSubject } from '../backups/global-services.js';
 import { backupLabels } from '../backups/labels.js';
-import { isOfCluster, ownerInSeries } from '../backups/series.js';
+import { isOfCluster, ownerInSeries, seriesOf } from '../backups/series.js';
 import { backupLabelsOf, clusterRepository, settingsOf } from '../backups/settings.js';
 import { findImageSnapshot } from '../backups/state-snapshots.js';
-import { preferredSnapshots, snapshotWarnings } from '../backups/suspect-snapshots.js';
+import { preferredSnapshots, snapshotTitle, snapshotWarnings } from '../backups/suspect-snapshots.js';
 import { liveTasksOf, replicaName } from '../changes/group.js';
 import { type LostGroup, lostGroups } from '../lost/lost-groups.js';
 import { leftOutWarnings } from '../mounts/left-out.js';
@@ -79,9 +81,9 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
       warnings.push(`${shown.join(', ')} of ${nodeDisplayName(node)} is not restored, as no task uses it`);
       continue;
     }
-    const { repositories, error = '' } = await findSnapshots(view, reader, lost);
+    const { repositories, error = '' } = await findSnapshots(view, reader, lost, group.uses.map(replicaName));
     if (error) warnings.push(error);
-    const all = [...repositories.keys()].sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
+    const all = oldestFirst(repositories.keys());
     // The files of a service that has switched to dumps may be months old.
     const usesDumps = Services.every((name) => backupLabels.command.read(view.byName('Service', name)?.Spec?.Labels));
     const Snapshot = preferredSnapshots(all).findLast(({ IsDump }) => usesDumps || !IsDump) ?? null;
@@ -97,16 +99,75 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
     });
   }
   const replicas = [...view.list('Task')].filter(({ DesiredState }) => DesiredState === 'running');
-  const covered = found.flatMap(({ Snapshot, Volumes }) => Snapshot?.Volumes ?? Volumes);
+  const covered = [
+    ...found.flatMap(({ Snapshot, Volumes }) => Snapshot?.Volumes ?? Volumes),
+    ...globalBackups(view).flatMap(({ Volumes }) => Volumes),
+  ];
   warnings.push(...leftOutWarnings(view, 'the restore', replicas, covered));
   return found;
 }
 
+const globalBackups = (view: View) =>
+  [...view.list('VolumeBackup')].filter(
+    (one) => isGlobalSubject(one) && one.LastGood && view.byName('Service', one.ServiceName),
+  );
+
+/** A machine that replaces several nodes gets the volumes of one: of the node with its name, if there is one. */
+export async function findGlobalData(
+  view: View,
+  reader: RepositoryReader,
+  { Nodes, Data }: Recovery,
+  warnings: string[],
+): Promise<LostData[]> {
+  const found: LostData[] = [];
+  const rank = ({ Name, Replacement }: LostNode) => Number(Name !== Replacement);
+  for (const { ID: NodeID, Name, Replacement } of Nodes.toSorted((a, b) => rank(a) - rank(b))) {
+    const merged = Nodes.filter((one) => one.Replacement === Replacement).map(({ ID }) => ID);
+    for (const record of globalBackups(view).filter((one) => one.NodeID === NodeID)) {
+      const taken = [...Data, ...found].filter((one) => merged.includes(one.NodeID));
+      const names = record.Volumes.filter(
+        (name) => !taken.some((one) => one.NodeID === NodeID && one.Volumes.includes(name)),
+      );
+      if (names.length === 0) continue;
+      const lost = { node: nodeOrRemoved(view, NodeID)!, names, group: { names, uses: [{ ...record, Sources: [] }] } };
+      const { repositories, error } = await findSnapshots(view, reader, lost, [
+        ownerInSeries(seriesOf(view, record, false)),
+      ]);
+      const Snapshot = preferredSnapshots(oldestFirst(repositories.keys())).at(-1);
+      const skip = (why: string) =>
+        warnings.push(`${names.join(', ')} of ${record.ServiceName} on ${Name} is not restored: ${why}`);
+      if (Snapshot === undefined) skip(error ?? 'no backup was found');
+      else if (Snapshot.IsDump) skip(`its snapshot ${snapshotTitle(Snapshot)} is a dump, which you have to load`);
+      else if (taken.some((one) => one.Volumes.some((name) => names.includes(name))))
+        skip(`${Replacement} gets that of another node. Its data stays in the snapshot ${snapshotTitle(Snapshot)}`);
+      else
+        found.push(
+          complete('LostData', {
+            NodeID,
+            Volumes: names,
+            Services: [record.ServiceName],
+            Snapshot,
+            Repository: repositories.get(Snapshot)!,
+          }),
+        );
+    }
+  }
+  return found;
+}
+
+const oldestFirst = (snapshots: Iterable<BackupSnapshot>) =>
+  [...snapshots].sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
+
 /** Only in the cluster's repository and the group's own: another stack can write any snapshot into its repository. */
-async function findSnapshots(view: View, reader: RepositoryReader, { node, group, names }: LostGroup) {
+async function findSnapshots(
+  view: View,
+  reader: RepositoryReader,
+  { node, group, names }: Omit<LostGroup, 'cause'>,
+  owners: string[],
+) {
   const services = group.uses.flatMap(({ ServiceName }) => view.byName('Service', ServiceName) ?? []);
   const own = services.filter(({ Spec }) => backupLabelsOf(view, Spec));
-  const owners = group.uses.map(replicaName);
+
   const isOfGroup = ({ Series, Volumes }: BackupSnapshot) =>
     isOfCluster(view, Series) && owners.includes(ownerInSeries(Series)) && Volumes.some((name) => names.includes(name));
   const found = new Map<BackupSnapshot, BackupRepository>();

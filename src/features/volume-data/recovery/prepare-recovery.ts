@@ -7,7 +7,7 @@ import { encodeTransaction } from '../../../store/transaction-codec.js';
 import { adoptRepository, markNodesLost, type RestoreSource } from './adapt-state.js';
 import { holdUnsafeServices } from './holds.js';
 import { unguardedPathWarnings } from './missing-mounts.js';
-import { findLostData, findSavedImages, listLostNodes, withReplacements } from './plan-recovery.js';
+import { findGlobalData, findLostData, findSavedImages, listLostNodes, withReplacements } from './plan-recovery.js';
 import { recoveryID } from './progress.js';
 import type { RepositoryReader } from './repository-reader.js';
 
@@ -43,6 +43,7 @@ export async function prepareRecovery(
     recovery.Nodes = withReplacements(listLostNodes(store, request.hostname), request.replacements);
     apply(markNodesLost(store));
     recovery.Data = await findLostData(store, reader, Warnings);
+    recovery.Data.push(...(await findGlobalData(store, reader, recovery, Warnings)));
     apply(holdUnsafeServices(store, recovery));
     Warnings.push(...unguardedPathWarnings(store));
   }

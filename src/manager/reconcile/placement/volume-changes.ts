@@ -36,10 +36,11 @@ const replicaIn = ({ service }: ServiceReconciler, slot: number): Replica => ({
 export function followVolumeChanges(reconciler: ServiceReconciler): ReadonlySet<Slot> {
   const { view } = reconciler.context;
   const held = new Set<Slot>();
-  if (reconciler.isGlobal || reconciler.jobIteration !== undefined) return held;
+  if (reconciler.jobIteration !== undefined) return held;
   for (const slot of reconciler.slots.values()) {
     dropSuccessorsOfFailedChanges(reconciler, slot);
-    const change = view.count('VolumeChange') > 0 && holdingChangeOf(view, replicaIn(reconciler, slot.number));
+    const change =
+      view.count('VolumeChange') > 0 && holdingChangeOf(view, replicaIn(reconciler, slot.number), slot.nodeID);
     if (!change) continue;
     held.add(slot);
     holdSlot(reconciler, slot, change);

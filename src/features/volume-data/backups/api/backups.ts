@@ -45,7 +45,11 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
       const subjects = new Subjects(all);
       const { subject } = subjects.ofVolume(volume);
       const { uses } = subjects.groupWith(volume.NodeID, nameOfVolume(volume));
-      if (uses.some(({ ServiceName }) => all.byName('Service', ServiceName) && !view.byName('Service', ServiceName)))
+      if (
+        [...uses, subject].some(
+          ({ ServiceName }) => all.byName('Service', ServiceName) && !view.byName('Service', ServiceName),
+        )
+      )
         throw limitedError(caller, 'the backup would pause a service outside these stacks; ask an admin');
       if (repository)
         requireOwnVolumes(

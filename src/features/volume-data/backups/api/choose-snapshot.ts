@@ -68,11 +68,11 @@ function likely(
 }
 
 function isOfOtherSlot(view: View, { Series }: BackupSnapshot, subject: BackupSubject | undefined): boolean {
-  const [, service, slot] = /^(.+)\.(\d+)$/.exec(ownerInSeries(Series)) ?? [];
+  const [, service] = /^(.+)\.(?:\d+|node-\w+)$/.exec(ownerInSeries(Series)) ?? [];
   return (
     subject !== undefined &&
     isOfCluster(view, Series) &&
     service === subject.ServiceName &&
-    Number(slot) !== subject.Slot
+    ownerInSeries(Series) !== ownerInSeries(seriesOf(view, subject, false))
   );
 }

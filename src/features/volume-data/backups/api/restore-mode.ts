@@ -3,7 +3,7 @@ import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { nodeReference } from '../../../../model/node/node-names.js';
-import { quoteShellWord } from '../../../../model/shell-words.js';
+import { quotePath } from '../../../../model/shell-words.js';
 import type { BackupSnapshot, Node, RestoreOrder } from '../../../../model/types.js';
 import { quotedValue } from '../../../../model/validate/check.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
@@ -67,7 +67,7 @@ export function restoreMode(
       ...(path ? [] : ['--in-place']),
       ...words,
     ]
-      .map(quoteShellWord)
+      .map(quotePath)
       .join(' ');
   };
   if (
