@@ -15,6 +15,8 @@ import { reserveVariable } from './reserve-variable.js';
 
 const complaint_max = 1_000;
 const scratchRemoval_ms_max = 1_800_000;
+/** An engine that is told to stop has done so after the delay. */
+const scratchSweep = { delay_ms: 30_000, attempts: 120 };
 
 export interface ProgramContainer {
   /** What it does, and to what. One that has the same name is removed first, so two never do the same at once. */
@@ -45,6 +47,7 @@ export class ProgramContainers {
   readonly image: ProgramImage;
   readonly #helpers: HelperContainers;
   #sweep: Promise<void> | undefined;
+  #scratchTimer: NodeJS.Timeout | undefined;
 
   constructor(
     private readonly engine: EngineAccess,
@@ -105,6 +108,14 @@ export class ProgramContainers {
     const remove = (name: string) =>
       this.engine.request('a removal of a volume', 'DELETE', `/volumes/${name}`, { timeout_ms: scratchRemoval_ms_max });
     await Promise.all((Volumes ?? []).map(({ Name }) => remove(Name).catch(ignoreStatuses(404, 409))));
+  }
+
+  /** A container may have ended with its engine, so this waits for that to be back. */
+  #removeScratchLater(attempts = scratchSweep.attempts): void {
+    clearTimeout(this.#scratchTimer);
+    this.#scratchTimer = setTimeout(() => {
+      this.#removeScratch().catch(() => attempts > 1 && this.#removeScratchLater(attempts - 1));
+    }, scratchSweep.delay_ms).unref();
   }
 
   async #create(container: ProgramContainer): Promise<string> {
@@ -177,6 +188,7 @@ export class ProgramContainers {
       socketError ||= messageOf(error);
     });
     socket.on('close', () => {
+      this.#removeScratchLater();
       const complaint = maskOutput(errorOutput.unmasked, []).slice(0, complaint_max) || socketError;
       const failure = new ShoalError('unavailable', `the copier's container has exited: ${complaint.trim()}`);
       channel.conclude(complaint === '' ? undefined : failure);
