@@ -3,7 +3,9 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
+import type { NamespaceHost } from '../../src/lab/hosts/namespace-host.js';
 import { splitWords } from '../../src/model/shell-words.js';
+import { copierLabel } from '../../src/model/volume/copies.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, dockerOutput, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { loadImage } from '../helpers/real-programs/images.js';
@@ -134,6 +136,36 @@ describe('a server whose volumes fill most of its disk', function () {
     });
   });
 
+  describe('with a global service', () => {
+    it('restores its volume while the service exists', async () => {
+      await create('--name agent --mode global --mount source=metrics,target=/data');
+      await inside('echo saved >/data/a', 'agent');
+      await eventually(async () => (await type('volume ls')).includes('metrics'), 'the volume');
+      await type('volume backup agent');
+      await inside('echo lost >/data/a', 'agent');
+      await type('volume restore -f metrics');
+      assert.equal(await inside('cat /data/a', 'agent'), 'saved');
+    });
+  });
+
+  describe('whose password is to change', () => {
+    it('reports another secret at once, and rotates the password so that the old one opens nothing', async () => {
+      await type('swarm backup');
+      writeFileSync(at('new'), 'another one');
+      await type(`secret create new ${at('new')}`);
+      await type('swarm update --backup-password new');
+      const status = async () => (await shoal(host, 'status')).stdout;
+      await eventually(async () => (await status()).includes('the password is wrong'), 'the failed test');
+      await follow(await status(), 'swarm update --backup-password');
+      restic(`key add --new-password-file ${at('password')}`);
+      assert.match(await type(`volume rotate-password password ${at('new')}`), /Changed the password/);
+      assert.throws(() => restic('key list'), /wrong password/);
+      writeFileSync(at('password'), 'another one');
+      assert.equal(JSON.parse(restic('key list --json')).length, 1);
+      assert.doesNotMatch(await status(), /password/);
+    });
+  });
+
   describe('with a library on another disk', () => {
     it('backs it up without a pause while files come and go', async () => {
       mkdirSync(at('library'));
@@ -146,13 +178,32 @@ describe('a server whose volumes fill most of its disk', function () {
       await inside('touch /end', 'library');
     });
 
-    it('comes back on a machine whose engine has no room for a copy', async () => {
+    it('comes back on a machine whose engine has no room for a copy, together with the global service', async () => {
       await type('swarm backup');
       await host.crash();
       rmSync(at('library'), { recursive: true });
       host = lab().hosts[1]!;
-      await type(`swarm restore --force --repository ${at('backups')} --password-file ${at('password')}`);
+      const { stdout, stderr } = await shoal(
+        host,
+        ...splitWords(`swarm restore --force --repository ${at('backups')} --password-file ${at('password')}`),
+      );
+      await follow(stdout + stderr, 'service update');
+      assert.equal(await inside('cat /data/a', 'agent'), 'saved');
       assert.equal(await inside('stat -c %s /data/album; cat /index/a', 'library'), '120000000\n1');
+    });
+  });
+
+  describe('whose engine dies during a backup', () => {
+    it('removes the scratch volumes by itself', async () => {
+      await create("--name slow --volume-backup cluster --volume-backup-command 'sleep 600'");
+      await inside('true', 'slow');
+      await eventually(async () => (await shoal(host, 'volume', 'backup', '-d', 'slow')).code === 0, 'a backup');
+      await eventually(async () => (await inside('ps', 'slow')).includes('sleep 600'), 'its command');
+      const volumes = async () => (await docker(host, 'engine', 'volume', 'ls', '-qf', `label=${copierLabel}`)).stdout;
+      assert.notEqual(await volumes(), '');
+      await host.exec(['sh', '-c', 'kill -9 "$(cat /run/docker.pid)"; rm /run/docker.pid']);
+      await (host as NamespaceHost).startEngine();
+      await eventually(async () => (await volumes()) || undefined, 120_000, 1_000);
     });
   });
 });

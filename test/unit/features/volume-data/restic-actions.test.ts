@@ -70,6 +70,32 @@ describe('work with backups on a node', () => {
     assert.deepEqual([Snapshots, Warning], [[snapshots[4]], 'older backups were not removed: append only']);
   });
 
+  it('pauses no task again after a pause that was too long, until a pass is short enough', async () => {
+    let [now_ms, pass_ms, pauses] = [0, 40_000, 0];
+    const pass = async () => {
+      now_ms += pass_ms;
+      return { sent_bytes: 0 };
+    };
+    const transfer = { pass, async commit() {}, async close() {} };
+    const machine = {
+      backups: { prepare, save: async () => snapshots[4]! },
+      async remove() {},
+      send: async () => transfer,
+      users: async () => [{ isRunning: true }],
+      freeze: async () => ({ thaw: async () => pauses++ }),
+    };
+    const more = {
+      machine,
+      clock: { now: () => now_ms, monotonic: () => now_ms },
+      signal: new AbortController().signal,
+    };
+    const work = { Action: 'backup', CopyID: 'copy', Volumes: [{ Name: 'db' }], Backup: { HasExceededPause: true } };
+    await assert.rejects(statusAfter(work, {}, more), /not paused again.*40.0 s/);
+    pass_ms = 1_000;
+    await statusAfter(work, {}, more);
+    assert.equal(pauses, 1);
+  });
+
   it('removes no older backup after one that has failed', async () => {
     let forgotten = 0;
     const backups = { prepare, save: () => Promise.reject(new Error('full')), forget: async () => void forgotten++ };

@@ -1,0 +1,140 @@
+import assert from 'node:assert/strict';
+import { workOf } from '../../../../src/features/volume-data/changes/progress.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { holdingChangeOf } from '../../../../src/manager/volumes/changes.js';
+import { buildLabels } from '../../../../src/model/feature-level.js';
+import type { VolumeWorkStatusInit } from '../../../../src/model/types.js';
+import { BackupCluster, backupLabelsOf } from '../../../helpers/backup-cluster.js';
+import { mounting } from '../../../helpers/reported-volumes.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
+
+describe('backups of large volumes', () => {
+  let api: BackupCluster;
+  beforeEach(async () => {
+    api = await new BackupCluster().start();
+    await api.label();
+    api.setSnapshots({});
+  });
+  afterEach(() => api.stop());
+
+  const post = (action: string, body: object, token = {}) =>
+    api.call('POST', `/shoal/volumes/shop_data/${action}`, body, token);
+
+  it('become direct only by the offered command, and remember a pause that was too long', async () => {
+    api.leadAtNextTime();
+    api.reportBackup({ State: 'failed', Err: 'too long', OversizedVolume: 'shop_data', HasExceededPause: true });
+    const { Details } = (await api.problems())[0]!;
+    assert.match(Details!, /not a database.*in the stack file/);
+    api.lead(api.now + 61_000);
+    assert.deepEqual([api.works[0]!.Backup!.HasExceededPause, api.works[0]!.Backup!.Direct], [true, []]);
+    api.reportBackup();
+    await api.shoal(argumentsIn(Details!).join(' '));
+    api.leadAtNextTime();
+    const { HasExceededPause, Direct } = api.works[0]!.Backup!;
+    assert.deepEqual([HasExceededPause, Direct, api.staged], [false, ['shop_data'], []]);
+  });
+
+  it('warn of paths that lie in no volume, and refuse wildcards', async () => {
+    assert.equal((await api.label(backupLabelsOf({ exclude: '/data/*.log' }))).status, 400);
+    await api.label(backupLabelsOf({ exclude: '/data/cache/,/database', direct: '/data/photos' }));
+    assert.match(
+      (await post('backup', {})).body.Warnings.join(),
+      /\/data\/photos in .* no effect.*\/database in .* no effect/,
+    );
+    api.lead();
+    assert.deepEqual([api.works[0]!.Backup!.Excluded, api.works[0]!.Backup!.Direct], [['shop_data/cache'], []]);
+  });
+
+  it('are refused on a node of 0.4.0, which would ignore the settings', async () => {
+    await api.label(backupLabelsOf({ direct: '/data' }));
+    api.observeNode('node2', { Description: { Hostname: 'node2', Engine: { Labels: buildLabels(5) } } });
+    api.leadAtNextTime();
+    assert.match(api.records[0]!.Last!.Error, /node2 needs Shoal 0.5.0/);
+    for (const action of ['restore-in-place', 'snapshot-files'])
+      assert.match((await post(action, { Replace: true })).text, /node2 needs Shoal 0.5.0/);
+  });
+
+  it("are made direct by an admin, and then used by their stack's operators alone", async () => {
+    const [shop, blog, viewer] = [
+      await api.tokenOf('shop', 'operate', 'shop'),
+      await api.tokenOf('blog', 'operate', 'blog'),
+      await api.tokenOf('viewer', 'view'),
+    ];
+    const label = async (token: object, exclude: string) =>
+      (await api.label(backupLabelsOf({ direct: '/data', exclude }), 'shop_db', token)).status;
+    assert.deepEqual([await label(shop, '/a'), await label({}, '/a'), await label(shop, '/b')], [403, 200, 200]);
+    for (const action of ['snapshot-files', 'restore-in-place?dryRun=true']) {
+      const status = async (token: object, Path = '/a') => (await post(action, { Path }, token)).status;
+      assert.deepEqual(
+        [await status(shop), await status(blog), await status(viewer), await status(shop, '../b')],
+        [200, 400, 403, 400],
+      );
+    }
+  });
+
+  it('never put what a restore has replaced in the place of a whole volume', async () => {
+    api.setSnapshots({}, { Series: `_replaced.shop_db.1:shop_data${api.here}`, Path: '/a' });
+    assert.match((await post('restore?dryRun=true', {})).body.Snapshot.ID, /^1111/);
+    for (const action of ['restore', 'restore-in-place'])
+      assert.match((await post(action, { Snapshot: '22', Replace: true })).text, /--path \/a --snapshot 22222222/);
+  });
+
+  it('hold the tasks of a half restored volume until its owner cancels, and keep the volume then', async () => {
+    const report = (action: 'restore' | 'install', Status: VolumeWorkStatusInit) => {
+      api.reportOf(workOf(api.backend.view, api.change, action)!, Status);
+      api.advance();
+    };
+    await post('restore-in-place', { Replace: true });
+    api.advance();
+    report('restore', { State: 'done' });
+    api.observeTask('task1shop_db', { State: 'shutdown' });
+    api.advance();
+    report('install', { State: 'failed', Err: 'no network', IsUndecided: true, Snapshots: [{ ID: 'ab' }] });
+    api.advance();
+    assert.equal(api.change.Awaits, 'a retry: no network');
+    await api.call('POST', `/shoal/volume-moves/${api.change.ID}/cancel`);
+    api.advance();
+    assert.deepEqual([api.change.Phase, api.change.Restore!.InPlace!.FormerSnapshotID], ['failed', 'ab']);
+    assert.deepEqual(
+      [api.backend.view.volumeOn('n2', 'shop_data')!.IsGivenUp, api.backend.view.count('VolumeCopy')],
+      [false, 0],
+    );
+  });
+
+  it('of a global service have a series for each node, whose restore holds only the task there', async () => {
+    const { view } = api.backend;
+    await api.label({});
+    await api.deploy(mounting('agent', '', { Source: 'metrics' }, [], { Mode: { Global: {} } }));
+    const { ID: ServiceID, Spec } = view.byName('Service', 'agent')!;
+    for (const number of [2, 3]) {
+      const NodeID = `n${number}`;
+      const own = {
+        ID: NodeID,
+        ServiceID,
+        ServiceName: 'agent',
+        Slot: 0,
+        NodeID,
+        TargetNodeID: NodeID,
+        Spec: Spec!.TaskTemplate,
+      };
+      api.commit({ Action: 'create', Task: { ...view.get('Task', 'task1shop_db'), ...own } });
+      api.addVolume(`node${number}`, 'metrics');
+    }
+    await api.label(backupLabelsOf({ password: 'shop_key' }), 'agent');
+    api.lead(api.now + 86_400_000);
+    const first = api.works[0]!.Backup!.Series;
+    api.reportBackup();
+    assert.deepEqual(
+      [first, api.works[0]!.Backup!.Series],
+      ['n2', 'n3'].map((id) => `agent.node-${id}:metrics${api.here}`),
+    );
+    api.setSnapshots({ Series: first, Volumes: ['metrics'], Stack: '' });
+    assert.match((await api.shoal('volume restore -df --from node3 metrics')).stderr, /only another replica/);
+    await api.shoal('volume restore -df --from node2 metrics');
+    api.commit(updateIfUnchanged('VolumeChange', { ...api.change, Phase: 'stopping' }));
+    assert.deepEqual(
+      ['n2', 'n3'].filter((id) => holdingChangeOf(view, { serviceName: 'agent', slot: 0 }, id)),
+      ['n2'],
+    );
+  });
+});
