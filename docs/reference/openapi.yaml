@@ -3131,6 +3131,67 @@ paths:
           $ref: "#/components/responses/Forbidden"
         default:
           $ref: "#/components/responses/Error"
+  /shoal/backup-password-rotation:
+    post:
+      operationId: rotateBackupPassword
+      tags:
+        - Volume backups
+      summary: Start or continue changing the password of backup repositories
+      description: "Required role: admin."
+      x-required-role: admin
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                Secret:
+                  type: string
+                  description: "Secret with the current password (default: continue the last rotation)"
+                Password:
+                  type: string
+                  description: The new password
+                  contentEncoding: base64
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/PasswordRotationInfo"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        "409":
+          description: Another rotation is not finished
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Error"
+        default:
+          $ref: "#/components/responses/Error"
+    get:
+      operationId: getBackupPasswordRotation
+      tags:
+        - Volume backups
+      summary: Get the state of the last password rotation
+      description: "Required role: admin."
+      x-required-role: admin
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/PasswordRotationInfo"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
   /shoal/backup-checks:
     post:
       operationId: checkRepositories
@@ -6778,6 +6839,23 @@ components:
         - Package
         - State
         - Cause
+    PasswordRotationInfo:
+      type: object
+      properties:
+        State:
+          type: string
+          description: waiting | running | done | failed
+          enum:
+            - done
+            - failed
+            - running
+            - waiting
+        Message:
+          type: string
+          description: for people
+      required:
+        - State
+        - Message
     PathStat:
       type: object
       properties:

@@ -8,6 +8,7 @@ import { formatSpan } from '../../model/units.js';
 import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
+import { shortSnapshotID } from './backups/labels.js';
 import { oldCopyID } from './changes/endings.js';
 import { mayRun, replicaName } from './changes/group.js';
 import { mayBeTheLast } from './changes/old-copies.js';
@@ -64,6 +65,14 @@ function drainProblem(view: View, change: VolumeChange): Problem | undefined {
 }
 
 function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem | undefined {
+  const { InPlace, SnapshotID = '' } = change.Restore ?? {};
+  if (InPlace?.IsHalfDone && change.FromNodeID === change.ToNodeID)
+    return newProblem('volume-restore-failed', change.ID, {
+      Severity: 'error',
+      Message: `The files of ${joinedNames(volumeNamesOf(change), 'and')} are only partly restored`,
+      Remedy: 'Repeat the restore:',
+      Command: `${InPlace.Command} --snapshot ${shortSnapshotID(SnapshotID)}`,
+    });
   if (change.IsCancelled || now_ms - Date.parse(change.PhaseAt) >= failureShown_ms) return undefined;
   const names = volumeNamesOf(change);
   const [from, to] = [nodeNameByID(view, change.FromNodeID), nodeNameByID(view, change.ToNodeID)];

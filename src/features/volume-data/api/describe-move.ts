@@ -60,7 +60,7 @@ export function describeMove(view: View, change: VolumeChange): VolumeMove {
     InPlace: change.Restore?.InPlace,
     IsAutomatic: change.MaxLossMilliseconds > 0,
     Warnings:
-      Phase === 'failed'
+      Phase === 'failed' || (change.Restore?.InPlace?.Path ?? '/') !== '/'
         ? []
         : [
             ...emptyVolumeWarnings(view, change),
@@ -91,7 +91,7 @@ export function messageOfChange(view: View, change: VolumeChange): string {
     preparing: 'preparing the new tasks',
     stopping: 'stopping the tasks',
     finishing: 'last pass',
-    installing: 'putting the data in place',
+    installing: `putting the data in place${change.Restore?.InPlace && TotalBytes > 0 ? `, ${percent}` : ''}`,
   };
   const last_ms = Kind === 'move' && isOneOf(Phase, ['filling', 'preparing']) ? PassMilliseconds : 0;
   const pause = last_ms ? `; expected pause: a restart and ${formatSeconds(last_ms)}` : '';

@@ -13,6 +13,7 @@ export function workOf(view: View, change: VolumeChange, action: ChangeAction): 
 
 /** Undefined before the first report of the node that fills the copy, and once the change has ended. */
 export function progressOf(view: View, change: VolumeChange): VolumeWorkStatus | undefined {
+  if (change.Restore?.InPlace) return workOf(view, change, 'install')?.Status ?? undefined;
   return workOf(view, change, change.Kind === 'restore' ? 'restore' : 'send')?.Status ?? undefined;
 }
 

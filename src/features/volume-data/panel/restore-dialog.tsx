@@ -22,7 +22,7 @@ export function RestoreDialog(props: { volume: ShownVolume; onBegun: () => void;
     requestJSON<BackupSnapshotList>('POST', '/shoal/volume-snapshots', {
       body: { Volume: Name, Node: choice.Node },
     }).then(
-      ({ Snapshots }) => setSnapshots(Snapshots.filter(({ IsDump }) => !IsDump).reverse()),
+      ({ Snapshots }) => setSnapshots(Snapshots.filter(({ IsDump, Path }) => !IsDump && !Path).reverse()),
       () => {}, // the dry run reads the same repository, and shows the error
     );
   }, [choice.Node]);
@@ -80,5 +80,5 @@ export function RestoreDialog(props: { volume: ShownVolume; onBegun: () => void;
   );
 }
 
-const describeSnapshot = ({ Time, Size = 0, Series, Suspicion }: BackupSnapshot) =>
-  `${shortTime(Time)}, ${bytesText(Size)}, ${Series}${Suspicion ? ' (suspect)' : ''}`;
+const describeSnapshot = ({ Time, Size = 0, Series, Suspicion, Direct }: BackupSnapshot) =>
+  `${shortTime(Time)}, ${bytesText(Size)}, ${Series}${Direct?.length ? ' (direct)' : ''}${Suspicion ? ' (suspect)' : ''}`;

@@ -68,14 +68,14 @@ describe('the password of backup repositories', () => {
         for (const secret of view.list('Secret'))
           for (const valid of keys.values()) assert.ok(valid.has(textOf(secret.Spec!.Data)));
         if ((await api.call('GET', path)).body.State !== 'failed') continue;
-        assert.match((await api.shoal('status')).stdout, /rotation of the backup password has stopped/);
+        assert.match((await api.shoal('status')).out, /rotation of the backup password has stopped/);
         await (failing % 2 ? rotate('new') : api.call('POST', path, {}));
       }
       assert.deepEqual(
         [...keys.values()].flatMap((valid) => [...valid]),
         ['new', 'new'],
       );
-      assert.match((await api.shoal('volume rotate-password')).stdout, /stored it in shop_key and blog_key/);
+      assert.match((await api.shoal('volume rotate-password')).out, /stored it in shop_key and blog_key/);
     });
 
   it('is not rotated to itself, to nothing, in an unused secret, or twice at once', async () => {

@@ -154,7 +154,7 @@ describe("the cluster's backup setting", () => {
   });
 
   it('names the volumes whose place Shoal does not track, with the reason, until their services opt out', async () => {
-    await api.addService('agent', '', 'spool', [], { Mode: { Global: {} } });
+    await api.addService('agent', '', 'spool', [], { Mode: { GlobalJob: {} } });
     await api.addService('cache', '', 'pages', [], { Labels: { 'shoal.volume.placement': 'ignore' } });
     const outputs = async (keep: string) => [
       (await api.shoal(`swarm update --backup-keep ${keep}`)).err,
@@ -166,6 +166,21 @@ describe("the cluster's backup setting", () => {
         assert.match(output, named);
     for (const name of ['agent', 'cache']) await api.label({ 'shoal.volume.backup': 'off' }, name);
     assert.doesNotMatch((await outputs('last=2')).join(), /leaves out/);
+  });
+
+  it('covers a global service, but with the defaults of 0.4 only after the command that status suggests', async () => {
+    await api.addService('agent', '', 'spool', [], { Mode: { Global: {} } });
+    const isCovered = () => {
+      api.lead();
+      return covered().includes(`agent ${bucket}/all`);
+    };
+    assert.ok(isCovered());
+    assert.doesNotMatch((await api.shoal('status')).out, /agent is .*backed up/);
+    api.backend.useDefaults('0.4');
+    assert.ok(!isCovered());
+    const { Command } = (await api.problems()).find(({ Code }) => Code === 'volume-backup-missing')!;
+    await api.shoal(Command!.replace('shoal ', ''));
+    assert.ok(isCovered());
   });
 
   it('is mentioned by the removal of a service only if that has data', async () => {

@@ -95,6 +95,7 @@ describe('backups of large volumes', () => {
     await api.call('POST', `/shoal/volume-moves/${api.change.ID}/cancel`);
     api.advance();
     assert.deepEqual([api.change.Phase, api.change.Restore!.InPlace!.FormerSnapshotID], ['failed', 'ab']);
+    assert.equal((await api.problems())[0]!.Command, 'shoal volume restore shop_data --in-place --snapshot 11111111');
     assert.deepEqual(
       [api.backend.view.volumeOn('n2', 'shop_data')!.IsGivenUp, api.backend.view.count('VolumeCopy')],
       [false, 0],
@@ -129,7 +130,7 @@ describe('backups of large volumes', () => {
       ['n2', 'n3'].map((id) => `agent.node-${id}:metrics${api.here}`),
     );
     api.setSnapshots({ Series: first, Volumes: ['metrics'], Stack: '' });
-    assert.match((await api.shoal('volume restore -df --from node3 metrics')).stderr, /only another replica/);
+    assert.match((await api.shoal('volume restore -df --from node3 metrics')).err, /only another replica/);
     await api.shoal('volume restore -df --from node2 metrics');
     api.commit(updateIfUnchanged('VolumeChange', { ...api.change, Phase: 'stopping' }));
     assert.deepEqual(
