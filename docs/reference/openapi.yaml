@@ -3039,6 +3039,9 @@ paths:
                 Snapshot:
                   type: string
                   description: "ID of the snapshot (default: the newest good snapshot)"
+                As:
+                  type: string
+                  description: Must be empty
                 Path:
                   type: string
                   description: "File or directory in the volume (default: all volumes of the snapshot)"
@@ -3115,6 +3118,9 @@ paths:
                 Path:
                   type: string
                   description: "Directory or file in the volume (default: `/`)"
+                Node:
+                  type: string
+                  description: Node that reads the repository
                 Offset:
                   type: integer
                   description: "`NextOffset` of the previous response"

@@ -204,6 +204,7 @@ export const volumeOperations: OperationGroups = {
           {
             ...repository,
             Snapshot,
+            As: text('Must be empty'),
             Path: text('File or directory in the volume (default: all volumes of the snapshot)'),
             Node: text('Target node'),
             Replace,
@@ -224,6 +225,7 @@ export const volumeOperations: OperationGroups = {
             ...repository,
             Snapshot,
             Path: text('Directory or file in the volume (default: `/`)'),
+            Node: text('Node that reads the repository'),
             Offset: integer('`NextOffset` of the previous response'),
           },
         ),

@@ -62,6 +62,7 @@ export const volumeScenarios: Scenarios = {
     await call('GET /shoal/backup-password-rotation');
     cluster.setSnapshots({});
     await call('POST /shoal/volume-snapshots', { Volume: 'shop_data' });
+    cluster.listing = { ...cluster.listing, Files: [{ Path: '/a', Mode: '-rw-r--r--' }] };
     await call('POST /shoal/volumes/shop_data/snapshot-files', { Path: '/', Offset: 0 });
     await call('POST /shoal/volumes/shop_data/restore-in-place?dryRun=true');
     const { Move } = await call('POST /shoal/volumes/shop_data/restore-in-place', { Path: '/a', Replace: true });

@@ -56,7 +56,7 @@ export async function startRestore(api: Api, context: RequestContext, isInPlace 
   const manager = requireManager(api);
   const body = new JSONBody((await readJSON(api, context)) ?? {});
   const path = isInPlace ? requestedPath(manager.view, body) : undefined;
-  const found = await findRestore(api, context, await manager.read(), body);
+  const found = await findRestore(api, context, await manager.read(), body, body.string('As'));
   const restore = path && body.string('Path') ? { ...found, sources: [found.name] } : found;
   await retryOnConflict(async () => {
     const view = await manager.read();
@@ -86,13 +86,10 @@ export async function findRestore(
   context: RequestContext,
   view: View,
   body: JSONBody,
+  as = '',
 ): Promise<FoundRestore> {
   requireBackups(view);
-  const [name, as, id] = [
-    volumeNameFor(view, context.params.id!, body.string('Repository')),
-    body.string('As'),
-    body.string('Snapshot'),
-  ];
+  const [name, id] = [volumeNameFor(view, context.params.id!, body.string('Repository')), body.string('Snapshot')];
   for (const one of [name, as || name]) checkVolumeName(one);
   if (!/^[0-9a-f]{0,64}$/.test(id))
     throw new ShoalError(
