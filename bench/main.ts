@@ -1,6 +1,7 @@
 // `npm run bench NAME [-- flags]`: one module a benchmark, each with a `run(args)`; what was measured is in bench/README.md.
 const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void> }>> = {
   api: () => import('./api/run.js'),
+  backup: () => import('./backup.js'),
   cli: () => import('./cli.js'),
   converge: () => import('./converge/run.js'),
   copier: () => import('./copier.js'),
