@@ -86,11 +86,17 @@ export class NodeCertificate {
     return joinPEM(rootsPEM) === joinPEM(this.credentials.keyPair.rootPEM);
   }
 
+  /** A node on a full disk needs a valid certificate too. But the cluster must not act on an issuer, roots or a role that a reboot would undo. */
   async #replace(material: NodeKeyPair): Promise<void> {
-    this.#isSaved = await this.vault.saveKeyPair(material).then(
-      () => true,
-      () => false, // a node on a full disk needs a valid certificate too; `save` reports the cause
-    );
+    try {
+      await this.vault.saveKeyPair(material);
+      this.#isSaved = true;
+    } catch (error) {
+      const { issuerKey, identity } = new Credentials(material);
+      if (issuerKey !== this.credentials.issuerKey || identity.role !== this.role || !this.#trusts(material.rootPEM))
+        throw error;
+      this.#isSaved = false; // `save` reports the cause
+    }
     this.credentials.swap(material);
   }
 

@@ -38,6 +38,8 @@ export interface RoleChangesParts {
 export class RoleChanges {
   /** As a manager has last reported it. */
   desiredRole: NodeRole | undefined;
+  /** Until the last step has succeeded: the role in memory changes even if it cannot be saved. */
+  #isDemoting = false;
 
   constructor(private readonly parts: RoleChangesParts) {}
 
@@ -55,8 +57,9 @@ export class RoleChanges {
     checkRunning();
     if (certificate.isDue || side.wasRemoved || isOther) await this.#renew();
     await this.#checkRaft();
-    if (this.#state.role === 'manager' && (certificate.role === 'worker' || (await this.#wasRemoved())))
-      await this.#becomeWorker();
+    this.#isDemoting ||=
+      this.#state.role === 'manager' && (certificate.role === 'worker' || (await this.#wasRemoved()));
+    if (this.#isDemoting) await this.#becomeWorker();
     if (certificate.role === 'manager' && side.manager === undefined) {
       if (this.#state.role === 'manager' && this.#state.raftID > 0) await side.start({});
       else await this.#becomeManager();
@@ -137,6 +140,7 @@ export class RoleChanges {
     await this.parts.directory.clearRaft();
     await this.parts.managerLifecycle.resign();
     await this.parts.keyStore.resetForWorker();
+    this.#isDemoting = false;
     this.parts.log.info('demoted to worker');
   }
 }

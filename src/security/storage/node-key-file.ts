@@ -52,9 +52,12 @@ export async function saveNodeKeyFile(directory: string, content: NodeKeyFile, u
       ? `${kept.keyPEM}\n${block(labels.data, Buffer.from(JSON.stringify({ lockedAsOf, dataKeys })))}`
       : block(labels.sealed, keyRingFor(unlockKey).seal(Buffer.from(JSON.stringify(kept)), sealedPlace));
   await rm(join(directory, reserveFile), { force: true }).catch(() => {}); // the writes name what is wrong
-  await writeFileAtomically(join(directory, rootFile), keyPair.rootPEM, 0o644);
-  await writeFileAtomically(join(directory, nodeFile), `${keys}${keyPair.certificatePEM.trim()}\n`, 0o600);
-  await holdKeyReserve(directory);
+  try {
+    await writeFileAtomically(join(directory, rootFile), keyPair.rootPEM, 0o644);
+    await writeFileAtomically(join(directory, nodeFile), `${keys}${keyPair.certificatePEM.trim()}\n`, 0o600);
+  } finally {
+    await holdKeyReserve(directory);
+  }
 }
 
 /** Takes as much as fits. Never rejects. */

@@ -1,13 +1,21 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import winston from 'winston';
 import { NodeCertificate } from '../../../../src/daemon/membership/node-certificate.js';
 import { NodeKeyStore } from '../../../../src/daemon/state/node-key-store.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
 import { systemRandom } from '../../../../src/model/random.js';
-import { createAuthority, crossSign } from '../../../../src/security/certificates/authority.js';
+import type { NodeRole } from '../../../../src/model/types.js';
+import {
+  type Authority,
+  createAuthority,
+  crossSign,
+  signNodeCertificate,
+  verifyRequest,
+} from '../../../../src/security/certificates/authority.js';
 import { joinPEM, parseCertificates, publicKeyOf } from '../../../../src/security/certificates/chain.js';
 import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
 
@@ -64,21 +72,50 @@ describe("a node's certificate", () => {
     );
   });
 
-  it('is used although it cannot be saved, and is saved once that is possible', async () => {
-    const [own, other] = [await createAuthority(Date.now()), await createAuthority(Date.now())];
-    await NodeKeyStore.create(directory, await issueKeyPair(own, nodeID(1), 'worker'));
-    const parts = { clock: systemClock, random: systemRandom, log: winston.createLogger({ silent: true }) };
-    const certificate = NodeCertificate.load(await NodeKeyStore.open(directory), { nodeID: nodeID(1) }, parts);
-    const obstacle = join(directory, 'swarm-root-ca.crt.new');
-    await mkdir(obstacle);
+  describe('that cannot be saved', () => {
+    let own: Authority;
+    let other: Authority;
+    let certificate: NodeCertificate;
+    const obstacle = () => join(directory, 'swarm-root-ca.crt.new');
+    const saved = async () => (await NodeKeyStore.open(directory)).material.keyPEM.trim();
+    const used = () => certificate.credentials.keyPair.keyPEM.trim();
+    beforeEach(async () => {
+      [own, other] = [await createAuthority(Date.now()), await createAuthority(Date.now())];
+      const rootPEM = joinPEM(own.certificatePEM, other.certificatePEM);
+      await NodeKeyStore.create(directory, { ...(await issueKeyPair(own, nodeID(1), 'worker')), rootPEM });
+      const parts = { clock: systemClock, random: systemRandom, log: winston.createLogger({ silent: true }) };
+      certificate = NodeCertificate.load(await NodeKeyStore.open(directory), { nodeID: nodeID(1) }, parts);
+      await mkdir(obstacle());
+    });
 
-    const rootsPEM = joinPEM(own.certificatePEM, other.certificatePEM);
-    certificate.setDesiredTrust({ rootsPEM, issuerKey: '', validAtIndex: 30 });
-    await certificate.adoptTrust();
-    assert.equal(certificate.credentials.keyPair.rootPEM, rootsPEM);
-    await assert.rejects(certificate.save(), /cannot be written/);
-    await rm(obstacle, { recursive: true });
-    await certificate.save();
-    assert.equal((await NodeKeyStore.open(directory)).material.rootPEM, rootsPEM);
+    function renew(issuer: Authority, role: NodeRole, RootCertificatePEM = ''): Promise<void> {
+      const identity = { ...certificate.credentials.identity, role };
+      const period = { now_ms: Date.now(), expiry_ms: 3_600_000 };
+      const issue = async (request: string) => {
+        const CertificatePEM = await signNodeCertificate(issuer, await verifyRequest(request), identity, period);
+        return complete('IssuedCertificate', { CertificatePEM, RootCertificatePEM });
+      };
+      return certificate.renew(issue, () => {});
+    }
+
+    it('is used after a plain renewal, keeps its disk space, and is saved once that is possible', async () => {
+      await renew(own, 'worker');
+      assert.notEqual(used(), await saved());
+      await assert.rejects(certificate.save(), /cannot be written/);
+      assert.equal((await stat(join(directory, 'reserve'))).size, 64 * 1024);
+      await rm(obstacle(), { recursive: true });
+      await certificate.save();
+      assert.equal(used(), await saved());
+    });
+
+    it('is not used with another issuer, role or roots', async () => {
+      const before = certificate.credentials.keyPair;
+      await assert.rejects(renew(other, 'worker'), /cannot be written/);
+      await assert.rejects(renew(own, 'manager'), /cannot be written/);
+      await assert.rejects(renew(own, 'worker', own.certificatePEM), /cannot be written/);
+      certificate.setDesiredTrust({ rootsPEM: own.certificatePEM, issuerKey: '', validAtIndex: 30 });
+      await assert.rejects(certificate.adoptTrust(), /cannot be written/);
+      assert.deepEqual(certificate.credentials.keyPair, before);
+    });
   });
 });
