@@ -21,6 +21,6 @@ export interface DispatcherFeature {
   recordCommit?(commit: Commit): void;
   /** Whether `routesFor` may have something for a session since the last call. */
   takeRoutesChanged?(): boolean;
-  /** Its fields of the session's next `Routes`: the changes since the last call. Sessions that get the same object share one encoding. */
-  routesFor?(session: FeatureSession): RoutesInit | undefined;
+  /** Its fields of the session's next `Routes`: the changes since the last call, unless `isFull`. Sessions that get the same object share one encoding. */
+  routesFor?(session: FeatureSession, options?: { isFull: boolean }): RoutesInit | undefined;
 }

@@ -194,8 +194,7 @@ export class Dispatcher {
       this.cancelLeaderlessEnd = undefined;
       if (this.hasEndedSessions) {
         this.failureDetector.resume();
-        for (const { session, ledger } of this.nodeSessions.values())
-          session.send({ Assignments: ledger.full(this.options.store) });
+        for (const stayed of this.nodeSessions.values()) this.sendFullState(stayed);
       }
       this.hasEndedSessions = false;
       this.hadLeader = true;
@@ -225,11 +224,11 @@ export class Dispatcher {
     this.cancelLeaderlessEnd = undefined;
     this.hadLeader = false;
     this.hasEndedSessions = true;
-    this.statusReports.clear();
     for (const session of [...this.sessions()]) {
       if (stays(session)) session.send({ ManagerOutage: { Reason: why } });
       else this.endSession(session, new ShoalError('no-leader', why));
     }
+    this.statusReports.clear(new Set(this.nodeSessions.keys()));
   }
 
   /** See ManagerBackend. None without a leader, which is the greater problem. */
@@ -304,16 +303,21 @@ export class Dispatcher {
     });
     this.trust.publishAllTo(session);
     session.send({ NodeRole: { Role: store.get('Node', nodeID)?.Spec?.Role ?? 'worker' } });
-    const parts = this.features.map((feature) => feature.routesFor?.(session));
-    if (isJustBackFromSilence(store.cluster(), store.get('Node', nodeID), clock.now()))
+    this.sendFullState({ session, ledger });
+    for (const feature of this.features) feature.sessionOpened?.(session);
+    this.scheduleFlush();
+  }
+
+  private sendFullState({ session, ledger }: NodeSession): void {
+    const { store, clock } = this.options;
+    const parts = this.features.map((feature) => feature.routesFor?.(session, { isFull: true }));
+    if (isJustBackFromSilence(store.cluster(), store.get('Node', session.nodeID), clock.now()))
       parts.push({ AwaitsAdoptions: true });
     session.send({ Routes: Object.assign({ Full: true, Revision: store.index }, this.routes.all(), ...parts) });
     session.recordSentRoutes(store.index);
     this.drains.routesChanged(session);
     this.drains.recordOwnProgress(store.index); // until the node has applied these routes it may send traffic to tasks that are stopping
     session.send({ Assignments: ledger.full(store) }); // after the routes, which describe the networks that the tasks use
-    for (const feature of this.features) feature.sessionOpened?.(session);
-    this.scheduleFlush();
   }
 
   /** Ends a session, unless the node has closed it. An error is sent to the node. */
@@ -341,7 +345,9 @@ export class Dispatcher {
     session.recordActivity();
     if (Heartbeat && !Heartbeat.Requested) session.acknowledge(this.heartbeatOf_ms(session));
     if (message.LeaseRequest) session.recordLeaseRequest(this.heartbeatPeriod.configured_ms);
-    if (TaskReports) for (const report of TaskReports.Reports) this.statusReports.addTaskReport(session.nodeID, report);
+    // In an outage a report would wait until its end, when the node may have restarted the task.
+    if (TaskReports && !this.hasEndedSessions)
+      for (const report of TaskReports.Reports) this.statusReports.addTaskReport(session.nodeID, report);
     if (RoutesApplied) {
       const busy = connectedTasks(this.options.store, session, RoutesApplied.ConnectedTaskIDs);
       session.recordAppliedRoutes(RoutesApplied.Revision, busy);

@@ -51,11 +51,11 @@ export class HttpPublisher implements DispatcherFeature {
     return result;
   }
 
-  routesFor(session: FeatureSession): RoutesInit | undefined {
+  routesFor(session: FeatureSession, { isFull = false } = {}): RoutesInit | undefined {
     this.#refresh();
     const node = this.#desired && this.context.store.get('Node', session.nodeID);
     const role = node ? httpRoleOf(node) : 'off';
-    const before = this.#sent.get(session);
+    const before = isFull ? undefined : this.#sent.get(session);
     if (this.#desired === undefined || role === 'off') return this.#sent.delete(session) ? switchedOff : undefined;
     const after = this.#desired[role];
     if (after === before) return undefined;

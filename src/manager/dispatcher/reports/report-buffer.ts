@@ -41,9 +41,4 @@ export class ReportBuffer {
     }
     return operations;
   }
-
-  clear(): void {
-    this.tasks.clear();
-    this.nodes.clear();
-  }
 }

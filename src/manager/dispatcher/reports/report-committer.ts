@@ -17,6 +17,8 @@ const retryableCodes: readonly ErrorCode[] = ['unavailable', 'overloaded', 'no-l
  */
 export class ReportCommitter {
   private readonly buffer = new ReportBuffer();
+  /** What is being committed. */
+  private batch: OperationInit[] = [];
   private running = false;
   private stopped = false;
   /** The last error, so that it is logged once and not ten times a second while a disk is full. */
@@ -42,10 +44,12 @@ export class ReportCommitter {
     if (!this.running) void this.run();
   }
 
-  /** Discards all reports. Nodes send everything again in their next session. */
-  clear(): void {
+  /** Discards all reports, except those on the nodes in `keptNodeIDs`. */
+  clear(keptNodeIDs: ReadonlySet<string> = new Set()): void {
     this.generation += 1;
-    this.buffer.clear();
+    for (const { Node } of [...this.batch, ...this.buffer.take(Number.POSITIVE_INFINITY)])
+      if (Node?.ID && keptNodeIDs.has(Node.ID)) this.buffer.addNode({ ...Node, ID: Node.ID });
+    this.batch = [];
   }
 
   stop(): void {
@@ -57,9 +61,9 @@ export class ReportCommitter {
     this.running = true;
     await new Promise(setImmediate); // includes what arrives in this turn of the event loop
     for (;;) {
-      const operations = this.buffer.take(transaction_bytes_max);
-      if (operations.length === 0) break;
-      await this.commit(operations);
+      this.batch = this.buffer.take(transaction_bytes_max);
+      if (this.batch.length === 0) break;
+      await this.commit(this.batch);
     }
     this.running = false;
   }

@@ -91,10 +91,10 @@ export class StatusReports {
     this.reports.addNode({ ID, Status: { ...Status, ...silentNode } });
   }
 
-  /** Discards reports that are not committed yet. Nodes send everything again in their next session. */
-  clear(): void {
+  /** Discards reports that are not committed yet. Nodes report tasks again after full assignments, but 0.4.0 reports the node only in a new session. */
+  clear(connectedNodeIDs: ReadonlySet<string>): void {
     this.markedDownInEpoch.clear();
-    this.reports.clear();
+    this.reports.clear(connectedNodeIDs);
   }
 
   stop(): void {

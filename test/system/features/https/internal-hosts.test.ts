@@ -86,6 +86,21 @@ describe('the host names that containers resolve inside the cluster', () => {
     }
   });
 
+  it('are sent again, with the HTTP routes, when a session gets full routes a second time', async () => {
+    await deploy('shop.test', {});
+    api.backend.commit({
+      Operations: [{ Action: 'create', ID: 'edge', Node: { ID: 'edge', Spec: { Role: 'worker' } } }],
+    });
+    const publisher = new HttpPublisher({ store: api.view } as DispatcherContext);
+    const session = { nodeID: 'edge' } as FeatureSession;
+    const first = publisher.routesFor(session);
+    assert.equal(first?.Http?.Full, true);
+    assert.deepEqual(
+      [publisher.routesFor(session), publisher.routesFor(session, { isFull: true })],
+      [undefined, first],
+    );
+  });
+
   it('are dropped beyond the limit from the stack with the most, with a warning', async () => {
     await deploy('shop.test', await api.tokenOf('ci', 'operate', 'shop'));
     const route = httpRoutesOf(api.view)[0]!;

@@ -508,6 +508,35 @@ describe('sessions of nodes with managers', () => {
     assert.deepEqual([leasing.manager, leasing.states.length], [one.nodeID, states]);
   });
 
+  it('that outlast a full disk keep node reports, drop task reports, and get all routes again', async () => {
+    const node = await cluster.connected(one);
+    const { proposer } = one.member;
+    const propose = proposer.propose.bind(proposer);
+    await propose({
+      Operations: [
+        { Action: 'create', Lease: { ID: 'db.1', NodeID: node.id } },
+        { Action: 'create', Task: task('a', node.id) },
+      ],
+    });
+    let refusals = 0;
+    proposer.propose = () => Promise.reject(new ShoalError('unavailable', `refusal ${++refusals}`));
+    node.session.reportNode({ Description: { Hostname: 'renamed' }, EngineError: '' });
+    await cluster.until(() => refusals > 0);
+    Object.assign(one, { leads: true, isDiskFull: true });
+    one.setLeader(false);
+    node.session.report([{ taskID: 'a', status: status('failed') }]);
+    await cluster.pass(5_000);
+
+    proposer.propose = propose;
+    one.isDiskFull = false;
+    one.setLeader(true);
+    await cluster.until(() => node.routes.filter(({ Full }) => Full).length === 2);
+    node.session.report([{ taskID: 'a', status: status('running') }]);
+    await cluster.pass(500);
+    await cluster.until(() => taskState('a') !== 'assigned');
+    assert.deepEqual([taskState('a'), one.store.get('Node', node.id)?.Description?.Hostname], ['running', 'renamed']);
+  });
+
   it('end when no leader is elected', async () => {
     const node = await cluster.connected(one);
     one.setLeader(false);
