@@ -49,7 +49,7 @@ const engineFlag = textFlag('engine-socket', 'Docker Engine socket of this node'
 });
 const listenFlag = textFlag(
   'listen-addr',
-  'Default listen address for "swarm init" and "swarm join" (format: "<ip>:<port>")',
+  'Default listen address for "swarm init" and "swarm join" (format: "<ip>:<port>"). Change it to replace a listen address that the node has lost',
   {
     defaultText: defaults.listenAddress,
   },

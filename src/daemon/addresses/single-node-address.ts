@@ -8,7 +8,7 @@ import { isLocalAddress, sourceAddressFor } from './probe.js';
 const outside = { 4: '203.0.113.1', 6: '2001:db8::1' };
 
 /**
- * Where the only node of a cluster moves when it has lost its address: to that of its default route, and back when the former returns, as that of
+ * Where the only node of a cluster moves when it has lost its address: to its listen address or that of its default route, and back when the former returns, as that of
  * a VPN may. With other nodes this would send their traffic over a network that the owner has not chosen. Undefined: it stays.
  */
 export async function findSingleNodeMove({
@@ -22,9 +22,8 @@ export async function findSingleNodeMove({
   const { host, port } = splitHostPort(advertiseAddress, 0, '');
   if (!ownAddresses.includes(host) || (await isLocalAddress(host))) return undefined;
   const listen = splitHostPort(listenAddress, 0, '').host;
-  if (!isUnspecified(listen) && (await isLocalAddress(listen)))
-    return { advertiseAddress: joinHostPort({ host: listen, port }), lostAddress: undefined };
-  const found = await sourceAddressFor(outside[isIPv6(host) ? 6 : 4]);
+  const isBound = !isUnspecified(listen) && (await isLocalAddress(listen));
+  const found = isBound ? listen : await sourceAddressFor(outside[isIPv6(host) ? 6 : 4]);
   if (found === undefined) return undefined;
   return { advertiseAddress: joinHostPort({ host: found, port }), lostAddress: lostAddress ?? advertiseAddress };
 }

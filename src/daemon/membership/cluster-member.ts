@@ -34,6 +34,8 @@ export interface MemberStartOptions extends ManagerStartOptions {
   unlockKey?: string;
   /** An address or device that replaces the advertised address. */
   requestedAddress?: string;
+  /** Shared by the attempts to rejoin, so that only the first starts a manager to find out whether it can do without its listen address. */
+  findings?: { hasOtherNodes: boolean };
 }
 
 export interface MemberStopOptions {
@@ -156,7 +158,8 @@ export class ClusterMember {
         return {};
       }),
     });
-    const listenError = await this.#addresses.listen(this.#listener, configuredListenAddress);
+    const { findings = { hasOtherNodes: false } } = options;
+    const listenError = await this.#addresses.listen(this.#listener, configuredListenAddress, findings.hasOtherNodes);
     limitations?.set('listen-address-lost', listenError?.message);
     this.#log.info('cluster port open', {
       address: this.#addresses.listenAddress,
@@ -166,7 +169,10 @@ export class ClusterMember {
     if (this.state.role === 'manager' && (this.state.raftID > 0 || options.isFirst))
       await this.#managerLifecycle.start(options);
     // Other nodes could not reach this manager, and it would replace their tasks.
-    if (listenError && !this.#managerLifecycle.isOnlyNode) throw listenError;
+    if (listenError && !this.#managerLifecycle.isOnlyNode) {
+      findings.hasOtherNodes = true;
+      throw listenError;
+    }
     if (this.manager !== undefined) await this.#recovery.recover(); // first: without a valid certificate, managers refuse the session
     if (!options.isFirst) this.startWorker();
     this.#roleController.trigger();

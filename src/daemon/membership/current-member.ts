@@ -28,6 +28,7 @@ export class CurrentMember {
   #resuming: Promise<void> = Promise.resolve();
   /** The current restart of the member at a new address. What changes the membership waits for it. */
   #restarting: Promise<void> | undefined;
+  readonly #findings = { hasOtherNodes: false };
   cancelRetry = () => {};
   #isStopped = false;
   #setStateRead = () => {};
@@ -100,7 +101,7 @@ export class CurrentMember {
 
   async #resume(state: NodeState): Promise<void> {
     this.log.info('rejoining cluster', { node: state.nodeID, cluster: state.clusterID, role: state.role });
-    this.setMember(await ClusterMember.start(this.dependencies, this.directory, state));
+    this.setMember(await ClusterMember.start(this.dependencies, this.directory, state, { findings: this.#findings }));
     this.resumeError = '';
   }
 
@@ -187,6 +188,7 @@ export class CurrentMember {
   /** The member that the node is from now on; it may have become a manager before anybody could ask it. */
   setMember<M extends ClusterMember | undefined>(member: M): M {
     this.#member = member;
+    this.#findings.hasOtherNodes = false;
     this.#notifyManagerListeners();
     return member;
   }

@@ -11,7 +11,7 @@ import {
   findOwnAddresses,
   type LocalAddresses,
 } from '../addresses/local-addresses.js';
-import { isUnspecified, resolveListenAddress, splitHostPort } from '../addresses/node-addresses.js';
+import { type HostPort, isUnspecified, resolveListenAddress, splitHostPort } from '../addresses/node-addresses.js';
 import { isLocalAddress } from '../addresses/probe.js';
 import { findSingleNodeMove } from '../addresses/single-node-address.js';
 import type { NodeStateFile } from '../state/node-state-file.js';
@@ -54,27 +54,54 @@ export class MemberAddresses {
   }
 
   /**
-   * Opens the cluster port. If its address is gone, the one that the daemon's --listen-addr names replaces it. Without one, a cluster's only manager
+   * Opens the cluster port. If its address is gone, a changed --listen-addr of the daemon replaces it. Without one, a manager that may be the only node
    * listens on loopback, since the owner has kept the port off other networks; this then resolves with the error.
    */
-  async listen(listener: Pick<ClusterListener, 'listen'>, configured = '0.0.0.0'): Promise<Error | undefined> {
+  async listen(
+    listener: Pick<ClusterListener, 'listen'>,
+    configured = '0.0.0.0',
+    hasOtherNodes = false,
+  ): Promise<Error | undefined> {
     const { listenAddress, role, managers } = this.stateFile.state;
     const { host, port } = splitHostPort(listenAddress, 0, 'listen address');
+    const named = await this.#findChangedListenHost(configured);
     try {
       await listener.listen(host, port);
     } catch (error) {
       if (await isLocalAddress(host)) throw error;
-      const named = resolveListenAddress('', configured, networkInterfaces()).host;
-      if (isUnspecified(named) || !(await isLocalAddress(named))) {
-        if (role !== 'manager' || managers.length > 1) throw error;
+      if (named === undefined || !(await isLocalAddress(named))) {
+        if (role !== 'manager' || managers.length > 1 || hasOtherNodes) throw error;
         this.#loopback = joinHostPort({ host: loopbackHost, port: await listener.listen(loopbackHost, port) });
         return error as Error;
       }
       await listener.listen(named, port);
-      const moved = { listenAddress: joinHostPort({ host: named, port }), lostAddress: undefined };
-      await this.stateFile.update(moved).catch(this.#warnUnsaved);
+      await this.#saveListenAddress({ host: named, port });
     }
     return undefined;
+  }
+
+  /** A setting that the node already had is no reason to move: `swarm join` may have overridden it with a VPN that is late at boot. */
+  async #findChangedListenHost(configured: string): Promise<string | undefined> {
+    const { host } = resolveListenAddress('', configured, networkInterfaces());
+    const before = this.stateFile.state.configuredListenHost;
+    if (host === before) return undefined;
+    if (before !== undefined && !isUnspecified(host)) return host;
+    await this.stateFile.update({ configuredListenHost: host }).catch(this.#warnUnsaved);
+    return undefined;
+  }
+
+  /** An advertised address that came from the listen address moves with it, and does not return. */
+  async #saveListenAddress(listen: HostPort): Promise<void> {
+    const { listenAddress: before, advertiseAddress, lostAddress } = this.stateFile.state;
+    const listenAddress = joinHostPort(listen);
+    const wasAdvertised = this.configured === '' && (lostAddress ?? advertiseAddress) === before;
+    const changes = {
+      listenAddress,
+      configuredListenHost: listen.host,
+      lostAddress: undefined,
+      ...(wasAdvertised && { advertiseAddress: listenAddress, managers: this.#managersWith(listenAddress) }),
+    };
+    await this.stateFile.update(changes).catch(this.#warnUnsaved);
   }
 
   /** Takes the machine's current addresses. `requested` replaces the advertised one; throws if that cannot be used. */

@@ -16,6 +16,8 @@ export interface NodeState {
   role: NodeRole;
   /** host:port of its own cluster port. */
   listenAddress: string;
+  /** The host in the daemon's --listen-addr that is no reason to leave `listenAddress`. Absent in the state of 0.4.0. */
+  configuredListenHost?: string;
   /** host:port other nodes reach it at. */
   advertiseAddress: string;
   /** Where that was found, unless it was given as an address: see advertised-address.ts. */
@@ -155,6 +157,7 @@ function parse(text: string): NodeState {
     listenAddress: string('listenAddress'),
     advertiseAddress: string('advertiseAddress'),
     ...(fields.advertiseSource !== undefined && { advertiseSource: string('advertiseSource') }),
+    ...(fields.configuredListenHost !== undefined && { configuredListenHost: string('configuredListenHost') }),
     ...(fields.overriddenAddress !== undefined && { overriddenAddress: string('overriddenAddress') }),
     ...(fields.lostAddress !== undefined && { lostAddress: string('lostAddress') }),
     ...(Array.isArray(fields.ownAddresses) && { ownAddresses: fields.ownAddresses.map(String) }),

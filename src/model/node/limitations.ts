@@ -320,7 +320,7 @@ const rows = {
   },
   'listen-address-lost': {
     effect: 'has lost the address of its cluster port, so no other node can join',
-    fix: 'Restart the daemon with --listen-addr set to an address that the machine has, or restore the former address.',
+    fix: 'Restart the daemon with --listen-addr set to an address that the machine has, or restore the former address. If the flag already has that value, first start the daemon once without it.',
   },
   'dashboard-certificate-missing': {
     effect: 'cannot get a certificate for its dashboard',

@@ -88,9 +88,13 @@ describe('managers that start at new addresses', function () {
     await manager.stop();
     const directory = new StateDirectory(daemons.directoryOf(manager));
     const listenAddress = addressOf(manager).replace('127.0.0.1', '203.0.113.7');
-    await directory.save({ ...(await directory.load())!, listenAddress });
+    await directory.save({ ...(await directory.load())!, listenAddress, configuredListenHost: '203.0.113.7' });
+    let managerStarts = 0;
+    daemons.raftOpened = () => void managerStarts++;
     const waiting = await daemons.start({ ...daemons.optionsOf(manager), listenAddress });
     assert.match(waiting.local().error, /cannot listen on 203\.0\.113\.7/);
+    await waiting.start(); // another attempt
+    assert.deepEqual([waiting.local().state, managerStarts], ['error', 1]);
     await waiting.stop();
     const moved = await daemons.start(daemons.optionsOf(manager));
     await eventually(() => moved.local().state === 'active');

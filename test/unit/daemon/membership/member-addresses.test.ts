@@ -71,6 +71,12 @@ describe('a member that was given its addresses', () => {
     assert.equal(await new MemberAddresses(file, '', log, findMove).haveChanged(true, 0), true);
   });
 
+  it('advertises its listen address as the only node, and remembers the lost one to return to', async () => {
+    assert.equal(await (await start(onGoneDevice)).haveChanged(true, 0), true);
+    const { advertiseAddress, lostAddress } = (await directory.load())!;
+    assert.deepEqual([advertiseAddress, lostAddress], ['127.0.0.4:2377', `${gone}:2377`]);
+  });
+
   describe('and has lost its listen address', () => {
     const lost = { ...onGoneDevice, listenAddress: `${gone}:2377` };
     const listener = {
@@ -85,10 +91,21 @@ describe('a member that was given its addresses', () => {
       await assert.rejects((await start({ ...lost, role: 'worker' })).listen(listener), /EADDRNOTAVAIL/);
     });
 
-    it("moves to the address in the daemon's --listen-addr", async () => {
-      const member = await start(lost);
+    it("waits for it while the daemon's --listen-addr is unchanged, also with the state of 0.4.0", async () => {
+      await assert.rejects((await start({ ...lost, role: 'worker' })).listen(listener, '127.0.0.7'), /EADDRNOTAVAIL/);
+      const restartWith = async (flag: string) => (await start((await directory.load())!)).listen(listener, flag);
+      await assert.rejects(restartWith('127.0.0.7'), /EADDRNOTAVAIL/);
+      await assert.rejects(restartWith('0.0.0.0'), /EADDRNOTAVAIL/);
+      assert.equal((await directory.load())!.listenAddress, lost.listenAddress);
+      await restartWith('127.0.0.7');
+      assert.equal((await directory.load())!.listenAddress, '127.0.0.7:2377');
+    });
+
+    it("moves for good when the daemon's --listen-addr has changed", async () => {
+      const member = await start({ ...lost, configuredListenHost: gone });
       assert.equal(await member.listen(listener, '127.0.0.7:2377'), undefined);
-      assert.equal(await member.haveChanged(true, 0), true);
+      await member.adopt();
+      assert.equal(await member.haveChanged(true, 0), false);
       const { listenAddress, advertiseAddress } = (await directory.load())!;
       assert.deepEqual([listenAddress, advertiseAddress], ['127.0.0.7:2377', '127.0.0.7:2377']);
     });
