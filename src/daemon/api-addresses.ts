@@ -39,8 +39,10 @@ function readCertificates(flag: string, path: string, pem: string): X509Certific
   }
 }
 
-/** Clients, or the API for them, are rejected while one of these is outside its validity period, without the reason. */
-function warnAboutExpiry({ tlsCACert, tlsCert }: ApiOptions, { ca, cert }: ApiTLS, log: Logger): void {
+export type CertificatePaths = Pick<ApiOptions, 'tlsCACert' | 'tlsCert'>;
+
+/** The validity period of each certificate that the owner has supplied. */
+export function listApiCertificates({ tlsCACert, tlsCert }: CertificatePaths, { ca, cert }: ApiTLS) {
   const files = [
     { flag: '--tlscert', path: tlsCert, pem: cert, effect: 'clients will refuse it' },
     {
@@ -50,13 +52,18 @@ function warnAboutExpiry({ tlsCACert, tlsCert }: ApiOptions, { ca, cert }: ApiTL
       effect: 'clients whose certificates are from it will be refused',
     },
   ];
+  return files.flatMap(({ pem, ...file }) =>
+    readCertificates(file.flag, file.path, pem).map((one) => ({ ...file, ...validityOf(one) })),
+  );
+}
+
+/** Clients, or the API for them, are rejected while one of these is outside its validity period, without the reason. */
+function warnAboutExpiry(options: ApiOptions, tls: ApiTLS, log: Logger): void {
   const now_ms = systemClock.now();
-  for (const { flag, path, pem, effect } of files) {
-    for (const certificate of readCertificates(flag, path, pem)) {
-      if (isWithin(validityOf(certificate), now_ms)) continue;
-      const period = describePeriod(validityOf(certificate), now_ms);
-      log.warn(`${flag} ${path}: a certificate in it ${period}: ${effect}. Replace the file and restart the daemon`);
-    }
+  for (const { flag, path, effect, ...validity } of listApiCertificates(options, tls)) {
+    if (isWithin(validity, now_ms)) continue;
+    const period = describePeriod(validity, now_ms);
+    log.warn(`${flag} ${path}: a certificate in it ${period}: ${effect}. Replace the file and restart the daemon`);
   }
 }
 

@@ -1,20 +1,18 @@
 import type { ApiTLS } from '../api/http/listen.js';
 import { notice_ms } from '../manager/status/expiry-problems.js';
 import type { Runtime } from '../model/runtime.js';
-import { parseCertificates } from '../security/certificates/chain.js';
-import { validityOf } from '../security/certificates/validity.js';
+import { type CertificatePaths, listApiCertificates } from './api-addresses.js';
 
 /** Timers stop while a machine sleeps, and do not notice when the clock is set. */
 export const expiryCheck_ms = 60_000;
 
 /** Announces the expiry of the certificates that the daemon was started with. It serves those even after their files were replaced. */
 export function watchApiCertificates(
+  paths: CertificatePaths,
   served: readonly (ApiTLS | undefined)[],
   { clock, limitations }: Pick<Runtime, 'clock' | 'limitations'>,
 ): void {
-  const periods = served
-    .flatMap((tls) => Object.entries({ '--tlscert': tls?.cert, '--tlscacert': tls?.ca }))
-    .flatMap(([flag, pem = '']) => parseCertificates(pem).map((one) => ({ flag, ...validityOf(one) })));
+  const periods = served.flatMap((tls) => (tls ? listApiCertificates(paths, tls) : []));
   function check(): void {
     const now_ms = clock.now();
     const reasons = periods

@@ -142,7 +142,11 @@ export async function runDaemon(given: Partial<DaemonOptions>): Promise<void> {
 
   const metrics = new MetricsRegistry();
   const runtime: Runtime = { clock, random: systemRandom, log, metrics, limitations };
-  watchApiCertificates([...hosts.map((host) => ('tls' in host ? host.tls : undefined)), dashboardTLS], runtime);
+  watchApiCertificates(
+    options,
+    [...hosts.map((host) => ('tls' in host ? host.tls : undefined)), dashboardTLS],
+    runtime,
+  );
   const kernel = await acquireKernelTools();
   const kernelTools = 'missing' in kernel ? undefined : kernel;
   const { kernelPlane, tunnelUnsupportedReason, requestCounting } = await selectKernelFeatures(

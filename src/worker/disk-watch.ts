@@ -3,7 +3,7 @@ import { exponentialDelay } from '../model/async/backoff.js';
 import type { Clock } from '../model/async/clock.js';
 import { waitAtMost } from '../model/async/pause.js';
 import { messageOf } from '../model/errors.js';
-import { type DiskReserve, type DiskUsage, diskSpaceOf } from '../model/node/disks.js';
+import { type DiskReserve, type DiskUsage, defaultDiskReserve, diskSpaceOf } from '../model/node/disks.js';
 import type { NodeLimitations } from '../model/node/node-limitations.js';
 import { hasReason, reasonCodeOf } from '../model/reasons/reasons.js';
 import type { DiskShortage, TaskStatus } from '../model/types.js';
@@ -48,6 +48,8 @@ export class DiskWatch {
   #looking: Promise<void> = Promise.resolve();
   #unfinishedLooks = 0;
   #hasFailedWrite = false;
+  /** By the default limit, since --min-free-disk may be 0. */
+  #isStateDiskLow = false;
   #suspectsReadOnly = false;
   #distrustedUntil_ms = Number.NEGATIVE_INFINITY;
   /** Of the engine's present shortage. */
@@ -73,8 +75,7 @@ export class DiskWatch {
       void this.#look();
     }
     if (!hasReason(status, 'no-space')) return;
-    const isStateDiskLow = this.#shortages.some(({ Use }) => Use === 'state');
-    if (isStateDiskLow && !hasReason(status, 'image-unavailable')) this.options.releaseReserve?.();
+    if (this.#isStateDiskLow && !hasReason(status, 'image-unavailable')) this.options.releaseReserve?.();
     // An image may be too large, and a volume too small, for a node on which others would run. A container alone needs next to nothing.
     this.#hasFailedWrite ||= reasonCodeOf(status) === 'create-failed' && !/volume/i.test(status.Err);
     void this.#look();
@@ -150,7 +151,8 @@ export class DiskWatch {
     if (Use === 'engine') {
       this.options.limitations?.set('disk-not-monitored', typeof usage === 'string' ? usage : undefined);
       this.engineDisk = typeof usage === 'object' ? usage : undefined;
-    }
+    } else
+      this.#isStateDiskLow = typeof usage === 'object' && findDiskShortage(usage, defaultDiskReserve) !== undefined;
     if (typeof usage !== 'object' || reserve.bytes === 0 || reserve.share === 0) return [];
     const lacked = (Lacks: string) => this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
     if (await isReadOnly?.(Directory, isSuspected || lacked('read-only')).catch(() => false))

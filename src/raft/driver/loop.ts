@@ -1,7 +1,7 @@
 import { messageOf, ShoalError } from '../../model/errors.js';
 import type { RaftCore } from '../core/core.js';
 import type { Entry, Membership, Message } from '../core/types.js';
-import { LogReserve } from '../log/reserve.js';
+import { ReserveFile } from '../log/reserve.js';
 import type { RaftStorage } from '../log/storage.js';
 import type { SnapshotSettings } from '../node.js';
 import type { RaftOptions } from '../options.js';
@@ -33,7 +33,7 @@ export class Loop {
   readonly barriers: ReadBarriers;
   readonly waiters = new ConditionWaiters();
   readonly statuses: StatusPublisher;
-  readonly reserve: LogReserve;
+  readonly reserve: ReserveFile;
   private readonly applier: Applier;
   private readonly persister: Persister;
   private readonly sender: SnapshotSender;
@@ -71,7 +71,7 @@ export class Loop {
     );
     this.sender = new SnapshotSender(core, storage, send, log, options.snapshotChunkBytes ?? 1024 * 1024);
     this.receiver = new SnapshotReceiver(core, storage, send, log);
-    this.reserve = new LogReserve(options.disk, { size_bytes: options.reserveBytes ?? 0, clock, log });
+    this.reserve = new ReserveFile(options.disk, { size_bytes: options.reserveBytes ?? 0, clock, log });
     this.reserve.open(); // after a reboot, no container runs until the log has taken its task
     this.persister = new Persister(
       storage,

@@ -2,7 +2,7 @@ import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { messageOf } from '../../model/errors.js';
 import type { Ready } from '../core/core.js';
-import type { LogReserve } from '../log/reserve.js';
+import type { ReserveFile } from '../log/reserve.js';
 import type { RaftStorage } from '../log/storage.js';
 import { isDiskFull } from '../log/write-ahead-log.js';
 import type { StateMachine } from '../node.js';
@@ -19,7 +19,7 @@ export class Persister {
 
   constructor(
     private readonly storage: RaftStorage,
-    private readonly reserve: LogReserve,
+    private readonly reserve: ReserveFile,
     private readonly receiver: SnapshotReceiver,
     private readonly stateMachine: StateMachine,
     private readonly clock: Clock,

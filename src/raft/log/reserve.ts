@@ -26,10 +26,10 @@ export interface ReserveOptions {
 }
 
 /**
- * A file that holds disk space for the log. It shrinks only by what a write needs, since a program that has filled the disk takes whatever is free.
- * The log may always use half of it, and the rest only after `open`: tasks that crash for days must not use up what their removal needs.
+ * A file that holds disk space for the log or the engine. It shrinks only by what a write needs, since a program that has filled the disk takes whatever is free.
+ * Its user may always use half of it, and the rest only after `open`: tasks that crash for days must not use up what their removal needs.
  */
-export class LogReserve {
+export class ReserveFile {
   readonly #disk: Disk;
   readonly #options: ReserveOptions;
   readonly #queue = new SerialQueue();
@@ -43,7 +43,7 @@ export class LogReserve {
     if (options.size_bytes > 0) void this.#refill();
   }
 
-  /** Lets the log use a part of the second half for a while. */
+  /** Allows the use of a part of the second half for a while. */
   open(): void {
     const { clock, size_bytes } = this.#options;
     this.#opening = { until_ms: clock.monotonic() + opened_ms, left_bytes: Math.ceil(size_bytes * openedShare) };

@@ -13,7 +13,11 @@ describe("the owner's certificates for the API", () => {
     let now_ms = Date.now();
     const clock = { now: () => now_ms, monotonic: () => timers.monotonic(), after: timers.after.bind(timers) };
     const limitations = new NodeLimitations(clock);
-    watchApiCertificates([undefined, { cert: '', key: '', [field]: pem }], { clock, limitations });
+    watchApiCertificates(
+      { tlsCert: 'cert.pem', tlsCACert: 'ca.pem' },
+      [undefined, { cert: '', key: '', [field]: pem }],
+      { clock, limitations },
+    );
     now_ms = Date.parse(new X509Certificate(pem).validTo) - minutes * 60_000;
     await timers.advance(60_000);
     return limitations.list()[0]?.Reason ?? '';

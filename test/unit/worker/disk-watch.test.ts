@@ -70,6 +70,14 @@ describe('the disks of a node', () => {
     assert.equal(releases.count, 1);
   });
 
+  it('give the reserve to a container also with --min-free-disk 0', async () => {
+    const { disks, fail, watch, releases } = await watching(disk(10_000, 0), { bytes: 0, share: 1 });
+    disks.set('/state', disk(10_000, 0));
+    await watch.refresh();
+    fail('create-failed');
+    assert.equal(releases.count, 1);
+  });
+
   for (const [what, usage, expected, limit] of [
     ['a large one that is 99 % full', disk(100_000, 1_000), ''],
     ['a large one with 400 MiB', disk(100_000, 400), 'engine space'],

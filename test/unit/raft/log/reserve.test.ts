@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { gzipSync } from 'node:zlib';
 import winston from 'winston';
-import { LogReserve, reserveName } from '../../../../src/raft/log/reserve.js';
+import { ReserveFile, reserveName } from '../../../../src/raft/log/reserve.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { SimulatedDisk } from '../../../helpers/raft/simulated-disk.js';
 
@@ -9,13 +9,13 @@ describe('the reserve of the Raft log', () => {
   const size_bytes = 16_000;
   let device: SimulatedDisk;
   let clock: ManualClock;
-  let reserve: LogReserve;
+  let reserve: ReserveFile;
   const content = () => device.content(reserveName);
 
   async function start(capacity = Number.POSITIVE_INFINITY): Promise<void> {
     [device, clock] = [new SimulatedDisk(), new ManualClock()];
     device.faults.capacity = capacity;
-    reserve = new LogReserve(device.mount(), { size_bytes, clock, log: winston.createLogger({ silent: true }) });
+    reserve = new ReserveFile(device.mount(), { size_bytes, clock, log: winston.createLogger({ silent: true }) });
     await new Promise(setImmediate);
   }
   afterEach(async () => {
