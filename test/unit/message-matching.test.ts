@@ -27,6 +27,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'features/notifications/formats/without-logs.ts': 'hooks and backup commands, as nodes of any version quote them',
   'features/task-access/cli/old-daemon.ts': 'Shoal 0.3.0',
   'features/volume-data/restic/program/check-job.ts': 'restic',
+  'features/volume-data/restic/program/save-job.ts': 'restic',
   'features/volume-data/restic/restic-machine.ts': 'the engine',
   'manager/event-store/redis-event-store.ts': 'Redis',
   'model/service/registry-failure.ts': 'the engine',
