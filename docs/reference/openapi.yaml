@@ -6010,6 +6010,14 @@ components:
         Command:
           type: string
           description: repeats it, but for the choice of the snapshot
+        Excluded:
+          type: array
+          description: "as in BackupOrder: left alone, like what the snapshot excludes"
+          items:
+            type: string
+        IsCancelled:
+          type: boolean
+          description: the node gives up, unless it has begun to change files
     InstallPackageRequestInput:
       type: object
       properties:

@@ -134,6 +134,32 @@ describe('a server whose volumes fill most of its disk', function () {
       );
       assert.equal(found, 'new\nkept\nthumb\nsort\n50000000\n/etc');
     });
+
+    it('restores a directory, but not over what has been excluded since', async () => {
+      await type('service update -d --volume-backup-exclude /db/tmp,/photos/t/new/cache app');
+      await inside('cd /photos/t; mkdir new; touch new/cache extra ../beside; echo bad >one');
+      assert.match(await refusal('volume restore -f --path /t photos'), /would be removed with its directory/);
+      await type('service update -d --volume-backup-exclude /db/tmp,/photos/t/new app');
+      await type('volume restore -f --path /t photos');
+      assert.equal(await inside('cd /photos/t; cat one; echo * new/* ../bes*'), 'kept\nnew one new/cache ../beside');
+    });
+
+    it('stops no task if the repository cannot take the current files', async () => {
+      const task = await inside('hostname');
+      await host.exec(['mount', '-o', 'bind,ro', at('backups'), at('backups')]);
+      const told = await refusal('volume restore -f --path /t photos').finally(() =>
+        host.exec(['umount', at('backups')]),
+      );
+      assert.match(told, /read-only/);
+      assert.equal(await inside('hostname'), task);
+    });
+
+    it('lists a directory of more than one page', async () => {
+      const names = await inside('mkdir /photos/many; cd /photos/many; seq 1000 3000 | xargs touch; echo *');
+      await type('volume backup app');
+      const listed = await type('volume files --format {{.Path}} --path /many photos');
+      assert.deepEqual(listed.match(/\d+/g), names.split(' '));
+    });
   });
 
   describe('with a global service', () => {
@@ -145,24 +171,6 @@ describe('a server whose volumes fill most of its disk', function () {
       await inside('echo lost >/data/a', 'agent');
       await type('volume restore -f metrics');
       assert.equal(await inside('cat /data/a', 'agent'), 'saved');
-    });
-  });
-
-  describe('whose password is to change', () => {
-    it('reports another secret at once, and rotates the password so that the old one opens nothing', async () => {
-      await type('swarm backup');
-      writeFileSync(at('new'), 'another one');
-      await type(`secret create new ${at('new')}`);
-      await type('swarm update --backup-password new');
-      const status = async () => (await shoal(host, 'status')).stdout;
-      await eventually(async () => (await status()).includes('the password is wrong'), 'the failed test');
-      await follow(await status(), 'swarm update --backup-password');
-      restic(`key add --new-password-file ${at('password')}`);
-      assert.match(await type(`volume rotate-password password ${at('new')}`), /Changed the password/);
-      assert.throws(() => restic('key list'), /wrong password/);
-      writeFileSync(at('password'), 'another one');
-      assert.equal(JSON.parse(restic('key list --json')).length, 1);
-      assert.doesNotMatch(await status(), /password/);
     });
   });
 
@@ -178,8 +186,23 @@ describe('a server whose volumes fill most of its disk', function () {
       await inside('touch /end', 'library');
     });
 
-    it('comes back on a machine whose engine has no room for a copy, together with the global service', async () => {
+    it('reports another secret at once, and rotates the password so that the old one opens nothing', async () => {
       await type('swarm backup');
+      writeFileSync(at('new'), 'another one');
+      await type(`secret create new ${at('new')}`);
+      await type('swarm update --backup-password new');
+      const status = async () => (await shoal(host, 'status')).stdout;
+      await eventually(async () => (await status()).includes('the password is wrong'), 'the failed test');
+      await follow(await status(), 'swarm update --backup-password');
+      restic(`key add --new-password-file ${at('password')}`);
+      assert.match(await type(`volume rotate-password password ${at('new')}`), /Changed the password/);
+      assert.throws(() => restic('key list'), /wrong password/);
+      writeFileSync(at('password'), 'another one');
+      assert.equal(JSON.parse(restic('key list --json')).length, 1);
+      assert.doesNotMatch(await status(), /password/);
+    });
+
+    it('comes back on a machine whose engine has no room for a copy, together with the global service', async () => {
       await host.crash();
       rmSync(at('library'), { recursive: true });
       host = lab().hosts[1]!;
@@ -188,6 +211,8 @@ describe('a server whose volumes fill most of its disk', function () {
         ...splitWords(`swarm restore --force --repository ${at('backups')} --password-file ${at('password')}`),
       );
       await follow(stdout + stderr, 'service update');
+      assert.match(stdout + stderr, /index was backed up directly/);
+      assert.match(await refusal('volume rotate-password'), /no rotation has begun/);
       assert.equal(await inside('cat /data/a', 'agent'), 'saved');
       assert.equal(await inside('stat -c %s /data/album; cat /index/a', 'library'), '120000000\n1');
     });
@@ -199,6 +224,10 @@ describe('a server whose volumes fill most of its disk', function () {
       await inside('true', 'slow');
       await eventually(async () => (await shoal(host, 'volume', 'backup', '-d', 'slow')).code === 0, 'a backup');
       await eventually(async () => (await inside('ps', 'slow')).includes('sleep 600'), 'its command');
+      const helper = (await docker(host, 'engine', 'ps', '-qf', 'name=restic-')).stdout.trim();
+      const pid = (await docker(host, 'engine', 'inspect', '-f', '{{.State.Pid}}', helper)).stdout.trim();
+      const secrets = await host.exec(['ls', '-a', `/proc/${pid}/root/shoal-secrets`]);
+      assert.equal(secrets.stdout, '.\n..\n', 'no secret has a path that a task could lead restic to');
       const volumes = async () => (await docker(host, 'engine', 'volume', 'ls', '-qf', `label=${copierLabel}`)).stdout;
       assert.notEqual(await volumes(), '');
       // Not every restart leaves one, so this stands for it.

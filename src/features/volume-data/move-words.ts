@@ -32,6 +32,7 @@ export const wordsOf = ({ Kind = 'move' }: { Kind?: ChangeKind | undefined }) =>
 
 /** Once a promotion or a restore installs, it is carried through. Only one that is held up on another node than the volumes', or restores in place, can still be given up. */
 export function isBeyondCancelling({ Kind, Phase, Awaits, FromNodeID, ToNodeID, Restore }: VolumeChange): boolean {
+  if (Restore?.InPlace?.IsHalfDone === false) return false;
   return Kind !== 'move' && Phase === 'installing' && (Awaits === '' || (FromNodeID === ToNodeID && !Restore?.InPlace));
 }
 

@@ -3,12 +3,12 @@ import { shownText } from '../../manager/volumes/shown-text.js';
 import { nodeNameByID, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import { joinedNames } from '../../model/text.js';
-import type { VolumeChange, VolumeCopy } from '../../model/types.js';
+import type { Volume, VolumeChange, VolumeCopy } from '../../model/types.js';
 import { formatSpan } from '../../model/units.js';
 import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
+import { nameOfVolume } from '../../model/volume/storage.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
-import { shortSnapshotID } from './backups/labels.js';
 import { oldCopyID } from './changes/endings.js';
 import { mayRun, replicaName } from './changes/group.js';
 import { mayBeTheLast } from './changes/old-copies.js';
@@ -31,6 +31,7 @@ export const volumeDataStatus: FeatureStatus = {
             volumeNamesOf(later).some((name) => volumeNamesOf(change).includes(name)),
         );
     return [
+      ...[...view.list('Volume')].flatMap((volume) => partialRestoreProblem(view, volume) ?? []),
       ...changes
         .filter((change, at) => change.Phase === 'failed' && isLast(change, at))
         .flatMap((change) => drainProblem(view, change) ?? moveProblem(view, change, now_ms) ?? []),
@@ -64,15 +65,20 @@ function drainProblem(view: View, change: VolumeChange): Problem | undefined {
   });
 }
 
+function partialRestoreProblem(view: View, volume: Volume): Problem | undefined {
+  const [Command] = Object.values(volume.PartlyRestored);
+  if (Command === undefined || volume.IsGivenUp || volume.IsMissing) return undefined;
+  const name = nameOfVolume(volume);
+  return newProblem('volume-restore-failed', volume.ID, {
+    Severity: 'error',
+    Message: `The files of ${name} are only partly restored`,
+    Details: `Its new backups do not count as good. To keep the files as they are, run "shoal volume backup --accept --node ${nodeReferenceByID(view, volume.NodeID)} ${name}"`,
+    Remedy: 'Repeat the restore:',
+    Command,
+  });
+}
+
 function moveProblem(view: View, change: VolumeChange, now_ms: number): Problem | undefined {
-  const { InPlace, SnapshotID = '' } = change.Restore ?? {};
-  if (InPlace?.IsHalfDone && change.FromNodeID === change.ToNodeID)
-    return newProblem('volume-restore-failed', change.ID, {
-      Severity: 'error',
-      Message: `The files of ${joinedNames(volumeNamesOf(change), 'and')} are only partly restored`,
-      Remedy: 'Repeat the restore:',
-      Command: `${InPlace.Command} --snapshot ${shortSnapshotID(SnapshotID)}`,
-    });
   if (change.IsCancelled || now_ms - Date.parse(change.PhaseAt) >= failureShown_ms) return undefined;
   const names = volumeNamesOf(change);
   const [from, to] = [nodeNameByID(view, change.FromNodeID), nodeNameByID(view, change.ToNodeID)];

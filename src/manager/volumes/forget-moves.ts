@@ -4,7 +4,7 @@ import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 
 /**
  * For a state from a backup. Its moves may have ended since, either way, and the volumes that it would have set aside may have current data again.
- * So nothing is done to a volume under its own name any more.
+ * So nothing is done to a volume under its own name any more, and no key is removed from a repository.
  */
 export function forgetMoves(view: View): OperationInit[] {
   const removalOf = (Kind: string) => (object: { ID: string }) => ({ Action: 'remove', Kind, ID: object.ID });
@@ -12,6 +12,7 @@ export function forgetMoves(view: View): OperationInit[] {
   return [
     ...[...view.list('VolumeChange')].map(removalOf('VolumeChange')),
     ...[...view.list('VolumeWork')].map(removalOf('VolumeWork')),
+    ...[...view.list('PasswordRotation')].map(removalOf('PasswordRotation')),
     ...copies.filter(({ IsInPlace }) => IsInPlace).map(removalOf('VolumeCopy')),
     ...copies
       .filter(({ Purpose }) => Purpose === 'incoming' || Purpose === 'staged')

@@ -4,6 +4,7 @@ import { clusterOf } from '../../../store/networks.js';
 import { reject } from '../../../store/rejection.js';
 import { clusterSecretNames } from './cluster-labels.js';
 import { backupLabels, backupSecretNames } from './labels.js';
+import { isOldPassword } from './passwords/old-passwords.js';
 
 export const backupClaims: FeatureClaims = {
   claimsOf: ({ Labels }) =>
@@ -14,6 +15,7 @@ export const backupClaims: FeatureClaims = {
         Value,
         use: `backups to ${Labels[backupLabels.times.name] && Labels[backupLabels.repository.name]}`,
       })),
+  clusterCredentials: (view) => [...view.list('Secret')].map(({ Spec }) => Spec?.Name ?? '').filter(isOldPassword),
   checkSecretUnused(staged, { Spec }) {
     const cluster = clusterOf(staged);
     if (isEnabled('volume-recovery', cluster) && clusterSecretNames(cluster?.Spec?.Labels).includes(Spec?.Name ?? ''))

@@ -127,7 +127,7 @@ export const backupLabels = {
     example: '/photos',
     guide: 'backup.md#back-up-large-volumes-directly',
     level: 6,
-    // restic opens files by path, so a hostile task could race it with symbolic links to the repository's secrets.
+    // restic opens files by path, so a hostile task could race it with symbolic links to the credentials in its environment.
     role: 'admin',
     isJoined: true,
   }),
@@ -205,8 +205,10 @@ function whyNoBackups({ Labels, Mode }: ServiceSpec): string | undefined {
   const missing = needed.find(({ name }) => Labels[name] === undefined);
   if (missing !== undefined && Labels[main] !== inherited) return `needs the label ${missing}`;
   if (!Mode?.GlobalJob && volumePlacementOf(Labels) !== 'ignore') return undefined;
-  return `is not supported for global jobs or services with ${volumePlacementLabel}=ignore, because Shoal does not track their data`;
+  return untrackedRefusal;
 }
+
+export const untrackedRefusal = `is not supported for global services or services with ${volumePlacementLabel}=ignore, because Shoal does not track their data`;
 
 /** Whether a service's own labels ask for backups. `backupLabelsOf` also knows the cluster's. */
 export const hasBackups = (labels: LabelMap | undefined): boolean => (labels?.[main] ?? optedOut) !== optedOut;

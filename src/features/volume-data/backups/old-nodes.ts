@@ -18,3 +18,9 @@ export const whyNodeUnfit: typeof whyTooOld = (view, nodeID, feature) =>
   view.get('Node', nodeID)?.Status?.State === 'ready'
     ? whyTooOld(view, nodeID, feature)
     : `${nodeNameByID(view, nodeID)} is down`;
+
+/** The node, or a manager if it is unfit and the work can be done anywhere. Managers have the secrets anyway. */
+export function fitNodeID(view: View, nodeID: string, isBound: boolean, feature?: 'direct-backups'): string {
+  const managers = isBound ? [] : [...view.list('Node')].filter(({ Spec }) => Spec?.Role === 'manager');
+  return [nodeID, ...managers.map(({ ID }) => ID)].find((id) => !whyNodeUnfit(view, id, feature)) ?? nodeID;
+}

@@ -13,6 +13,7 @@ import type { View } from '../../../store/view.js';
 import { recordOf } from './controller.js';
 import { backupLabels } from './labels.js';
 import { whyTooOld } from './old-nodes.js';
+import { clearPartlyRestored } from './partial-restores.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
 import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
@@ -69,7 +70,8 @@ export function requestBackup(
     throw new ShoalError('not-supported', "--accept needs shoal 0.4.0 or newer on all managers and the volume's node");
   const Run = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now_ms).toISOString(), ...settings });
   const record = { ...known, Run: { ...Run, IsAccepted } };
-  return { record, operations: writeRecord(record) };
+  const accepted = IsAccepted ? clearPartlyRestored(view, known.NodeID, known.Volumes) : [];
+  return { record, operations: [...writeRecord(record), ...accepted] };
 }
 
 export function writeRecord(record: VolumeBackup): OperationInit[] {

@@ -24,6 +24,7 @@ import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
 import { whyTooOld } from './old-nodes.js';
+import { partialRestoreSuspicion } from './partial-restores.js';
 import { overdueAfter } from './planned-runs.js';
 import { backupSelection, directBackupOffer } from './selection.js';
 import { seriesOf } from './series.js';
@@ -138,6 +139,7 @@ export function startRun(
     Backup: {
       ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged, Direct, Excluded },
       HasExceededPause: MaxPauseMilliseconds <= record.ExceededPauseMilliseconds,
+      Suspicion: partialRestoreSuspicion(view, NodeID, record.Volumes),
       StopsCommand: hasLimit,
       Images: imagesToSave(view, record),
       RestoredSnapshotID: record.RestoredSnapshotID,

@@ -22,6 +22,7 @@ export const usesClusterSettings = (spec: ServiceSpec | null | undefined): boole
 /** Whether backups can have the service's volumes. With older defaults, a global service must ask for that. */
 export function canBeCovered(view: View, spec: ServiceSpec): boolean {
   if (spec.Mode?.GlobalJob || volumePlacementOf(spec.Labels) === 'ignore') return false;
+  if (spec.Mode?.Global && !isEnabled('direct-backups', view.cluster())) return false;
   return (
     !spec.Mode?.Global || !isCoveredImplicitly(spec) || settingOf('backup-global-services', view.cluster()) === 'on'
   );

@@ -11,6 +11,8 @@ export interface Baseline {
   /** As in BackupOrder. */
   formerNode?: string;
   mayBeEmpty?: boolean;
+  /** The `Suspicion` of the order. */
+  known?: string;
 }
 
 type Subject = Pick<BackupSnapshot, 'Series' | 'Volumes' | 'IsDump' | 'Stack'>;
@@ -44,7 +46,11 @@ export const sharesHistory = (earlier: BackupSnapshot, snapshot: BackupSnapshot)
   snapshot.Volumes.every((name) => isInHistory(earlier, name, snapshot.Histories[name]));
 
 /** Why the snapshot looks wrong; '' if it does not. */
-export function findSuspicion(snapshot: BackupSnapshot, { snapshots, formerNode, mayBeEmpty }: Baseline): string {
+export function findSuspicion(
+  snapshot: BackupSnapshot,
+  { snapshots, formerNode, mayBeEmpty, known }: Baseline,
+): string {
+  if (known) return known;
   // A move by 0.3.0 has begun a history too, so its snapshots only tell by their size.
   const isUntagged = (one: BackupSnapshot) => one.Series === snapshot.Series && Object.keys(one.Histories).length === 0;
   const previous = snapshots.findLast((one) => sharesHistory(one, snapshot) || isUntagged(one));

@@ -7,6 +7,7 @@ import type { OperationInit, VolumeChange, VolumeCopy, VolumeCopyInit } from '..
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { historiesOf, resetSuspicions } from '../backups/history.js';
+import { clearPartlyRestored, markPartlyRestored } from '../backups/partial-restores.js';
 import { isSourceGone, releaseLostVolumes } from '../lost/lost-source.js';
 import { returningDirectories } from '../mounts/project-directories.js';
 import { changeActions, progressOf, removeWork, workOf } from './progress.js';
@@ -33,7 +34,9 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
     LossMilliseconds: Math.max(change.LossMilliseconds, change.IsLossOpen ? now - Date.parse(change.StateAt) : 0),
   });
   const inPlace = change.Restore?.InPlace;
-  if (inPlace && inPlace.Path !== '/') return operations; // like any other write, it continues the history
+  // Like any other write, the restore of a path continues the history.
+  if (inPlace && inPlace.Path !== '/')
+    return [...operations, ...clearPartlyRestored(view, ToNodeID, volumeNamesOf(change), inPlace.Path)];
   operations.push(...changeCopy(view, change, { IsDiscarded: true }), ...followWithStandbys(view, change));
   const current = currentData(view);
   for (const use of change.Uses) {
@@ -66,6 +69,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
           Description,
           ...arrived,
           ...generation,
+          PartlyRestored: old && !change.Restore ? old.PartlyRestored : {},
           IsUnwritten: false,
           IsGivenUp: false,
         }),
@@ -114,7 +118,8 @@ function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
 export function failChange(view: View, change: VolumeChange, now: number, why: string): OperationInit[] {
   const ErrorStacks = stacksNamedIn(view, why, change);
   const operations = endChange(view, change, now, { Phase: 'failed', Error: why, ErrorStacks });
-  if (change.Restore?.InPlace && change.FromNodeID === change.ToNodeID) return operations;
+  if (change.Restore?.InPlace && change.FromNodeID === change.ToNodeID)
+    return [...operations, ...markPartlyRestored(view, change)];
   const [create, install] = [workOf(view, change, 'create'), workOf(view, change, 'install')];
   const isRefused = install?.Status?.State === 'failed' && !install.Status.IsUndecided;
   const mayBeInstalled = change.Phase === 'installing' && !isRefused;

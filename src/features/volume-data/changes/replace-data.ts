@@ -1,9 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { holdsTasks } from '../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
-import type { Node, OperationInit, Task } from '../../../model/types.js';
+import type { Node, OperationInit, Task, VolumeWork } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { withGlobalUses } from '../backups/global-services.js';
 import { hasRejoinedWithData } from '../lost/lost-source.js';
@@ -145,9 +146,16 @@ function installing(stage: Stage, to: Node): Step {
   if (State === 'done' && unreported === undefined) return completeChange(view, change, now);
   if (!isUp(to)) return change.FromNodeID === to.ID ? awaiting(stage, `${node} to come back`) : `${node} is down`;
   if (State === 'done') return awaiting(stage, `${node} to report the volume ${unreported}`);
-  if (State !== 'failed') return [];
+  if (State !== 'failed') return change.IsCancelled ? askToCancel(work) : [];
   if (change.IsCancelled && (change.FromNodeID !== to.ID || Restore?.InPlace)) return 'it was cancelled';
   return now - Date.parse(work.UpdatedAt) >= repeat_ms ? [removeWork(work)] : awaiting(stage, `a retry: ${Err}`);
+}
+
+/** The work is not withdrawn: its node must still say whether files have changed. */
+function askToCancel(work: VolumeWork): OperationInit[] {
+  if (work.Restore?.InPlace?.IsCancelled !== false) return [];
+  const Restore = { ...work.Restore, InPlace: { ...work.Restore.InPlace, IsCancelled: true } };
+  return [updateIfUnchanged('VolumeWork', { ...work, Restore })];
 }
 
 function orderInstallation({ change }: Stage, to: Node): OperationInit {

@@ -120,6 +120,8 @@ export interface InPlaceRequest {
   stack: string;
   volumes: readonly VolumeDescription[];
   path: string;
+  /** As in InPlaceRestore. */
+  excluded: readonly string[];
   /** `check` changes no file, and throws if the restore would be refused. `resume` saves nothing: the files are half replaced. */
   step: 'check' | 'begin' | 'resume';
 }

@@ -17,6 +17,7 @@ import type {
 } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { accessTo } from '../backups/access.js';
+import { contentWarnings } from '../backups/content-warnings.js';
 import { isGlobalSubject } from '../backups/global-services.js';
 import { backupLabels } from '../backups/labels.js';
 import { isOfCluster, ownerInSeries, seriesOf } from '../backups/series.js';
@@ -83,11 +84,8 @@ export async function findLostData(view: View, reader: RepositoryReader, warning
     }
     const { repositories, error = '' } = await findSnapshots(view, reader, lost, group.uses.map(replicaName));
     if (error) warnings.push(error);
-    const all = oldestFirst(repositories.keys());
-    // The files of a service that has switched to dumps may be months old.
-    const usesDumps = Services.every((name) => backupLabels.command.read(view.byName('Service', name)?.Spec?.Labels));
-    const Snapshot = preferredSnapshots(all).findLast(({ IsDump }) => usesDumps || !IsDump) ?? null;
-    if (Snapshot) warnings.push(...snapshotWarnings(all, Snapshot).map((text) => `${Services[0]}: ${text}`));
+    const { Snapshot, doubts } = chooseNewest(view, repositories.keys(), Services, Volumes);
+    warnings.push(...doubts);
     found.push({
       NodeID: node.ID,
       Volumes,
@@ -133,14 +131,15 @@ export async function findGlobalData(
       const { repositories, error } = await findSnapshots(view, reader, lost, [
         ownerInSeries(seriesOf(view, record, false)),
       ]);
-      const Snapshot = preferredSnapshots(oldestFirst(repositories.keys())).at(-1);
+      const { Snapshot, doubts } = chooseNewest(view, repositories.keys(), [record.ServiceName], names);
       const skip = (why: string) =>
         warnings.push(`${names.join(', ')} of ${record.ServiceName} on ${Name} is not restored: ${why}`);
-      if (Snapshot === undefined) skip(error ?? 'no backup was found');
+      if (Snapshot === null) skip(error ?? 'no backup was found');
       else if (Snapshot.IsDump) skip(`its snapshot ${snapshotTitle(Snapshot)} is a dump, which you have to load`);
       else if (taken.some((one) => one.Volumes.some((name) => names.includes(name))))
         skip(`${Replacement} gets that of another node. Its data stays in the snapshot ${snapshotTitle(Snapshot)}`);
-      else
+      else {
+        warnings.push(...doubts);
         found.push(
           complete('LostData', {
             NodeID,
@@ -150,13 +149,23 @@ export async function findGlobalData(
             Repository: repositories.get(Snapshot)!,
           }),
         );
+      }
     }
   }
   return found;
 }
 
-const oldestFirst = (snapshots: Iterable<BackupSnapshot>) =>
-  [...snapshots].sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
+/** `doubts`: what the owner must know if it is restored. */
+function chooseNewest(view: View, snapshots: Iterable<BackupSnapshot>, services: string[], volumes: string[]) {
+  const all = [...snapshots].sort((a, b) => Date.parse(a.Time) - Date.parse(b.Time));
+  // The files of a service that has switched to dumps may be months old.
+  const usesDumps = services.every((name) => backupLabels.command.read(view.byName('Service', name)?.Spec?.Labels));
+  const Snapshot = preferredSnapshots(all).findLast(({ IsDump }) => usesDumps || !IsDump) ?? null;
+  const doubts = Snapshot
+    ? [...snapshotWarnings(all, Snapshot), ...contentWarnings(view, Snapshot, volumes, 'is not restored')]
+    : [];
+  return { Snapshot, doubts: doubts.map((text) => `${services[0]}: ${text}`) };
+}
 
 /** Only in the cluster's repository and the group's own: another stack can write any snapshot into its repository. */
 async function findSnapshots(

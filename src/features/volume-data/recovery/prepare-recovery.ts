@@ -10,6 +10,7 @@ import { unguardedPathWarnings } from './missing-mounts.js';
 import { findGlobalData, findLostData, findSavedImages, listLostNodes, withReplacements } from './plan-recovery.js';
 import { recoveryID } from './progress.js';
 import type { RepositoryReader } from './repository-reader.js';
+import { adoptRotatedPassword } from './rotated-password.js';
 
 export interface RecoveryRequest extends RestoreSource {
   snapshotID: string;
@@ -34,6 +35,7 @@ export async function prepareRecovery(
     const result = store.apply(store.index + 1, encodeTransaction(transaction, store.featureLevel));
     if (!result.ok) throw new ShoalError('internal', `the state of the backup is contradictory: ${result.message}`);
   };
+  apply(await adoptRotatedPassword(store, reader, request.access.Password, random));
   apply(adoptRepository(store, request, State, now, random));
   const recovery = complete('Recovery', { ID: recoveryID, Location: request.location, State });
   const Warnings = store.cluster()?.UnlockKey

@@ -54,6 +54,7 @@ export class RepositoryReader {
       if (codeOf(cause) === 'invalid-argument')
         lines.push(
           '--passphrase-file needs the secret of --backup-passphrase, or the password if the cluster had none',
+          'for a state from before a rotation, that is the old password',
         );
       const older = all.slice(0, all.indexOf(snapshot)).slice(-5).reverse().map(snapshotTitle);
       if (older.length > 0) lines.push(`older states for --snapshot: ${older.join(', ')}`);

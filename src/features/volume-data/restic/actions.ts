@@ -15,6 +15,7 @@ import { saveState } from './save-state.js';
 
 /** A list is one entry in Raft's log. */
 export const listedSnapshots_max = 300;
+const cancelCheck_ms = 1_000;
 
 /** Saves a consistent state of the volumes, or the output of a command, and then forgets the snapshots that are no longer to be kept. */
 export async function backUp(context: WorkContext): Promise<void> {
@@ -54,7 +55,9 @@ export async function backUp(context: WorkContext): Promise<void> {
     direct: order.Direct,
     excluded: order.Excluded,
     images: order.Images.map(({ Reference }) => imageSnapshotName(Reference)),
-    baseline: order.IsAccepted ? undefined : { snapshots, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty },
+    baseline: order.IsAccepted
+      ? undefined
+      : { snapshots, formerNode: order.FormerNode, mayBeEmpty: order.MayBeEmpty, known: order.Suspicion },
   };
   const snapshot = await (isClusterState(subject) ? saveState(context, use, request) : backups.save(use, request));
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
@@ -145,14 +148,29 @@ export async function installSnapshot(context: WorkContext): Promise<void> {
   report({ IsUndecided });
   const user = (await machine.users(volumeNamesOf(work))).find(({ isRunning }) => isRunning);
   if (user) throw new ShoalError('failed-precondition', `the container ${user.name} uses the data; stop it first`);
-  await runInPlace(context, IsUndecided ? 'resume' : 'begin');
+  await (IsUndecided ? runInPlace(context, 'resume') : beginInPlace(context));
+}
+
+/** It can be cancelled while the job says that no file has changed: only that knows of an attempt which was never reported. */
+async function beginInPlace(context: WorkContext): Promise<void> {
+  const cancellation = new AbortController();
+  let isUntouched = false;
+  const report: WorkContext['report'] = (status) => {
+    if (status.IsUndecided !== undefined) isUntouched = !status.IsUndecided;
+    context.report(status);
+  };
+  const signal = AbortSignal.any([context.signal, cancellation.signal]);
+  const done = runInPlace({ ...context, report, signal }, 'begin').then(() => 'done');
+  while ((await Promise.race([done, context.untilChange(cancelCheck_ms)])) !== 'done')
+    if (isUntouched && context.work.Restore?.InPlace?.IsCancelled) cancellation.abort();
 }
 
 function runInPlace(context: WorkContext, step: InPlaceRequest['step']): Promise<void> {
   const { CopyID: restoreID, Stack: stack, Volumes: volumes, Restore } = context.work;
   const { Repository, SnapshotID: snapshotID, InPlace } = Restore!;
   const { backups, use } = open(context, Repository);
-  return backups.restoreInPlace(use, { restoreID, snapshotID, stack, volumes, path: InPlace!.Path, step });
+  const { Path: path, Excluded: excluded } = InPlace!;
+  return backups.restoreInPlace(use, { restoreID, snapshotID, stack, volumes, path, excluded, step });
 }
 
 export function changePassword(context: WorkContext, change: KeyChange['change']): Promise<void> {

@@ -20,6 +20,28 @@ describe('backups of large volumes', () => {
   const post = (action: string, body: object, token = {}) =>
     api.call('POST', `/shoal/volumes/shop_data/${action}`, body, token);
 
+  function report(action: 'restore' | 'install', Status: VolumeWorkStatusInit): void {
+    api.reportOf(workOf(api.backend.view, api.change, action)!, Status);
+    api.advance();
+  }
+
+  async function stopForRestore(Path = ''): Promise<void> {
+    await post('restore-in-place', { Replace: true, Path });
+    api.advance();
+    report('restore', { State: 'done' });
+    api.observeTask('task1shop_db', { State: 'shutdown' });
+    api.advance();
+  }
+
+  /** Also forgets the change, as the leader does after a day. */
+  async function restoreHalf(path: string): Promise<void> {
+    await stopForRestore(path);
+    report('install', { State: 'failed', IsUndecided: true });
+    api.fail('it was cancelled');
+    api.commit({ Action: 'remove', Kind: 'VolumeChange', ID: api.change.ID });
+  }
+  const partialRestore = async () => (await api.problems()).find(({ Message }) => Message!.includes('partly restored'));
+
   it('become direct only by the offered command, and remember a pause that was too long', async () => {
     api.leadAtNextTime();
     api.reportBackup({ State: 'failed', Err: 'too long', OversizedVolume: 'shop_data', HasExceededPause: true });
@@ -80,15 +102,7 @@ describe('backups of large volumes', () => {
   });
 
   it('hold the tasks of a half restored volume until its owner cancels, and keep the volume then', async () => {
-    const report = (action: 'restore' | 'install', Status: VolumeWorkStatusInit) => {
-      api.reportOf(workOf(api.backend.view, api.change, action)!, Status);
-      api.advance();
-    };
-    await post('restore-in-place', { Replace: true });
-    api.advance();
-    report('restore', { State: 'done' });
-    api.observeTask('task1shop_db', { State: 'shutdown' });
-    api.advance();
+    await stopForRestore();
     report('install', { State: 'failed', Err: 'no network', IsUndecided: true, Snapshots: [{ ID: 'ab' }] });
     api.advance();
     assert.equal(api.change.Awaits, 'a retry: no network');
@@ -137,5 +151,68 @@ describe('backups of large volumes', () => {
       ['n2', 'n3'].filter((id) => holdingChangeOf(view, { serviceName: 'agent', slot: 0 }, id)),
       ['n2'],
     );
+  });
+
+  it('of a global service are refused while a manager runs 0.4.0', async () => {
+    api.pretendLevel(5);
+    const spec = mounting('agent', '', { Source: 'metrics' }, [], { Mode: { Global: {} } });
+    await api.deploy(spec);
+    const { text } = await api.label(backupLabelsOf({ password: 'shop_key' }), 'agent');
+    assert.match(text, /is not supported for global services/);
+  });
+
+  for (const covering of ['/a', ''])
+    it(`report a half restored path until a restore of ${covering || 'the volume'} covers it`, async () => {
+      await restoreHalf('/a/b');
+      for (const path of ['/a/b/c', covering]) {
+        assert.ok(await partialRestore());
+        await stopForRestore(path);
+        report('install', { State: 'done' });
+      }
+      assert.equal(await partialRestore(), undefined);
+    });
+
+  it('are suspect after half a restore, until the owner accepts the files', async () => {
+    await restoreHalf('');
+    api.leadAtNextTime();
+    assert.match(api.works[0]!.Backup!.Suspicion, /partly restored/);
+    api.reportBackup();
+    await api.shoal(`${argumentsIn((await partialRestore())!.Details!).join(' ')} --detach`);
+    api.lead();
+    assert.deepEqual([await partialRestore(), api.works[0]!.Backup!.Suspicion], [undefined, '']);
+  });
+
+  it('hold the tasks of a cancelled restore until its node says that no file has changed', async () => {
+    await stopForRestore();
+    await api.call('POST', `/shoal/volume-moves/${api.change.ID}/cancel`);
+    api.advance();
+    assert.equal(workOf(api.backend.view, api.change, 'install')!.Restore!.InPlace!.IsCancelled, true);
+    report('install', { State: 'failed', Err: 'cancelled' });
+    assert.deepEqual([api.change.Phase, await partialRestore()], ['failed', undefined]);
+  });
+
+  it('are restored only as a copy from a damaged repository', async () => {
+    api.leadAtNextTime();
+    api.reportBackup({ Damage: 'a pack is missing' });
+    assert.match((await post('restore-in-place', { Replace: true })).text, /is damaged: repair it/);
+    assert.equal((await post('restore', { Replace: true })).status, 201);
+  });
+
+  it('are restored in place without what is excluded today, unless the path names it', async () => {
+    await api.label(backupLabelsOf({ exclude: '/data/a/b' }));
+    const excluded = async (Path: string) =>
+      (await post('restore-in-place?dryRun=true', { Path })).body.Move.InPlace.Excluded ?? [];
+    assert.deepEqual(
+      [await excluded(''), await excluded('/a'), await excluded('/a/b/c')],
+      [['shop_data/a/b'], ['shop_data/a/b'], []],
+    );
+  });
+
+  it('warn the admin who makes them direct for a stack that a token operates', async () => {
+    const response = async () => (await api.label(backupLabelsOf({ direct: '/data' }))).text;
+    await api.tokenOf('blog', 'operate', 'blog');
+    assert.doesNotMatch(await response(), /access token/);
+    await api.tokenOf('shop', 'operate', 'sh*');
+    assert.match(await response(), /an access token can change what shop_db runs/);
   });
 });

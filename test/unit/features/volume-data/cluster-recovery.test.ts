@@ -143,6 +143,40 @@ describe('the restore of a cluster from its repository', () => {
     assert.deepEqual([cluster.store.count('Node'), cluster.recovery.IsFinished, cluster.info.Remaining], [1, true, []]);
   });
 
+  it('warns of direct backups and excluded paths', async () => {
+    cluster.deploy('db');
+    cluster.save('db.1', { Direct: ['db'], Excluded: ['db/cache'] });
+    await cluster.recover();
+    assert.match(cluster.recovery.Warnings.join(), /db was backed up directly.*db\/cache is excluded/);
+  });
+
+  for (const valid of ['word', 'rotated'])
+    it(`opens a service's own repository with the password "${valid}" after that of the cluster has changed`, async () => {
+      const Labels = {
+        'shoal.volume.backup': 'manual',
+        'shoal.volume.backup.repository': '/own',
+        'shoal.volume.backup.password': 'key',
+      };
+      cluster.deploy('db', { Labels });
+      cluster.commit([
+        { Action: 'create', VolumeBackup: { ID: 'db.1', ServiceName: 'db', Slot: 1, Location: '/own' } },
+      ]);
+      cluster.save('db.1', {}, '/own');
+      cluster.reader.list = async (location, { Password }) => {
+        assert.equal(passphraseOf(Password), location === '/own' ? valid : 'rotated');
+        return cluster.repositories[location]!;
+      };
+      await cluster.recover({ access: { ...access, Password: Buffer.from('rotated') } });
+      assert.deepEqual(
+        cluster.recovery.Data.map((data) => [data.Snapshot?.ID, data.Error]),
+        [['db.1', '']],
+      );
+      assert.deepEqual([...cluster.store.list('Secret')].map(({ Spec }) => passphraseOf(Spec!.Data)).sort(), [
+        'rotated',
+        'word',
+      ]);
+    });
+
   it('passes on the role of a worker that a manager has taken in an earlier restore', async () => {
     cluster.setNode('node1', { Role: 'manager', Labels: { 'shoal.recovery.matches': 'node.role==worker' } });
     cluster.deploy('db', { Constraints: ['node.role==worker', 'node.id==node1'] });

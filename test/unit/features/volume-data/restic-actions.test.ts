@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { setImmediate } from 'node:timers/promises';
 import { stateName } from '../../../../src/features/volume-data/backups/state-snapshots.js';
+import { findSuspicion } from '../../../../src/features/volume-data/backups/suspect-snapshots.js';
 import type { BackupMachine } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { listedSnapshots_max } from '../../../../src/features/volume-data/restic/actions.js';
 import { workActions } from '../../../../src/features/volume-data/work/actions.js';
@@ -94,6 +96,56 @@ describe('work with backups on a node', () => {
     pass_ms = 1_000;
     await statusAfter(work, {}, more);
     assert.equal(pauses, 1);
+  });
+
+  it('removes what a restore has replaced after 30 days', async () => {
+    const onDay = (day: number, Series: string) => ({
+      ...snapshots[2]!,
+      ID: `${Series} ${day}`,
+      Series,
+      Time: new Date(day * 86_400_000).toISOString(),
+    });
+    const earlier = [onDay(0, '_replaced.db'), onDay(0, '_replaced.web'), onDay(1, '_replaced.db')];
+    const { Expired } = await statusAfter(dump, {
+      prepare: async () => earlier,
+      save: async () => onDay(31, 'db'),
+      async forget() {},
+    });
+    assert.deepEqual(
+      Expired.map(({ ID }) => ID),
+      ['_replaced.db 0'],
+    );
+  });
+
+  it('removes no older backup after one that the leader knows to be wrong', async () => {
+    const save: BackupMachine['save'] = async (_, { baseline }) => ({
+      ...snapshots[4]!,
+      Suspicion: findSuspicion(snapshots[4]!, baseline!),
+    });
+    const { Warning } = await statusAfter(
+      { ...dump, Backup: { ...dump.Backup, Suspicion: 'mixed' } },
+      { prepare, save },
+    );
+    assert.equal(Warning, 'older backups were not removed: mixed');
+  });
+
+  it('cancels a restore in place only while no file is known to have changed', async () => {
+    const aborted: boolean[] = [];
+    for (const findings of [[], [false], [false, true]]) {
+      const restoreInPlace: BackupMachine['restoreInPlace'] = async (use) => {
+        for (const IsUndecided of findings) use.onFinding!({ IsUndecided });
+        for (let turn = 0; turn < 3; turn++) await setImmediate();
+        aborted.push(use.signal.aborted);
+      };
+      const machine = { backups: { restoreInPlace }, users: async () => [] };
+      const more = {
+        machine,
+        signal: new AbortController().signal,
+        untilChange: () => setImmediate(),
+      };
+      await statusAfter({ Action: 'install', Restore: { Repository: {}, InPlace: { IsCancelled: true } } }, {}, more);
+    }
+    assert.deepEqual(aborted, [false, true, false]);
   });
 
   it('removes no older backup after one that has failed', async () => {

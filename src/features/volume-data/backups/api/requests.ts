@@ -20,6 +20,7 @@ import { resolveTarget } from '../../api/resolve-nodes.js';
 import { hasImplicitName } from '../../mounts/resolve-names.js';
 import { clusterBackupSettings, clusterSecretNames } from '../cluster-labels.js';
 import { backupLabels, isFolder } from '../labels.js';
+import { isOldPassword } from '../passwords/old-passwords.js';
 import { noRepositoryError } from '../request.js';
 import { backupLabelsOf, clusterRepository, settingsOf, usableSecretID, usesClusterSettings } from '../settings.js';
 import { Subjects } from '../subjects.js';
@@ -72,7 +73,7 @@ export function givenRepository(caller: Caller, view: View, body: JSONBody): Ope
   const CredentialsSecretID = credentials && usableSecretID(resolveReference(view, 'Secret', credentials));
   const reserved = clusterSecretNames(view.cluster()?.Spec?.Labels);
   const secrets = [secret, view.get('Secret', CredentialsSecretID) ?? secret];
-  if (secrets.some((one) => reserved.includes(one.Spec?.Name ?? '')))
+  if (secrets.map(({ Spec }) => Spec?.Name ?? '').some((name) => reserved.includes(name) || isOldPassword(name)))
     requireRole(caller, 'admin', "using a secret of the cluster's backups");
   if (caller.stack !== '' && !secrets.every((one) => matchesStack(caller.stack, stackOf(one))))
     throw limitedError(caller, 'the secrets of a repository must belong to one of them');

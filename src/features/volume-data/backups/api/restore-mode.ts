@@ -1,17 +1,21 @@
 import type { JSONBody } from '../../../../api/http/request-body.js';
-import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { nodeReference } from '../../../../model/node/node-names.js';
 import { quotePath } from '../../../../model/shell-words.js';
-import type { BackupSnapshot, Node, RestoreOrder } from '../../../../model/types.js';
+import type { BackupSnapshot, Node, RestoreOrder, Volume } from '../../../../model/types.js';
 import { quotedValue } from '../../../../model/validate/check.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
 import { cleanPath, isPathWithin } from '../../../../model/volume/directories.js';
+import { nameOfVolume } from '../../../../model/volume/storage.js';
 import type { View } from '../../../../store/view.js';
+import { damagedRepositoryText } from '../../machine/backup-machine.js';
 import { labelledDirectory } from '../../mounts/aliased-volumes.js';
 import { shortSnapshotID } from '../labels.js';
 import { isReplacedData } from '../replaced-data.js';
+import { backupSelection } from '../selection.js';
+import { Subjects } from '../subjects.js';
+import { isKnownDamaged } from '../verification/checks.js';
 import type { OpenedRepository } from './requests.js';
 import { currentVolumes, requireBackups } from './requests.js';
 
@@ -89,15 +93,23 @@ export function restoreMode(
   };
 }
 
-/** What the snapshot does not guarantee. `isSwapped`: current data makes way for it as a whole. */
-export function contentWarnings(view: View, { snapshot, sources }: FoundRestore, isSwapped: boolean): string[] {
-  const direct = snapshot.Direct.filter((name) => sources.includes(name));
-  const excluded = isSwapped ? snapshot.Excluded.filter((path) => sources.includes(path.split('/')[0]!)) : [];
-  return [
-    ...direct.map((name) => `${name} was backed up directly: files that were being written may be inconsistent`),
-    ...excluded.map(
-      (path) =>
-        `${path} is excluded from the backup, and will be only in the previous data; --in-place leaves it where it is`,
-    ),
-  ].map((text) => withHostPaths(view, text));
+/** Both the snapshot and the one that saves the overwritten files could refer to lost data. */
+export function requireSoundRepository(view: View, { repository, reader }: FoundRestore): void {
+  if (!isKnownDamaged(view, repository.Location, reader.ID)) return;
+  throw new ShoalError(
+    'failed-precondition',
+    `${damagedRepositoryText}. Until then, --path and --in-place could lose the files that they overwrite; a restore without them, or with --as NAME, keeps the current data`,
+  );
+}
+
+/** What backups of the volumes leave out today. A path that is asked for by name is restored all the same. */
+export function currentExclusions(view: View, volumes: readonly Volume[], path: string): string[] {
+  const subjects = new Subjects(view);
+  return volumes.flatMap((volume) => {
+    const [name, { subject, labelled }] = [nameOfVolume(volume), subjects.ofVolume(volume)];
+    const { Excluded } = backupSelection(view, labelled?.subject ?? subject);
+    return Excluded.filter(
+      (one) => one.split('/')[0] === name && (path === '/' || !isPathWithin(path, one.slice(name.length))),
+    );
+  });
 }

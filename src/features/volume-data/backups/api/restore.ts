@@ -28,6 +28,7 @@ import { resolveSource } from '../../api/resolve-nodes.js';
 import { planRestore } from '../../changes/plan-replacement.js';
 import { creationOfChange } from '../../changes/steps.js';
 import { volumeNameFor } from '../../mounts/resolve-names.js';
+import { contentWarnings } from '../content-warnings.js';
 import { historiesOf, historiesOfSnapshot } from '../history.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
 import { whyTooOld } from '../old-nodes.js';
@@ -48,7 +49,7 @@ import {
 } from './requests.js';
 import { restorableVolumes } from './restorable-volumes.js';
 import type { FoundRestore } from './restore-mode.js';
-import { contentWarnings, requestedPath, restoreMode } from './restore-mode.js';
+import { currentExclusions, requestedPath, requireSoundRepository, restoreMode } from './restore-mode.js';
 import { readerOf, readSnapshots } from './snapshots.js';
 
 /** Waits for a node to list the repository, also in a dry run. Data is replaced only with `Replace`. */
@@ -70,11 +71,13 @@ export async function startRestore(api: Api, context: RequestContext, isInPlace 
         );
       await propose(api, manager, creationOfChange(view, change));
     }
+    const fate =
+      !isInPlace && Replaces.length > 0 ? 'will be only in the previous data; --in-place leaves it where it is' : '';
     const answer = {
       Move: describeMove(view, change),
       Snapshot: restore.snapshot,
       Replaces,
-      SnapshotWarnings: [...restore.warnings, ...contentWarnings(view, restore, !isInPlace && Replaces.length > 0)],
+      SnapshotWarnings: [...restore.warnings, ...contentWarnings(view, restore.snapshot, restore.sources, fate)],
     };
     sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeRestore', answer));
   });
@@ -188,6 +191,10 @@ function planned(
   );
   const Histories = isReplacedData(snapshot) ? historiesOf(all, from?.ID ?? '', names) : historiesOfSnapshot(snapshot);
   const order = { Repository: restore.repository, SnapshotID: snapshot.ID, Sources, Histories, ...mode };
+  if (order.InPlace) {
+    requireSoundRepository(all, restore);
+    order.InPlace = { ...order.InPlace, Excluded: currentExclusions(all, replaced, order.InPlace.Path) };
+  }
   const request = { volumes, stack, from, to, restore: order, stateAt: snapshot.Time };
   const plan = (whole: View) => planRestore(whole, request, api.clock.now(), api.random);
   return { change: planReplacementWithinStacks(caller, view, { Volumes: volumes }, plan, 'restore'), replaced };

@@ -1,5 +1,6 @@
 import type { Controller, FeatureController } from '../../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
+import type { Random } from '../../../../model/random.js';
 import { isRehearsal } from '../../../../model/recovery.js';
 import type { OperationInit, PasswordRotation } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
@@ -7,7 +8,8 @@ import { removeWork } from '../../changes/progress.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { whyNodeUnfit } from '../old-nodes.js';
 import { stateName } from '../state-snapshots.js';
-import { isRotated, rotatedRepositories, rotationID } from './rotation.js';
+import { oldPasswordSecret } from './old-passwords.js';
+import { findLabelledSecret, isRotated, rotatedRepositories, rotationID } from './rotation.js';
 
 // The secrets open every repository at every moment:
 // 1. Each repository gets a key for the new password.
@@ -22,9 +24,9 @@ export const createPasswordRotationController: FeatureController = ({ monotonic_
 export const passwordRotationController: Controller = {
   name: 'password rotation',
   concerns: ({ kind }, view) => kind !== 'Task' && activeRotation(view) !== undefined,
-  plan(view, now) {
+  plan(view, now, random) {
     const [rotation, Time] = [activeRotation(view), new Date(now).toISOString()];
-    const Operations = rotation ? advanceRotation(view, rotation, Time) : [];
+    const Operations = rotation ? advanceRotation(view, rotation, Time, random) : [];
     return Operations.length === 0
       ? { transactions: [] }
       : { transactions: [{ Origin: 'reconcile', Time, Operations }], wakeAt: now };
@@ -36,7 +38,7 @@ function activeRotation(view: View): PasswordRotation | undefined {
   return rotation?.Error === '' && !isRotated(rotation) && !isRehearsal(view.cluster()) ? rotation : undefined;
 }
 
-function advanceRotation(view: View, rotation: PasswordRotation, Time: string): OperationInit[] {
+function advanceRotation(view: View, rotation: PasswordRotation, Time: string, random: Random): OperationInit[] {
   const { Done, Target, SwitchedAt } = rotation;
   const update = (fields: Partial<PasswordRotation>) =>
     updateIfUnchanged('PasswordRotation', { ...rotation, ...fields });
@@ -63,10 +65,17 @@ function advanceRotation(view: View, rotation: PasswordRotation, Time: string): 
   if (SwitchedAt ? users.some(({ CreatedAt }) => CreatedAt <= SwitchedAt) : hasFirstBackup(view, rotation)) return [];
   const pending = repositories.filter(({ key }) => !Done.includes(key));
   if (pending[0] === undefined)
-    return SwitchedAt ? [update({ OtherPassword: Buffer.alloc(0) })] : switchSecrets(view, rotation, Time);
+    return SwitchedAt ? [update({ OtherPassword: Buffer.alloc(0) })] : switchSecrets(view, rotation, Time, random);
   const next = pending.find(({ NodeID }) => !whyNodeUnfit(view, NodeID, 'direct-backups'));
   if (next === undefined) return [update({ Error: whyNodeUnfit(view, pending[0].NodeID, 'direct-backups')! })];
   const { key, NodeID, Repository, hasBackups: ExpectsRepository } = next;
+  const lockedOut = SwitchedAt && findLabelledSecret(view, Repository.Location, rotation.OtherPassword);
+  if (lockedOut)
+    return [
+      update({
+        Error: `backups to ${Repository.Location} still use the old password, in the secret ${lockedOut.Spec?.Name}; give them a secret with the new one`,
+      }),
+    ];
   const Action = SwitchedAt ? 'remove-password' : 'add-password';
   return [
     update({ Target: key }),
@@ -80,13 +89,21 @@ const hasFirstBackup = (view: View, { SecretIDs }: PasswordRotation) =>
       Action === 'backup' && !Backup?.ExpectsRepository && SecretIDs.includes(Repository!.PasswordSecretID),
   );
 
-function switchSecrets(view: View, rotation: PasswordRotation, SwitchedAt: string): OperationInit[] {
+function switchSecrets(view: View, rotation: PasswordRotation, SwitchedAt: string, random: Random): OperationInit[] {
   const secrets = rotation.SecretIDs.flatMap((id) => view.get('Secret', id) ?? []);
   const OtherPassword = secrets[0]?.Spec?.Data ?? Buffer.alloc(0);
+  const Secret = oldPasswordSecret(OtherPassword, random);
   return [
+    { Action: 'create', Secret },
     ...secrets.map((secret) =>
       updateIfUnchanged('Secret', { ...secret, Spec: { ...secret.Spec, Data: rotation.OtherPassword } }),
     ),
-    updateIfUnchanged('PasswordRotation', { ...rotation, OtherPassword, SwitchedAt, Done: [] }),
+    updateIfUnchanged('PasswordRotation', {
+      ...rotation,
+      OtherPassword,
+      SwitchedAt,
+      Done: [],
+      OldSecretName: Secret.Spec.Name,
+    }),
   ];
 }

@@ -12,7 +12,14 @@ import type { PasswordRotation, Secret } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { requireBackups } from '../api/requests.js';
 import { passphraseOf } from '../state-snapshots.js';
-import { hasPassword, isRotated, linkedSecrets, rotatedRepositories, rotationID } from './rotation.js';
+import {
+  findMountingService,
+  hasPassword,
+  isRotated,
+  linkedSecrets,
+  rotatedRepositories,
+  rotationID,
+} from './rotation.js';
 import { describeRotation } from './status.js';
 
 const password_bytes_max = 4_096;
@@ -64,23 +71,30 @@ function rotationTo(view: View, secret: Secret, password: Buffer): PasswordRotat
   const last = view.get('PasswordRotation', rotationID);
   const isRepeated = last?.SwitchedAt ? hasPassword(secret, password) : last && password.equals(last.OtherPassword);
   if (isRepeated && last?.SecretIDs.includes(secret.ID)) return last;
-  // One that has failed at its first repository has nothing to finish.
-  const isVoid = last?.Error && !last.SwitchedAt && last.Done.length === 0;
-  if (last && !isRotated(last) && !isVoid)
+  // One that has stopped can be replaced at any step, as the secrets always open their repositories.
+  if (last && !isRotated(last) && !last.Error)
     throw new ShoalError('conflict', 'another rotation has begun; finish it first with "shoal volume rotate-password"');
   const refusal = (why: string) => new ShoalError('failed-precondition', `cannot rotate ${secret.Spec?.Name}: ${why}`);
   if (hasPassword(secret, password)) throw refusal('it has this password already');
   const SecretIDs = linkedSecrets(view, secret);
   if (rotatedRepositories(view, { SecretIDs }).length === 0)
     throw refusal('it is the backup password of neither the cluster nor a service');
-  const user = [...view.list('Service')].find(({ Spec }) =>
-    Spec?.TaskTemplate?.ContainerSpec?.Secrets.some(({ SecretID }) => SecretIDs.includes(SecretID)),
-  );
+  const user = findMountingService(view, SecretIDs);
   if (user) throw refusal(`the service ${user.Spec?.Name} mounts the password; give it a secret of its own first`);
   return complete('PasswordRotation', {
     ID: rotationID,
     Version: last?.Version ?? null,
     SecretIDs,
     OtherPassword: password,
+    Abandoned: last?.Error ? locationsWithSpareKey(view, last) : [],
   });
+}
+
+/** Where the password that the secrets do not have may still be valid. */
+function locationsWithSpareKey(view: View, stopped: PasswordRotation): string[] {
+  const { SwitchedAt, Done, Target, Abandoned } = stopped;
+  const left = rotatedRepositories(view, stopped).filter(({ key }) =>
+    SwitchedAt ? !Done.includes(key) : [...Done, Target].includes(key),
+  );
+  return [...new Set([...Abandoned, ...left.map(({ Repository }) => Repository.Location)])];
 }

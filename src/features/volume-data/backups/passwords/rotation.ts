@@ -1,7 +1,9 @@
-import type { BackupRepository, PasswordRotation, Secret } from '../../../../model/types.js';
+import type { BackupRepository, PasswordRotation, Secret, Service } from '../../../../model/types.js';
 import { cleanPath } from '../../../../model/volume/directories.js';
 import type { View } from '../../../../store/view.js';
 import { stateSubject } from '../cluster-state.js';
+import { isFolder } from '../labels.js';
+import { fitNodeID } from '../old-nodes.js';
 import { passphraseOf } from '../state-snapshots.js';
 import { isInRepositoryOf, repositoryCheckID } from '../verification/checks.js';
 import { currentRepositoryOf } from '../verification/wanted-checks.js';
@@ -22,7 +24,8 @@ export function labelledRepositories(view: View): LabelledRepository[] {
   return [...view.list('VolumeBackup')].flatMap((record) => {
     const Repository = record.Location && currentRepositoryOf(view, record);
     if (!Repository) return [];
-    const NodeID = record.NodeID || record.LastGood?.NodeID || stateSubject(view).NodeID;
+    const ownNodeID = record.NodeID || record.LastGood?.NodeID || stateSubject(view).NodeID;
+    const NodeID = fitNodeID(view, ownNodeID, isFolder(Repository.Location), 'direct-backups');
     const hasBackups = isInRepositoryOf(record, record.LastGood);
     const key = `${repositoryCheckID(Repository.Location, NodeID)} ${hasBackups || record.Last?.ID}`;
     return { key, Repository, NodeID, hasBackups };
@@ -52,3 +55,15 @@ export function linkedSecrets(view: View, secret: Secret): string[] {
 }
 
 export const isRotated = ({ OtherPassword }: PasswordRotation): boolean => OtherPassword.length === 0;
+
+/** A secret that labels name for the repository, and that has the password. */
+export const findLabelledSecret = (view: View, location: string, password: Uint8Array): Secret | undefined =>
+  labelledRepositories(view)
+    .filter(({ Repository }) => cleanPath(Repository.Location) === cleanPath(location))
+    .map(({ Repository }) => view.get('Secret', Repository.PasswordSecretID))
+    .find((secret) => hasPassword(secret, password));
+
+export const findMountingService = (view: View, secretIDs: readonly string[]): Service | undefined =>
+  [...view.list('Service')].find(({ Spec }) =>
+    Spec?.TaskTemplate?.ContainerSpec?.Secrets.some(({ SecretID }) => secretIDs.includes(SecretID)),
+  );

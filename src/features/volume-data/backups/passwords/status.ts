@@ -44,6 +44,10 @@ function outcomeText(view: View, rotation: PasswordRotation): string {
   return [
     `Changed the password of ${joinedNames([...locations], 'and')}, and stored it in ${joinedNames(names, 'and')}.`,
     'Keep the new password outside the cluster. Other repositories still have the old one.',
+    `The old password is kept in the secret ${rotation.OldSecretName}, which only admins can use.`,
+    ...rotation.Abandoned.map(
+      (location) => `A password of an unfinished rotation may still open ${location}: check with "restic key list".`,
+    ),
     ...(names.includes(passphrase)
       ? ['Earlier snapshots of the cluster state need the old password as their passphrase.']
       : []),

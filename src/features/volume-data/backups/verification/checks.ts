@@ -26,6 +26,12 @@ export function damageOf(view: View, record: VolumeBackup): string {
   );
 }
 
+export function isKnownDamaged(view: View, location: string, nodeID: string): boolean {
+  const id = repositoryCheckID(location, nodeID);
+  const records = [...view.list('VolumeBackup')].filter((one) => repositoryCheckID(locationOf(one), one.NodeID) === id);
+  return Boolean(view.get('BackupCheck', id)?.Damage) || records.some((record) => damageOf(view, record) !== '');
+}
+
 export const isInRepositoryOf = (record: VolumeBackup, run: BackupRun | null): boolean =>
   run !== null &&
   repositoryCheckID(run.Repository?.Location ?? '', run.NodeID) ===

@@ -14,7 +14,7 @@ import { removeWork } from '../../changes/progress.js';
 import { volumeDataLabels } from '../../labels.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { isFolder } from '../labels.js';
-import { whyNodeUnfit } from '../old-nodes.js';
+import { fitNodeID, whyNodeUnfit } from '../old-nodes.js';
 import { nextAfter } from '../planned-runs.js';
 import { backupsIn } from './checks.js';
 import { orderOf } from './orders.js';
@@ -101,8 +101,7 @@ function advance(planning: Planning, check: BackupCheck): BackupCheck {
 function startRun(planning: Planning, check: BackupCheck, run: BackupCheckRun): BackupCheck {
   const { view, Time, random, isDue, checks, Operations } = planning;
   const { Stack, Repository, BackupID } = check;
-  const managers = needsItsNode(check) ? [] : [...view.list('Node')].filter(({ Spec }) => Spec?.Role === 'manager');
-  const NodeID = [check.NodeID, ...managers.map(({ ID }) => ID)].find((id) => !whyNodeUnfit(view, id)) ?? check.NodeID;
+  const NodeID = fitNodeID(view, check.NodeID, needsItsNode(check));
   const unfit = whyNodeUnfit(view, NodeID);
   if (unfit) throw new ShoalError('unavailable', unfit);
   const hasTurn = ({ Run, BackupID: other }: BackupCheck) =>

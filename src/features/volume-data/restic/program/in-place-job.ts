@@ -51,8 +51,17 @@ export async function restoreInPlace(restic: Restic, task: InPlaceTask): Promise
   }
 }
 
+const exclusionsOf = (task: InPlaceTask, snapshot: ResticSnapshot) => [
+  ...new Set([...excludedFrom(snapshot), ...task.excluded]),
+];
+
+const hasData = (task: InPlaceTask, targets: Target[]) =>
+  targets.some(({ path }) =>
+    task.path === '/' ? closing(openRootFolder(path), (root) => !namesInFolder(root).next().done) : statusOf(path),
+  );
+
 function targetOf(task: InPlaceTask, snapshot: ResticSnapshot, volume: string): Target {
-  const selection = withExcluded(task.live[volume]!, volume, excludedFrom(snapshot));
+  const selection = withExcluded(task.live[volume]!, volume, exclusionsOf(task, snapshot));
   const path = pathInSnapshot(volume, task.path);
   const isNeighbour = task.path !== '/' && selection.included?.includes(task.path.slice(1)) === false;
   if (isNeighbour || selection.excluded.some((one) => isPathWithin(task.path, `/${one}`)))
@@ -114,6 +123,9 @@ async function checkTargets(
     neededByDevice.set(dev, needed_bytes);
     requireRoom(folder, 'the missing files', needed_bytes, '. Free up disk space, or restore less with --path');
   }
+  // This writes the same kind of lock as the backup of the replaced data will.
+  if (hasData(task, targets))
+    restic.check(await restic.runWithLock(['key', 'list'], 0, { isBrief: true }), 'save the current files in');
 }
 
 /** Resolves with the snapshot that has it, unless nothing is replaced. */
@@ -125,16 +137,15 @@ async function saveReplacedData(
 ): Promise<ResticSnapshot[]> {
   const restoreTag = `restore=${task.restoreID}`;
   const earlier = await askForSnapshots(restic, [`--tag=${restoreTag}`], {});
-  const hasData = ({ path }: Target) =>
-    task.path === '/' ? closing(openRootFolder(path), (root) => !namesInFolder(root).next().done) : statusOf(path);
-  if (earlier.length > 0 || task.step === 'resume' || !targets.some(hasData)) return earlier;
+  if (earlier.length > 0 || task.step === 'resume' || !hasData(task, targets)) return earlier;
+  restic.report({ is: 'finding', finding: { IsUndecided: false } });
   const tags = [
     ownTag,
     restoreTag,
     ...textTag('stack', task.stack),
     ...textTag('path', task.path),
     ...targets.map(({ volume }) => `volume=${volume}`),
-    ...excludedFrom(restored).flatMap((path) => textTag('exclude', path)),
+    ...exclusionsOf(task, restored).flatMap((path) => textTag('exclude', path)),
   ];
   const [series, time_ms, paths] = [
     replacedSeriesOf(describeSnapshot(restored)),

@@ -1,5 +1,6 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { RepositoryAccess } from '../job.js';
+import { places } from '../job.js';
 import { secretFile } from './secret-file.js';
 
 const fixedOptions = [
@@ -30,7 +31,8 @@ export class SSHClient {
 
   /** ssh logs to a file, because restic may exit before it has passed on ssh's standard error, and with it the reason for a failure. */
   connection(): SSHConnection {
-    const log = secretFile(`ssh-${++this.#connections}.log`, '');
+    const log = `${places.secrets}/ssh-${++this.#connections}.log`;
+    writeFileSync(log, '');
     return {
       option: `--option=sftp.args=-F /dev/null -E ${log} -o ${this.#options.join(' -o ')}`,
       end() {
