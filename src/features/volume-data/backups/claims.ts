@@ -21,7 +21,7 @@ export const backupClaims: FeatureClaims = {
     if (isEnabled('volume-recovery', cluster) && clusterSecretNames(cluster?.Spec?.Labels).includes(Spec?.Name ?? ''))
       reject(
         'invalid-argument',
-        `secret '${Spec?.Name}' is in use by the cluster's backups. To replace it, create a secret with a new name, and select that with "shoal swarm update"`,
+        `secret '${Spec?.Name}' is in use by the cluster's backups. To replace it, create a secret with a new name, and select that with "shoal swarm update". That does not change the password of a repository: see "shoal volume rotate-password --help"`,
       );
   },
   usesSecret(staged, { Spec }, secret) {

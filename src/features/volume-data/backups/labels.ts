@@ -126,6 +126,7 @@ export const backupLabels = {
     help: 'Mount paths to back up without a copy or a pause; files that change meanwhile may be inconsistent, which is unsafe for databases',
     example: '/photos',
     guide: 'backup.md#back-up-large-volumes-directly',
+    conflict: (_, spec) => whyNoFiles(spec),
     level: 6,
     // restic opens files by path, so a hostile task could race it with symbolic links to the credentials in its environment.
     role: 'admin',
@@ -136,6 +137,7 @@ export const backupLabels = {
     help: 'Paths in the container to leave out of backups, separated by commas',
     example: '/data/cache',
     guide: 'backup.md#exclude-paths',
+    conflict: (_, spec) => whyNoFiles(spec),
     level: 6,
     isJoined: true,
   }),
@@ -190,6 +192,11 @@ function refusalOfName(name: string): string | undefined {
   if (!name.startsWith(`${main}.`)) return undefined;
   const rows = Object.values<LabelRow>(backupLabels).filter(({ on }) => on === 'service');
   return `is not known; expected one of ${rows.join(', ')}`;
+}
+
+function whyNoFiles({ Labels }: ServiceSpec): string | undefined {
+  if (!(backupLabels.command.name in Labels)) return undefined;
+  return `cannot be combined with the label ${backupLabels.command}, whose output is backed up instead of all files of the service`;
 }
 
 function whyNoBackups({ Labels, Mode }: ServiceSpec): string | undefined {

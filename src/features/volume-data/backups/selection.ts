@@ -82,9 +82,12 @@ export function directBackupOffer(view: View, subject: BackupSubject, volume: st
   const { direct } = backupLabels;
   const targets = mounts.filter((mount) => mount.spec === spec).map(({ target }) => target);
   const paths = [...new Set([...(direct.read(spec.Labels) ?? []), ...targets])].join(',');
+  // A dump would end the backups of the other volumes.
+  const dumpAdvice =
+    subject.Volumes.length > 1 ? '' : ': if the volume has nothing else, use --volume-backup-command instead';
   return [
     '. A direct backup needs no copy and no pause, but may save a file that is being written half changed, and different files as of different moments.',
-    `That suits photos and uploads, not a database: use --volume-backup-command for that. If ${joinedNames(targets, 'or')} has no database,`,
+    `That suits photos and uploads, not a database${dumpAdvice}. If ${joinedNames(targets, 'or')} has no database,`,
     `run "shoal service update --detach --${direct.flag} ${quotePath(paths)} ${spec.Name}"`,
     ...(subject.Stack ? [`and add ${direct}=${paths} to deploy.labels in the stack file`] : []),
   ].join(' ');

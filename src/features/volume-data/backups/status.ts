@@ -73,6 +73,11 @@ function recoveryCommand(view: View, record: VolumeBackup): string {
   return `shoal volume restore ${mode} --from ${node} ${name}`;
 }
 
+function singleFileAdvice(view: View, record: VolumeBackup): string {
+  if (!isInRepositoryOf(record, record.LastGood) || record.LastGood!.Command.length > 0) return '';
+  return `To get back only a file or directory, name its volume and add --path; otherwise a restore rolls back all of ${subjectOf(view, record)}. `;
+}
+
 function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[] {
   if (isRehearsal(view.cluster())) return [];
   const { ID, Last, LastGood, Run, Volumes, ServiceName: service } = record;
@@ -113,7 +118,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
         Details: suspect.Suspicion,
         Remedy: obstacle
           ? good
-          : `${good} Check the data: an intended change needs a backup with --accept. If data is lost, restore it from an earlier snapshot:`,
+          : `${good} Check the data: an intended change needs a backup with --accept. ${singleFileAdvice(view, record)}If data is lost, restore it from an earlier snapshot:`,
         Command: obstacle ? '' : recoveryCommand(view, record),
         Facts,
       }),

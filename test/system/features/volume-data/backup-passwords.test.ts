@@ -182,4 +182,17 @@ describe('the password of backup repositories', () => {
     await api.call('POST', path, {});
     assert.match(await afterStateBackup({}), /^Changed the password/);
   });
+
+  it('is rotated after the advised command has undone a mere change of the secret', async () => {
+    await api.addSecret('shop_new', 'shop');
+    api.listing = undefined;
+    await api.label(backupLabelsOf({ password: 'new' }));
+    api.reportOf(api.listings[0]!, { State: 'failed', Err: 'refused' });
+    api.lead(api.now + 1);
+    const advice = async (secret: string) =>
+      argumentsIn((await rotate('value of shop_new', secret)).body.message).join(' ');
+    assert.equal(await advice('shop_new'), await advice('shop_key'));
+    await api.shoal(await advice('shop_new'));
+    assert.equal((await rotate('value of shop_new')).status, 200);
+  });
 });

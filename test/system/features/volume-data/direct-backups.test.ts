@@ -215,4 +215,31 @@ describe('backups of large volumes', () => {
     await api.tokenOf('shop', 'operate', 'sh*');
     assert.match(await response(), /an access token can change what shop_db runs/);
   });
+
+  it('refuse a backup command, which would replace their files', async () => {
+    for (const setting of ['direct', 'exclude'])
+      assert.match(
+        (await api.label(backupLabelsOf({ [setting]: '/data', command: 'dump' }))).text,
+        /cannot be combined/,
+      );
+  });
+
+  it('offer the restore of a path first when data has shrunk', async () => {
+    for (const Suspicion of ['', 'it shrank']) {
+      api.leadAtNextTime();
+      api.reportBackup({ Snapshots: [{ ID: 'ab', Suspicion }] });
+    }
+    assert.match((await api.problems())[0]!.Remedy!, /add --path; otherwise a restore rolls back all of shop_data/);
+  });
+
+  it('begin no restore of a path that the snapshot lacks or excludes', async () => {
+    api.setSnapshots({ Excluded: ['shop_data/cache'] });
+    const { listing } = api;
+    Object.defineProperty(api, 'listing', {
+      get: () => (api.listings.at(-1)!.SnapshotFilter!.Path ? { State: 'failed', Err: 'it has no /x' } : listing),
+    });
+    assert.match((await api.shoal('volume restore -df --path /x shop_data')).err, /has no \/x/);
+    assert.match((await api.shoal('volume restore -df --path /cache/x shop_data')).err, /is excluded/);
+    assert.deepEqual(api.changes, []);
+  });
 });

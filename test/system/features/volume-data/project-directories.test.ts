@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { backupCheckController } from '../../../../src/features/volume-data/backups/verification/controller.js';
 import { withCurrentAliases } from '../../../../src/features/volume-data/mounts/aliased-volumes.js';
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
 import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
@@ -107,6 +108,21 @@ describe('the bind mounts of a project', () => {
     const [problem] = await api.problems();
     const { err } = await api.shoal(`${problem!.Command!.replace('shoal ', '')} -d`);
     assert.equal(api.change.Phase, 'waiting', err);
+  });
+
+  it('are shown by their paths in a test restore, and in the advice to accept a backup', async () => {
+    await runApp([bind('data')], { ...relative('data'), ...backupLabelsOf() });
+    const backUp = (Suspicion: string) =>
+      api.shoalWithSteps('volume backup ./data', [
+        lead,
+        () => api.reportBackup({ Snapshots: [{ ID: 'ab', Suspicion }] }),
+      ]);
+    await backUp('');
+    assert.match((await backUp('it shrank')).err, /--accept .*\/home\/me\/shop\/data$/m);
+    for (const one of backupCheckController.plan(api.backend.view, api.now, random).transactions)
+      api.backend.commit(one);
+    const { Runs } = (await api.call('POST', '/shoal/volumes/shop_app/verify', {})).body;
+    assert.equal(Runs[0].Subject, `${project}/data`);
   });
 
   it('are in the status if a removed service comes back with a mistyped path', async () => {

@@ -1,8 +1,10 @@
 import type { JSONBody } from '../../../../api/http/request-body.js';
+import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
 import { nodeReference } from '../../../../model/node/node-names.js';
 import { quotePath } from '../../../../model/shell-words.js';
+import { joinedNames } from '../../../../model/text.js';
 import type { BackupSnapshot, Node, RestoreOrder, Volume } from '../../../../model/types.js';
 import { quotedValue } from '../../../../model/validate/check.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
@@ -89,7 +91,7 @@ export function restoreMode(
   if (as) return { ShortageAdvice: '. To get single files back, use --path instead of --as' };
   if (!isDirectoryName(name) && currentVolumes(view, name).length === 0) return {};
   return {
-    ShortageAdvice: `. To overwrite the data without a second copy, while its tasks are stopped, run "${commandFor('')} --snapshot ${id}"`,
+    ShortageAdvice: `. To get single files back, use --path. To overwrite all of ${withHostPaths(view, joinedNames(restore.sources, 'and'))} without a second copy, while its tasks are stopped, run "${commandFor('')} --snapshot ${id}"`,
   };
 }
 

@@ -20,6 +20,7 @@ import { quotedValue } from '../../../../model/validate/check.js';
 import { volumeNameProblem } from '../../../../model/validate/mounts.js';
 import { isDirectoryName } from '../../../../model/volume/aliases.js';
 import { copyLabel } from '../../../../model/volume/copies.js';
+import { isPathWithin } from '../../../../model/volume/directories.js';
 import { nameOfVolume } from '../../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../../store/view.js';
 import { describeMove } from '../../api/describe-move.js';
@@ -50,7 +51,7 @@ import {
 import { restorableVolumes } from './restorable-volumes.js';
 import type { FoundRestore } from './restore-mode.js';
 import { currentExclusions, requestedPath, requireSoundRepository, restoreMode } from './restore-mode.js';
-import { readerOf, readSnapshots } from './snapshots.js';
+import { orderListing, readerOf, readSnapshots } from './snapshots.js';
 
 /** Waits for a node to list the repository, also in a dry run. Data is replaced only with `Replace`. */
 export async function startRestore(api: Api, context: RequestContext, isInPlace = false): Promise<void> {
@@ -59,9 +60,14 @@ export async function startRestore(api: Api, context: RequestContext, isInPlace 
   const path = isInPlace ? requestedPath(manager.view, body) : undefined;
   const found = await findRestore(api, context, await manager.read(), body, body.string('As'));
   const restore = path && body.string('Path') ? { ...found, sources: [found.name] } : found;
+  const plan = (view: View) => planned(api, context.caller, view, restore, restoreMode(view, restore, body, path));
+  if (path && path !== '/') {
+    plan(await manager.read()); // its refusals say more
+    await requireSavedPath(api, context, restore, path);
+  }
   await retryOnConflict(async () => {
     const view = await manager.read();
-    const { change, replaced } = planned(api, context.caller, view, restore, restoreMode(view, restore, body, path));
+    const { change, replaced } = plan(view);
     const Replaces = replaced.filter((one) => !one.IsMissing && !isUnwritten(wholeView(view), one)).map(nameOfVolume);
     if (!isDryRun(context)) {
       if (Replaces.length > 0 && !body.boolean('Replace'))
@@ -81,6 +87,14 @@ export async function startRestore(api: Api, context: RequestContext, isInPlace 
     };
     sendJSON(context, isDryRun(context) ? 200 : 201, toJSON('VolumeRestore', answer));
   });
+}
+
+/** A path that the snapshot lacks is a wrong request, and no failed restore. */
+async function requireSavedPath(api: Api, context: RequestContext, restore: FoundRestore, Path: string): Promise<void> {
+  const { snapshot, reader, name } = restore;
+  if (snapshot.Excluded.some((one) => isPathWithin(`/${name}${Path}`, `/${one}`)))
+    throw new ShoalError('failed-precondition', `${Path} is excluded from this backup of ${name}`);
+  await orderListing(api, context, restore, reader, name, { IDPrefix: snapshot.ID, Path });
 }
 
 /** Throws unless the caller may read the volume's data in the snapshot. */

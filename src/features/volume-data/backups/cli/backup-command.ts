@@ -12,7 +12,7 @@ import { getNode } from '../../../../cli/node/common.js';
 import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { Service } from '../../../../model/api-types.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
-import { quoteShellWord } from '../../../../model/shell-words.js';
+import { quotePath, quoteShellWord } from '../../../../model/shell-words.js';
 import { joinedNames } from '../../../../model/text.js';
 import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../model/volume/aliases.js';
@@ -84,7 +84,8 @@ export const volumeBackup = withPathOperands({
     const options = [...repositoryFlags, nodeFlag, commandFlag, keepFlag].flatMap((flag) =>
       values.get(flag) ? `--${flag.name} ${quoteShellWord(values.get(flag)!)}` : [],
     );
-    const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), volume].join(' ');
+    const operand = shownVolumes({ ...backup, Volumes: [volume] }).map(quotePath);
+    const accept = ['shoal volume backup --accept', ...options, ...(Files ? ['--files'] : []), ...operand].join(' ');
     context.err.write(`Warning: the snapshot looks wrong: ${oneLine(Suspicion)}\n`);
     context.err.write(
       `Retention is stopped. If data is lost, restore it. Accept the backup only if the data is correct: ${accept}\n`,

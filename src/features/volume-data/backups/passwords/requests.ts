@@ -12,6 +12,7 @@ import type { PasswordRotation, Secret } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { requireBackups } from '../api/requests.js';
 import { passphraseOf } from '../state-snapshots.js';
+import { currentRepositoryOf } from '../verification/wanted-checks.js';
 import {
   findMountingService,
   hasPassword,
@@ -20,6 +21,7 @@ import {
   rotatedRepositories,
   rotationID,
 } from './rotation.js';
+import { secretsAdvice } from './secrets-test.js';
 import { describeRotation } from './status.js';
 
 const password_bytes_max = 4_096;
@@ -75,6 +77,11 @@ function rotationTo(view: View, secret: Secret, password: Buffer): PasswordRotat
   if (last && !isRotated(last) && !last.Error)
     throw new ShoalError('conflict', 'another rotation has begun; finish it first with "shoal volume rotate-password"');
   const refusal = (why: string) => new ShoalError('failed-precondition', `cannot rotate ${secret.Spec?.Name}: ${why}`);
+  const undo = undoOfSecretChange(view, secret);
+  if (undo)
+    throw refusal(
+      `backups were given another secret, which does not open their repository. Go back with "${undo}", and then rotate the previous secret`,
+    );
   if (hasPassword(secret, password)) throw refusal('it has this password already');
   const SecretIDs = linkedSecrets(view, secret);
   if (rotatedRepositories(view, { SecretIDs }).length === 0)
@@ -97,4 +104,16 @@ function locationsWithSpareKey(view: View, stopped: PasswordRotation): string[] 
     SwitchedAt ? !Done.includes(key) : [...Done, Target].includes(key),
   );
   return [...new Set([...Abandoned, ...left.map(({ Repository }) => Repository.Location)])];
+}
+
+/** The command that undoes a failed change of labels from or to this password. */
+function undoOfSecretChange(view: View, { ID }: Secret): string | undefined {
+  const record = [...view.list('VolumeBackup')].find((one) => {
+    const [before, now] = [
+      one.LastGood?.Repository?.PasswordSecretID,
+      currentRepositoryOf(view, one)?.PasswordSecretID,
+    ];
+    return one.SecretsTest?.Error && before !== now && [before, now].includes(ID);
+  });
+  return record && secretsAdvice(view, record).Command;
 }

@@ -6,6 +6,7 @@ import { type Api, type RequestContext, requireManager } from '../../../../api/h
 import { sendJSON } from '../../../../api/http/response.js';
 import { propose } from '../../../../api/objects/propose.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
+import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { timestamp } from '../../../../model/async/clock.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
@@ -134,7 +135,7 @@ async function inspectRun(api: Api, context: RequestContext): Promise<void> {
 }
 
 function describeRun(view: View, check: BackupCheck, run: BackupCheckRun): BackupCheckInfo {
-  const Subject = checkSubjectOf(view, check);
+  const Subject = withHostPaths(view, checkSubjectOf(view, check));
   const info = (State: BackupRunState, Message: string) => ({
     ID: run.ID,
     Subject,

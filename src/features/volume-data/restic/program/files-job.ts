@@ -38,7 +38,7 @@ export async function visitFiles(
   if (isFound) return;
   throw new ShoalError(
     'not-found',
-    `the snapshot ${snapshotID.slice(0, 8)} has no ${path} in ${volume}; paths begin at the top of the volume, and do not follow symbolic links`,
+    `the snapshot ${snapshotID.slice(0, 8)} has no ${path} in ${volume}; paths begin at the top of the volume, and do not follow symbolic links. An older snapshot may have it: list them with "shoal volume backups", and add --snapshot ID`,
   );
 }
 
