@@ -264,6 +264,7 @@ describe('the relative paths of a project', function () {
     const output = await deploy(newProject({ ...composeWith({ web: mounts }), 'initdb/1.sql': 'a' }), 1);
     assert.equal(output.match(/does not exist/g)!.length, 4);
     assert.ok(output.includes('x-shoal: {files: ["./initdb"], data: ["./app.db"]}'), output);
+    assert.match(output, /starts empty, unless a node already has it/);
   });
 
   it('get a shared SELinux label if they are read-only uploads, whose files outlast a task', async () => {
