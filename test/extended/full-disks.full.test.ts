@@ -31,6 +31,27 @@ describe('a node with less free disk space than its limit', function () {
   });
 });
 
+describe('a separate disk with the bind mount of a service', () => {
+  const lab = useTestLab(1);
+
+  it('is named by status while it is full', async () => {
+    const host = lab().hosts[0]!;
+    const disk = join(dirname(host.daemonLog), 'photos');
+    await formCluster(lab(), 1);
+    await onHost(host, `mkdir ${disk} && mount -t tmpfs -o size=8m tmpfs ${disk}`);
+    await shoalOutput(host, 'service', 'create', '--name=album', `--mount=type=bind,src=${disk},dst=/d`, 'shoal/web:1');
+    const untilReported = (isWanted: boolean) =>
+      eventually(async () => {
+        const status = JSON.stringify((await api(host, 'GET', '/shoal/status')).body);
+        return status.includes(`${disk} is low on space`) === isWanted ? undefined : status;
+      });
+    await onHost(host, `fallocate -l 8M ${disk}/filler`);
+    await untilReported(true);
+    await onHost(host, `rm ${disk}/filler`);
+    await untilReported(false);
+  });
+});
+
 describe('one of three managers with a full disk', function () {
   this.timeout(240_000);
   const lab = useTestLab(3);

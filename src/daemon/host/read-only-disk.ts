@@ -1,4 +1,5 @@
 import { access, constants, readFile, realpath } from 'node:fs/promises';
+import { findMount, parseMounts } from '../../model/node/mount-table.js';
 
 /** See NodeDisks. The table of mounts is long on a node with many containers, so it is read only with a reason. */
 export async function isReadOnlyDisk(directory: string, isSuspected: boolean): Promise<boolean> {
@@ -12,12 +13,6 @@ export async function isReadOnlyDisk(directory: string, isSuspected: boolean): P
  * After an error, ext4 has `ro` there, or in newer kernels `emergency_ro`, which `access` does not show.
  */
 export function hasReadOnlyFileSystem(mountinfo: string, path: string): boolean {
-  let found = { point: '', options: '' };
-  for (const line of mountinfo.split('\n')) {
-    const fields = line.split(' ');
-    const point = fields[4]?.replace(/\\(\d{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
-    if (point === undefined || point.length < found.point.length) continue;
-    if (point === '/' || `${path}/`.startsWith(`${point}/`)) found = { point, options: fields.at(-1)! };
-  }
-  return found.options.split(',').some((option) => option === 'ro' || option === 'emergency_ro');
+  const options = findMount(parseMounts(mountinfo), path)?.fileSystemOptions ?? [];
+  return options.includes('ro') || options.includes('emergency_ro');
 }

@@ -4,38 +4,16 @@ import { readdir, readFile, readlink } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { messageOf } from '../../model/errors.js';
+import { findMount, type MountEntry, parseMounts } from '../../model/node/mount-table.js';
 import { packageRoot } from '../../model/package-root.js';
 
 // When a socket is made anew at its path, containers that mounted it keep the former inode, at which nobody listens. The kernel shows such a mount
 // with `//deleted` after its root.
 
-/** A line of /proc/PID/mountinfo. */
-interface MountEntry {
-  device: string;
-  /** What is mounted, as a path within its file system. */
-  root: string;
-  target: string;
-  isReadOnly: boolean;
-}
-
-function parseMounts(mountinfo: string): MountEntry[] {
-  const unescaped = (word: string) =>
-    word.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
-  return mountinfo
-    .split('\n')
-    .filter(Boolean)
-    .map((line) => {
-      const [, , device = '', root = '', target = '', options = ''] = line.split(' ').map(unescaped);
-      return { device, root, target, isReadOnly: options.split(',').includes('ro') };
-    });
-}
-
 /** Returns a function that finds, in the mountinfo of a process, the mounts of sockets that were at this path before. Throws if there is none now. */
 export function staleMountFinder(socket: string): (mountinfo: string) => MountEntry[] {
   const path = realpathSync(socket);
-  const own = parseMounts(readFileSync('/proc/self/mountinfo', 'utf8'))
-    .filter(({ target }) => !relative(target, path).startsWith('../'))
-    .reduce((deepest, entry) => (entry.target.length >= deepest.target.length ? entry : deepest));
+  const own = findMount(parseMounts(readFileSync('/proc/self/mountinfo', 'utf8')), path)!;
   const stale = `${join(own.root, relative(own.target, path))}//deleted`;
   return (mountinfo) => parseMounts(mountinfo).filter(({ device, root }) => device === own.device && root === stale);
 }

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import { posix } from 'node:path';
+import { parseMounts } from '../../model/node/mount-table.js';
 import type { HostPath } from '../../model/types.js';
 import { contentKey, recordBeside } from '../../model/volume/upload-format.js';
 import { contentAt, withFile } from './file-contents.js';
@@ -16,12 +17,9 @@ const sample_bytes = 8_000;
 /** The mount points of network file systems in the text of /proc/self/mountinfo. */
 export function sharedMountPoints(mountInfo: string): Set<string> {
   const points = new Set<string>();
-  for (const fields of mountInfo.split('\n').map((line) => line.split(' '))) {
-    const point = (fields[4] ?? '').replace(/\\([0-7]{3})/g, (_, code) =>
-      String.fromCharCode(Number.parseInt(code, 8)),
-    );
-    if (sharedTypes.test(fields[fields.indexOf('-') + 1] ?? '')) points.add(point);
-    else points.delete(point); // it hides an earlier mount
+  for (const { target, type } of parseMounts(mountInfo)) {
+    if (sharedTypes.test(type)) points.add(target);
+    else points.delete(target); // it hides an earlier mount
   }
   return points;
 }

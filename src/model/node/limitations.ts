@@ -301,6 +301,11 @@ const rows = {
     affects: ({ Spec }) => hostMountsOf(Spec?.TaskTemplate).length > 0,
     isRetried: true,
   },
+  'data-disk-low': {
+    effect: 'has a nearly full disk that holds volumes or bind mounts',
+    fix: 'Enlarge the disk, or free space on it.',
+    affects: isNamedService,
+  },
   'too-many-volumes': {
     effect: 'reports only some of its volumes',
     fix: 'Remove the volumes on the node that you no longer need.',
