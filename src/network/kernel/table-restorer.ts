@@ -12,24 +12,21 @@ const pauseFactor = 10;
 
 /** Has our nft tables restored as soon as another program deletes them, from what `nft monitor destroy` writes. */
 export class TableRestorer {
-  private rest = '';
   private isBusy = false;
   private isPending = false;
   private isClosed = false;
 
   constructor(private readonly options: TableRestorerOptions) {}
 
+  /** Takes whole lines. */
   read(text: string): void {
     this.isClosed = false;
-    const lines = (this.rest + text).split('\n');
-    this.rest = lines.pop()!;
-    if (lines.some(isDeletion)) void this.restore();
+    if (text.split('\n').some(isDeletion)) void this.restore();
   }
 
   /** Restores nothing until the next `read`. */
   close(): void {
     this.isClosed = true;
-    this.rest = '';
   }
 
   private async restore(): Promise<void> {

@@ -7,12 +7,14 @@ import { ManualClock } from '../../../helpers/manual-clock.js';
 function createMonitor(missing?: string) {
   const clock = new ManualClock();
   const started = new Map<string, BackgroundCommandEvents>();
+  const alive = new Set<BackgroundCommandEvents>();
   const told = { changes: 0, deleted: '' };
   const tools = {
     start: (command: string, args: readonly string[], events: BackgroundCommandEvents) => {
       if (command === missing) return undefined;
       started.set([command, ...args].join(' '), events);
-      return { stop: async () => {} };
+      alive.add(events);
+      return { stop: async () => void (alive.delete(events) && events.onEnd()) };
     },
   } as unknown as KernelTools;
   const monitor = new ChangeMonitor({
@@ -26,7 +28,7 @@ function createMonitor(missing?: string) {
     },
   });
   monitor.start();
-  return { clock, monitor, started, told };
+  return { clock, monitor, started, alive, told };
 }
 
 describe('the monitor of the kernel', () => {
@@ -37,6 +39,25 @@ describe('the monitor of the kernel', () => {
     assert.equal(told.changes, 1);
     for (const { onOutput } of started.values()) onOutput('something\n');
     assert.deepEqual(told, { changes: 1 + started.size, deleted: 'something\n' });
+  });
+
+  it('replaces its processes every ten minutes, without a gap or a broken line', async () => {
+    const { clock, monitor, started, alive, told } = createMonitor();
+    const first = started.get('nft monitor destroy')!;
+    first.onOutput('delete ta');
+    await clock.advance(600_000);
+    assert.equal(alive.size, 8);
+    started.get('nft monitor destroy')!.onOutput('delete rule\n');
+    first.onOutput('ble\n');
+    assert.equal(told.deleted, 'delete rule\ndelete table\n');
+    await clock.advance(5_000);
+    assert.deepEqual([alive.size, alive.has(first), monitor.isComplete], [4, false, true]);
+    await clock.advance(595_000);
+    assert.equal(alive.size, 8);
+    await monitor.close();
+    assert.equal(alive.size, 0);
+    await clock.advance(600_000);
+    assert.equal(alive.size, 0);
   });
 
   it('does not count as complete without one of its commands, which is started again after a minute', async () => {

@@ -17,9 +17,9 @@ function createRestorer() {
 describe('nftables tables that another program deletes', () => {
   it('are restored at once if they are ours', () => {
     const { restored, write } = createRestorer();
-    write('delete table ip filter\ndelete table ip shoal_compared\ndelete table inet shoal\ndelete table ip sho');
+    write('delete table ip filter\ndelete table ip shoal_compared\ndelete table inet shoal\n');
     assert.equal(restored.length, 0);
-    write('al\n');
+    write('delete table ip shoal\n');
     assert.equal(restored.length, 1);
   });
 
