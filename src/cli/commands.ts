@@ -145,3 +145,16 @@ export const systemCommands: readonly CommandEntry[] = [
     import('./system/dial-stdio.js').then((m) => m.dialStdio),
   ),
 ];
+
+export const contextCommands: readonly CommandEntry[] = [
+  entry('create', 'Save the address of a cluster as a context', () =>
+    import('./context/create.js').then((m) => m.contextCreate),
+  ),
+  entry(['ls', 'list'], 'List contexts', () => import('./context/contexts.js').then((m) => m.contextLs)),
+  entry(['rm', 'remove'], 'Remove one or more contexts; their clusters keep running', () =>
+    import('./context/contexts.js').then((m) => m.contextRm),
+  ),
+  entry('use', 'Set the current context of shoal, but not of docker', () =>
+    import('./context/contexts.js').then((m) => m.contextUse),
+  ),
+];

@@ -2,8 +2,9 @@ import { CommanderError } from 'commander';
 import * as features from '../features/commands.js';
 import { messageOf } from '../model/errors.js';
 import { shoalVersion } from '../model/version.js';
-import { contextFlag, defaultContext } from './base/client/choose-endpoint.js';
+import { contextFlag } from './base/client/choose-endpoint.js';
 import { tlsFlags } from './base/client/client-tls.js';
+import { defaultContext } from './base/client/docker-contexts.js';
 import { defaultHost } from './base/client/host-address.js';
 import {
   type CommandEntry,
@@ -19,6 +20,7 @@ import { CliError } from './base/errors.js';
 import { escapeControlsOn } from './base/output/escape-controls.js';
 import {
   configCommands,
+  contextCommands,
   networkCommands,
   nodeCommands,
   secretCommands,
@@ -88,6 +90,7 @@ export function createProgram(contextFor: ContextFactory): DockerCommand {
   );
   for (const entry of topCommands) root.addCommand(lazy(entry));
   root.addCommand(group('config', 'Manage Swarm configs', configCommands));
+  root.addCommand(group('context', 'Manage the saved connections to clusters', contextCommands));
   root.addCommand(shoalOnly(group('lab', 'Run a local multi-node test cluster', labCommands)));
   root.addCommand(group('network', 'Manage networks', networkCommands));
   root.addCommand(group('node', 'Manage Swarm nodes', nodeCommands));

@@ -49,7 +49,11 @@ export function createContext(host: string | undefined, globalFlags: FlagValues 
     get client() {
       if (client !== undefined) return client;
       const endpoint = chooseEndpoint(host, globalFlags, env);
-      client = createClient(endpoint.host, endpoint.tls, { accessToken: env.SHOAL_TOKEN, user: localUser(env) });
+      client = createClient(endpoint.host, endpoint.tls, {
+        accessToken: env.SHOAL_TOKEN,
+        user: localUser(env),
+        advice: endpoint.advice,
+      });
       return client;
     },
     readFile,

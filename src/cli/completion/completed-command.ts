@@ -68,6 +68,7 @@ function valuesOf(source: ValueSource | undefined): Pick<CompletedValue, 'words'
 
 const sources: Readonly<Record<string, CompletedValue['source']>> = {
   CONFIG: 'config',
+  CONTEXT: 'context',
   NETWORK: 'network',
   NODE: 'node',
   RECEIVER: 'receiver',

@@ -1,18 +1,22 @@
 import type { Network, Node, Service, Task } from '../../model/api-types.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { VolumeList } from '../../model/types.js';
-import type { Client } from '../base/client/client.js';
+import { dockerConfigFolder } from '../base/client/docker-config.js';
+import { defaultContext, listContexts } from '../base/client/docker-contexts.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { NamedObject } from '../base/command-line/flag.js';
+import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 
 const limits = { timeout_ms: 1000, isUnattended: true }; // somebody waits at a prompt
 
-const specNames = (path: string) => async (client: Client) =>
-  (await client.get<Pick<Service, 'Spec'>[]>(path, limits)).map(({ Spec }) => Spec?.Name);
+const specNames =
+  (path: string) =>
+  async ({ client }: CommandContext) =>
+    (await client.get<Pick<Service, 'Spec'>[]>(path, limits)).map(({ Spec }) => Spec?.Name);
 
 /** Services, and `web.2` or `agent.node2` where a service runs several tasks. */
-async function replicaNames(client: Client): Promise<(string | undefined)[]> {
+async function replicaNames({ client }: CommandContext): Promise<(string | undefined)[]> {
   const query = { filters: JSON.stringify({ 'desired-state': { running: true } }) };
   const services = await client.get<Service[]>('/services', limits);
   const tasks = await client.get<Task[]>('/tasks', { ...limits, query }).catch(() => []);
@@ -26,19 +30,21 @@ async function replicaNames(client: Client): Promise<(string | undefined)[]> {
   });
 }
 
-const readers: Readonly<Record<NamedObject, (client: Client) => Promise<(string | undefined)[]>>> = {
+const readers: Readonly<Record<NamedObject, (context: CommandContext) => Promise<(string | undefined)[]>>> = {
   config: specNames('/configs'),
-  network: async (client) => (await client.get<Network[]>('/networks', limits)).map(({ Name }) => Name),
-  node: async (client) => (await client.get<Node[]>('/nodes', limits)).map(({ Description }) => Description?.Hostname),
-  receiver: async (client) =>
+  context: async ({ env }) => [defaultContext, ...listContexts(dockerConfigFolder(env)).map(({ name }) => name)],
+  network: async ({ client }) => (await client.get<Network[]>('/networks', limits)).map(({ Name }) => Name),
+  node: async ({ client }) =>
+    (await client.get<Node[]>('/nodes', limits)).map(({ Description }) => Description?.Hostname),
+  receiver: async ({ client }) =>
     (await client.get<{ Name: string }[]>('/shoal/receivers', limits)).map(({ Name }) => Name),
   replica: replicaNames,
   secret: specNames('/secrets'),
   service: specNames('/services'),
-  stack: async (client) =>
+  stack: async ({ client }) =>
     (await client.get<Service[]>('/services', limits)).map(({ Spec }) => Spec?.Labels?.[stackLabel]),
   token: specNames('/shoal/tokens'),
-  volume: async (client) =>
+  volume: async ({ client }) =>
     (await client.get<VolumeList>('/shoal/volumes', limits)).Volumes.map(({ Name, CopyOf }) => CopyOf || Name),
 };
 
@@ -50,7 +56,7 @@ export const objectNames: CommandSpec = {
     const read = readers[kind as NamedObject];
     if (read === undefined) throw new CliError(`unknown kind: ${kind}`);
     try {
-      const names = new Set(await read(context.client));
+      const names = new Set(await read(context));
       // A line is a name: none may have control characters.
       const shown = [...names].filter((name) => name !== undefined && /^[^\p{Cc}]+$/u.test(name));
       context.out.write(

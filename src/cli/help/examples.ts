@@ -28,6 +28,10 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Install completion for fish': 'shoal completion fish > ~/.config/fish/completions/shoal.fish',
   },
   'shoal config create': { 'Store a configuration file in the cluster': 'shoal config create nginx-conf nginx.conf' },
+  'shoal context create': {
+    'Connect this machine to an existing cluster': 'shoal context create --use --docker host=ssh://root@server1 prod',
+  },
+  'shoal context use': { 'Send further commands to the cluster "prod"': 'shoal context use prod' },
   'shoal cp': {
     'Download a file from the service "db"': 'shoal cp db:/tmp/dump.sql .',
     'Upload the contents of a directory': 'shoal cp ./uploads/. web:/data/uploads',

@@ -10,7 +10,7 @@ export const commandTopics: HelpTopics = {
   'Monitor and troubleshoot': 'status dashboard top events doctor notify',
   'Work with running services': 'exec run cp port-forward',
   'Manage the cluster': 'swarm node upgrade token system',
-  'Manage this machine': 'info version daemon socket completion raft lab',
+  'Manage this machine': 'context info version daemon socket completion raft lab',
 };
 
 export const serviceTopics: HelpTopics = {

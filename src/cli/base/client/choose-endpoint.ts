@@ -3,47 +3,83 @@ import { type FlagValues, textFlag } from '../command-line/flag.js';
 import { CliError } from '../errors.js';
 import { readClientTLS } from './client-tls.js';
 import { type ClientEnvironment, dockerConfigFolder } from './docker-config.js';
-import { currentContextName, type Endpoint, readContext } from './docker-contexts.js';
+import {
+  contextNotFound,
+  defaultContext,
+  dockerContextName,
+  type Endpoint,
+  readContext,
+  shoalContextName,
+} from './docker-contexts.js';
 import { defaultHost } from './host-address.js';
-
-/** Stands for no context: the daemon is that of the environment, or of this machine. */
-export const defaultContext = 'default';
 
 export const contextFlag = textFlag(
   'context',
-  'Name of the Docker context to use (overrides SHOAL_HOST, DOCKER_HOST and "docker context use")',
-  { short: 'c' },
+  'Name of the Docker context to use (overrides SHOAL_HOST, DOCKER_HOST and the current context)',
+  { short: 'c', values: 'context' },
 );
+
+/** For a machine that is no node and knows no cluster. */
+export const noClusterAdvice =
+  'To create a cluster on a server: shoal swarm init ssh://USER@SERVER\n' +
+  'To use an existing cluster: shoal context create --use --docker host=ssh://USER@SERVER NAME';
+
+export interface ChosenEndpoint extends Endpoint {
+  /** Added to the errors that show that no Shoal daemon is there. */
+  advice?: string | undefined;
+}
+
+const hasOwnSocket = () => existsSync(defaultHost.slice('unix://'.length));
+
+/** The variable that takes precedence over `shoal context use`, if one is set. */
+export const overridingVariable = (env: ClientEnvironment) =>
+  ['SHOAL_HOST', 'DOCKER_HOST', 'DOCKER_CONTEXT'].find((name) => env[name]);
+
+/** The context of commands without `--context` and `-H`. */
+export function currentContextName(env: ClientEnvironment, isNode = hasOwnSocket): string {
+  if (env.SHOAL_HOST || env.DOCKER_HOST) return defaultContext;
+  const folder = dockerConfigFolder(env);
+  const chosen = env.DOCKER_CONTEXT || shoalContextName(folder);
+  if (chosen) return chosen;
+  const name = dockerContextName(folder) || defaultContext;
+  if (name === defaultContext || !isNode()) return name;
+  // On a node, a current context for an engine of the same machine (rootless, Docker Desktop) was chosen for `docker` alone.
+  const endpoint = readContext(folder, name);
+  return endpoint === undefined || isLocalEngine(endpoint) ? defaultContext : name;
+}
+
+export const defaultContextHost = (env: ClientEnvironment) => env.SHOAL_HOST || env.DOCKER_HOST || defaultHost;
 
 /**
  * The daemon of a command, in the order of Docker's client: `--context` or `-H` (`host`), SHOAL_HOST, DOCKER_HOST, DOCKER_CONTEXT, the context
- * that `docker context use` chose, this machine's. Throws `CliError`.
+ * that `shoal context use` chose, that of `docker context use`, this machine's. Throws `CliError`.
  */
 export function chooseEndpoint(
   host: string | undefined,
   flags: FlagValues,
   env: ClientEnvironment,
-  isNode = () => existsSync(defaultHost.slice('unix://'.length)),
-): Endpoint {
+  isNode = hasOwnSocket,
+): ChosenEndpoint {
   const flagged = flags.get(contextFlag);
   if (flagged && host !== undefined) {
     throw new CliError('conflicting options: either specify --host or --context, not both', { exitCode: 125 });
   }
-  const named = host ?? (env.SHOAL_HOST || env.DOCKER_HOST || undefined);
-  const withoutContext = () => ({ host: named ?? defaultHost, tls: readClientTLS(env, flags) });
   const folder = dockerConfigFolder(env);
-  const requested = flagged || (named === undefined ? env.DOCKER_CONTEXT : defaultContext);
-  const name = requested || currentContextName(folder) || defaultContext;
-  if (name === defaultContext) return withoutContext();
-  const endpoint = readContext(folder, name);
-  // On a node, a current context for an engine of the same machine (rootless, Docker Desktop) was chosen for `docker` alone.
-  if (!requested && (endpoint === undefined || isLocalEngine(endpoint)) && isNode()) return withoutContext();
-  if (endpoint !== undefined) return endpoint;
-  throw new CliError(
-    `context ${JSON.stringify(name)} not found in ${folder}: "docker context ls" lists those that exist`,
-  );
+  const name = flagged || (host === undefined ? currentContextName(env, isNode) : defaultContext);
+  const endpoint =
+    name === defaultContext
+      ? { host: host ?? defaultContextHost(env), tls: readClientTLS(env, flags) }
+      : readContext(folder, name);
+  if (endpoint === undefined) throw contextNotFound(folder, name);
+  const isRequested = flagged || host !== undefined || overridingVariable(env) !== undefined;
+  if (isRequested || !(endpoint.host === defaultHost || isLocalEngine(endpoint)) || isNode()) return endpoint;
+  if (endpoint.host.startsWith('npipe://'))
+    throw new CliError(
+      `context ${JSON.stringify(name)} is this machine's Docker Engine, not a Shoal cluster.\n${noClusterAdvice}`,
+    );
+  return { ...endpoint, advice: noClusterAdvice };
 }
 
 function isLocalEngine({ host }: Endpoint): boolean {
-  return host.startsWith('unix://') && !host.endsWith('/shoal.sock');
+  return /^(unix|npipe):\/\//.test(host) && !host.endsWith('/shoal.sock');
 }

@@ -60,13 +60,15 @@ interface ClientOptions {
   user?: string;
   /** What an ssh:// address leads to; Shoal by default. */
   remoteProgram?: RemoteProgram;
+  /** Added to the errors that show that no Shoal daemon is there. */
+  advice?: string | undefined;
 }
 
 /** Creates a client that connects on first use and keeps the connection alive. `tls` applies to TCP only. */
 export function createClient(
   host: string,
   tls?: ClientTLS,
-  { accessToken = '', user = '', remoteProgram = 'Shoal daemon' }: ClientOptions = {},
+  { accessToken = '', user = '', remoteProgram = 'Shoal daemon', advice }: ClientOptions = {},
 ): Client {
   const target = parseHost(host, tls === undefined ? defaultPorts.plain : defaultPorts.tls);
   const sockets = new Set<Duplex>();
@@ -82,6 +84,13 @@ export function createClient(
     return socket.on('close', () => sockets.delete(socket));
   }
 
+  function advised(error: CliError): CliError {
+    // A Docker Engine knows none of Shoal's endpoints, and outside a swarm it refuses those of Swarm.
+    const isOfEngine = error instanceof DaemonError && error.code === undefined && [404, 503].includes(error.status);
+    if (advice && (isOfEngine || error instanceof DaemonUnreachableError)) error.message += `\n${advice}`;
+    return error;
+  }
+
   function openRequest(method: string, path: string, call: RequestOptions = {}): Promise<IncomingMessage> {
     const { payload, ...message } = requestMessage(method, path, {
       ...call,
@@ -91,7 +100,7 @@ export function createClient(
     return new Promise((resolve, reject) => {
       // This timeout includes connecting, unlike that of setTimeout().
       const outgoing = transport.request({ timeout, isUnattended, ...message }, resolve);
-      outgoing.on('error', (error: NodeJS.ErrnoException) => reject(connectionError(host, error)));
+      outgoing.on('error', (error: NodeJS.ErrnoException) => reject(advised(connectionError(host, error))));
       outgoing.on('timeout', () => outgoing.destroy(new Error('no response')));
       if (call.upload === undefined) outgoing.end(payload);
       else sendFile(call.upload, outgoing, reject);
@@ -103,7 +112,7 @@ export function createClient(
     const once = 'socketPath' in target && call.upload === undefined && { Connection: 'close' };
     const response = await openRequest(method, path, { ...call, headers: { ...once, ...call.headers } });
     const body = await readBody(response, host);
-    if ((response.statusCode ?? 500) >= 400) throw errorFrom(response, body);
+    if ((response.statusCode ?? 500) >= 400) throw advised(errorFrom(response, body));
     if (body === '') return undefined as T;
     try {
       return withRoundedIntegers(parseJSON(body)) as T;

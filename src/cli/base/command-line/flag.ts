@@ -5,6 +5,7 @@ import { parseInteger } from '../output/units.js';
 /** The objects whose names shells complete. */
 export type NamedObject =
   | 'config'
+  | 'context'
   | 'network'
   | 'node'
   | 'receiver'
