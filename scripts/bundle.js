@@ -5,6 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { basename, join, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
 import { buildDashboard } from './dashboard.js';
+import { collectPackageSources } from './package/sources.js';
 import { withoutUnusedModules } from './unused-modules.js';
 
 process.chdir(join(import.meta.dirname, '..'));
@@ -103,6 +104,7 @@ const bundled = [
 ].sort();
 write(licences, thirdPartyLicences(bundled));
 write('packages.json', JSON.stringify(bundled)); // for the SBOM
+write('package-sources.json', JSON.stringify(collectPackageSources()));
 
 // Tells builds of one version apart (src/model/build.ts).
 const hash = createHash('sha256');

@@ -99,6 +99,7 @@ jobs:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash scripts/setup
+      - run: bash scripts/setup
       - run: PATH="$(node scripts/shipped-node.js):$PATH" npm run soak -- --minutes 120 --seed "$GITHUB_RUN_NUMBER"
       - if: always()
         uses: actions/upload-artifact@v6

@@ -1,13 +1,33 @@
 // Makes the packages in dist/package/: a tarball and a .deb for each architecture, with Node.js inside. `npm run package -- --help`
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compressions, makeDeb } from './deb.js';
-import { architectures, fetchKoffi, fetchRuntime } from './runtime.js';
-import { layOut, makeTarball } from './tree.js';
+import { writeDeb, writeTarball } from '../../dist/src/cli/packaging/archives.js';
+import { withContentsList } from '../../dist/src/cli/packaging/contents.js';
+import { debEntries, debFileName } from '../../dist/src/cli/packaging/deb.js';
+import { serverArchitectures as architectures } from '../../dist/src/cli/packaging/runtime.js';
+import { readPackageSources } from '../../dist/src/cli/packaging/sources.js';
+import { programEntries } from '../../dist/src/cli/packaging/tree.js';
+import { compressions, debCompressors, defaultCompression, gzip } from './compressors.js';
 
-const formats = { tar: makeTarball, deb: makeDeb };
+const formats = {
+  tar: {
+    fileName: ({ version, architecture }) => `shoal-${version}-linux-${architecture}.tar.gz`,
+    write: (path, program, identity, compression) =>
+      writeTarball(
+        path,
+        withContentsList(program, 'tar', identity),
+        identity.time_s,
+        gzip(compression === 'none' ? 1 : 6),
+      ),
+  },
+  deb: {
+    fileName: debFileName,
+    write: (path, program, identity, compression) =>
+      writeDeb(path, debEntries(program, readPackageSources(), identity), identity.time_s, debCompressors[compression]),
+  },
+};
 
 const help = `Usage: npm run package -- [OPTIONS]
 
@@ -16,7 +36,7 @@ time of SOURCE_DATE_EPOCH, or else that of the last commit.
 
 Options:
       --arch list            Architectures: ${Object.keys(architectures).join(', ')} (default all)
-      --compression string   Of the Debian packages: ${compressions.join(', ')} (default "xz"). Without, tarballs are made quickly, too
+      --compression string   Of the Debian packages: ${compressions.join(', ')} (default "xz" if installed, or "gzip"). Without, tarballs are made quickly, too
       --format list          Packages: ${Object.keys(formats).join(', ')} (default all)
       --output string        Directory for the packages (default "dist/package")
       --version string       Version of the packages (default that in package.json)
@@ -34,7 +54,7 @@ function parseOptions() {
       help: { type: 'boolean', short: 'h' },
     },
   });
-  const { arch, compression = 'xz', output = 'dist/package' } = values;
+  const { arch, compression = defaultCompression(), output = 'dist/package' } = values;
   const version = values.version ?? JSON.parse(readFileSync('package.json', 'utf8')).version;
   const names = parseList('--arch', arch, Object.keys(architectures));
   const chosen = parseList('--format', values.format, Object.keys(formats));
@@ -68,32 +88,28 @@ function sourceTime() {
   }
 }
 
-function main() {
+async function main() {
   process.chdir(join(import.meta.dirname, '..', '..'));
   const { names, chosen, compression, version, output, isHelp } = parseOptions();
   if (isHelp) return process.stdout.write(help);
   const time_s = sourceTime();
   mkdirSync(output, { recursive: true });
-  const work = mkdtempSync(join(output, '.work-'));
-  try {
-    for (const name of names) {
-      const architecture = { name, ...architectures[name] };
-      const runtime = fetchRuntime(architecture, join(work, `runtime-${name}`));
-      const koffi = fetchKoffi(architecture, join(work, `koffi-${name}`));
-      const prefix = join(work, name, 'usr');
-      layOut(prefix, { architecture, runtime, koffi, version, time_s });
-      // The tarball first: the Debian package adds files to the same tree.
-      for (const format of chosen) {
-        console.log(formats[format](join(work, name), output, { architecture, compression, version, time_s }));
-      }
+  for (const architecture of names) {
+    const identity = { architecture, version, time_s };
+    const program = await programEntries(readPackageSources(), identity);
+    for (const { fileName, write } of chosen.map((name) => formats[name])) {
+      const path = join(output, fileName(identity));
+      await write(path, program, identity, compression).catch((error) => {
+        rmSync(path, { force: true });
+        throw error;
+      });
+      console.log(path);
     }
-  } finally {
-    rmSync(work, { recursive: true, force: true });
   }
 }
 
 try {
-  main();
+  await main();
 } catch (error) {
   console.error(`package: ${error.message}`);
   process.exitCode = 1;

@@ -4,9 +4,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { compressions } from './deb.js';
-import { architectures } from './runtime.js';
-import { makeSBOM } from './sbom.js';
+import { compressions } from './compressors.js';
 
 const output = 'dist/release';
 
@@ -55,7 +53,7 @@ function write(name, text) {
   console.log(join(process.cwd(), output, name));
 }
 
-function main() {
+async function main() {
   process.chdir(join(import.meta.dirname, '..', '..'));
   const { values } = parseArgs({
     options: {
@@ -72,7 +70,10 @@ function main() {
   rmSync(output, { recursive: true, force: true });
   execFileSync('bash', ['scripts/setup'], options);
   mkdirSync(output);
-  for (const name of Object.keys(architectures))
+  // Both need the build.
+  const { serverArchitectures } = await import('../../dist/src/cli/packaging/runtime.js');
+  const { makeSBOM } = await import('./sbom.js');
+  for (const name of Object.keys(serverArchitectures))
     write(`shoal-${version}-linux-${name}.cdx.json`, `${JSON.stringify(makeSBOM(name, time_s), null, 2)}\n`);
   execFileSync(
     process.execPath,
@@ -84,7 +85,7 @@ function main() {
 }
 
 try {
-  main();
+  await main();
 } catch (error) {
   console.error(`release: ${error.message}`);
   process.exitCode = 1;

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { architectures, version as nodeVersion } from './runtime.js';
+import { runtimeVersion as nodeVersion, serverArchitectures } from '../../dist/src/cli/packaging/runtime.js';
 
 const readJSON = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -17,7 +17,7 @@ export function makeSBOM(architectureName, time_s) {
     if (readJSON(join(path, 'package.json')).version !== locked[path]?.version)
       throw new Error(`${path} is not the version in package-lock.json: run npm ci`);
   }
-  const architecture = architectures[architectureName];
+  const architecture = serverArchitectures[architectureName];
   const libraries = [...bundled, `node_modules/@koromix/koffi-linux-${architecture.processor}`].map((path) =>
     npmComponent(path, locked[path]),
   );

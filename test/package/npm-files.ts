@@ -25,6 +25,7 @@ export function expectedFiles(): string[] {
     'deploy/shoal.service',
     'deploy/shoal.socket',
     'dist/bundle/build.txt',
+    'dist/bundle/package-sources.json',
     'dist/bundle/third-party-licences.txt',
     ...filesIn('bin', /./),
     ...filesIn('dist/bundle', /\.c?js$/),

@@ -1,8 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { packageRoot } from '../../../src/model/package-root.js';
-
-const { writeContents } = await import(join(packageRoot(), 'scripts/package/contents.js'));
+import { withContentsList } from '../../../src/cli/packaging/contents.js';
+import { packageEntry } from '../../../src/cli/packaging/tree.js';
 
 /**
  * Makes `prefix` look as if a tarball of this version had been unpacked there. Its `shoal` notes its arguments in the file `called`, and fails with
@@ -15,12 +14,15 @@ export function installSmallTarball(prefix: string, version: string): string {
     'lib/shoal/bin/shoal': '#!/bin/sh\ncd "$(dirname "$0")/.."\necho "$@" >called\n! cat failure 2>/dev/null\n',
     'share/man/man1/shoal.1': 'a page',
   };
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(prefix, name)), { recursive: true });
-    writeFileSync(join(prefix, name), text, { mode: name.endsWith('/shoal') ? 0o755 : 0o644 });
+  const entries = [
+    ...Object.entries(files).map(([path, text]) => packageEntry(path, text, path.endsWith('/shoal'))),
+    { ...packageEntry('bin/shoal', ''), target: '../lib/shoal/bin/shoal' },
+  ];
+  for (const entry of withContentsList(entries, 'tar', { architecture: 'amd64', version, time_s: 1_700_000_000 })) {
+    const path = join(prefix, entry.path);
+    mkdirSync(dirname(path), { recursive: true });
+    if (entry.target === undefined) writeFileSync(path, entry.content, { mode: entry.isExecutable ? 0o755 : 0o644 });
+    else symlinkSync(entry.target, path);
   }
-  mkdirSync(join(prefix, 'bin'));
-  symlinkSync('../lib/shoal/bin/shoal', join(prefix, 'bin/shoal'));
-  writeContents({ top: prefix, prefix }, 'tar', { architecture: { name: 'amd64' }, version, time_s: 1_700_000_000 });
   return join(prefix, 'lib/shoal');
 }

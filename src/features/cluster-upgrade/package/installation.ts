@@ -6,7 +6,7 @@ import { packageRoot } from '../../../model/package-root.js';
 import { tryParseJSON } from '../../../model/text.js';
 import type { NodeInstallation } from '../../../model/types.js';
 
-/** What a package says of itself, in the program's folder. Written by scripts/package/contents.js. */
+/** What a package says of itself, in the program's folder. Written by src/cli/packaging/contents.ts. */
 export interface PackageContents {
   Kind: 'deb' | 'tar';
   Architecture: string;

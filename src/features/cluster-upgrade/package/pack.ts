@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import { createReadStream, existsSync } from 'node:fs';
-import { chmod, copyFile, lutimes, mkdir, mkdtemp, open, readdir, rm, stat, symlink } from 'node:fs/promises';
+import { createReadStream, existsSync, statSync } from 'node:fs';
+import { mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { CliError } from '../../../cli/base/errors.js';
-import { run } from '../../../lab/run.js';
+import type { PackageEntry, StreamedContent } from '../../../cli/packaging/archives.js';
 import { bundleID } from '../../../model/build.js';
 import { messageOf } from '../../../model/errors.js';
 import { packageRoot } from '../../../model/package-root.js';
@@ -16,6 +16,8 @@ import {
   type PackagedFile,
   readPackageContents,
 } from './installation.js';
+
+type Entry = PackageEntry<Buffer | StreamedContent>;
 
 /** A package in a file that is only open, and in no folder: it goes with the process, however that ends. */
 export interface PackedInstallation {
@@ -35,11 +37,10 @@ export async function packInstallation(root = packageRoot()): Promise<PackedInst
   }
   const folder = await mkdtemp(join(tmpdir(), 'shoal-upgrade-'));
   try {
-    const tree = join(folder, 'tree');
     const path = join(folder, 'package');
-    await gather(root, contents, tree);
-    await archive(tree, path, contents);
-    const { Kind, Architecture, Version } = contents;
+    const { Kind, Architecture, Version, Time } = contents;
+    const { fastGzip, writeDeb, writeTarball } = await import('../../../cli/packaging/archives.js');
+    await (Kind === 'deb' ? writeDeb : writeTarball)(path, installedEntries(root, contents), Time, fastGzip);
     const measured = { SHA256: await checksumOfFile(path), Size: (await stat(path)).size };
     const Package = { Kind, Architecture, Version, Build: bundleID(root), ...measured };
     const file = await open(path);
@@ -52,49 +53,37 @@ export async function packInstallation(root = packageRoot()): Promise<PackedInst
   }
 }
 
-/** Copies the installed files to `tree`, as they were in the package. */
-async function gather(root: string, { Kind, Time, Files }: PackageContents, tree: string): Promise<void> {
+/** The installed files, as they were in the package. They are streamed, because a server may have little memory. */
+function installedEntries(root: string, { Kind, Files }: PackageContents): Entry[] {
   const From = `lib/shoal/${contentsFileName}`;
   const list: PackagedFile = { Path: Kind === 'deb' ? `usr/${From}` : From, From };
-  for (const file of [...Files, list]) {
+  return [...Files, list].flatMap((file): Entry[] => {
+    if (file.Target !== undefined) return [{ path: file.Path, content: Buffer.alloc(0), target: file.Target }];
     const installed = join(installationPrefix(root), file.From);
-    // Small installations of Debian and Ubuntu leave out man pages and the like.
-    if (file.From.startsWith('share/') && !existsSync(installed)) continue;
-    await copyChecked(file, installed, join(tree, file.Path));
-  }
-  const entries = await readdir(tree, { recursive: true, withFileTypes: true });
-  await chmod(tree, 0o755);
-  await lutimes(tree, Time, Time);
-  for (const entry of entries) {
-    const path = join(entry.parentPath, entry.name);
-    if (entry.isDirectory()) await chmod(path, 0o755); // whatever the umask
-    await lutimes(path, Time, Time);
-  }
+    if (!existsSync(installed)) {
+      // Small installations of Debian and Ubuntu leave out man pages and the like.
+      if (file.From.startsWith('share/')) return [];
+      throw damage(installed, 'is missing');
+    }
+    const content = { length: statSync(installed).size, chunks: readChecked(installed, file) };
+    return [{ path: file.Path, content, isExecutable: file.IsExecutable }];
+  });
 }
 
-async function copyChecked(file: PackagedFile, installed: string, copy: string): Promise<void> {
-  const damage = (how: string) =>
-    new CliError(
-      `${installed} ${how}: install the package on this node again, so that the other nodes receive an unmodified copy`,
-    );
-  await mkdir(dirname(copy), { recursive: true });
-  if (file.Target !== undefined) return symlink(file.Target, copy);
-  if (!existsSync(installed)) throw damage('is missing');
-  await copyFile(installed, copy);
-  await chmod(copy, file.IsExecutable ? 0o755 : 0o644);
-  // Of the copy: the installed file may be replaced at any moment.
-  if (file.SHA256 !== undefined && file.SHA256 !== (await checksumOfFile(copy))) throw damage('has been changed');
+/** Checks the very bytes that are packed: the installed file may be replaced at any moment. */
+async function* readChecked(installed: string, { SHA256 }: PackagedFile): AsyncIterable<Buffer> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(installed)) {
+    hash.update(chunk);
+    yield chunk;
+  }
+  if (SHA256 !== undefined && SHA256 !== hash.digest('hex')) throw damage(installed, 'has been changed');
 }
 
-/** gzip's fastest level leaves a third of the bytes, and every dpkg and tar reads it. */
-async function archive(tree: string, path: string, { Kind, Time }: PackageContents): Promise<void> {
-  if (Kind === 'deb') {
-    const env = { SOURCE_DATE_EPOCH: String(Time) };
-    await run('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z1', '--build', tree, path], { env });
-    return;
-  }
-  const options = ['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--use-compress-program=gzip -n1'];
-  await run('tar', [...options, '-C', tree, '-cf', path, ...(await readdir(tree)).sort()]);
+function damage(installed: string, how: string): CliError {
+  return new CliError(
+    `${installed} ${how}: install the package on this node again, so that the other nodes receive an unmodified copy`,
+  );
 }
 
 async function checksumOfFile(path: string): Promise<string> {
