@@ -5268,6 +5268,9 @@ components:
         Fingerprint:
           type: string
           description: from a dry run; the request fails with a conflict if it would now make different changes
+        Source:
+          $ref: "#/components/schemas/DeploymentSourceInput"
+          description: to record in the history
         Takeover:
           $ref: "#/components/schemas/TakeoverRequestInput"
           description: replace the containers of a Compose project; needs the admin role
@@ -5391,6 +5394,8 @@ components:
         Outcome:
           $ref: "#/components/schemas/DeploymentOutcome"
           description: not stored unless a leader has observed the deployment
+        Source:
+          $ref: "#/components/schemas/DeploymentSource"
       required:
         - ID
         - Number
@@ -5439,6 +5444,42 @@ components:
         Message:
           type: string
           description: the service that determined the outcome, and why
+    DeploymentSource:
+      type: object
+      properties:
+        Directory:
+          type: string
+        Repository:
+          type: string
+          description: a hash of the git remote and the directory's path in the repository
+        Files:
+          type: array
+          description: relative to Directory
+          items:
+            type: string
+        EnvFiles:
+          type: array
+          description: "none: .env"
+          items:
+            type: string
+    DeploymentSourceInput:
+      type: object
+      properties:
+        Directory:
+          type: string
+        Repository:
+          type: string
+          description: a hash of the git remote and the directory's path in the repository
+        Files:
+          type: array
+          description: relative to Directory
+          items:
+            type: string
+        EnvFiles:
+          type: array
+          description: "none: .env"
+          items:
+            type: string
     DeploymentSpec:
       type: object
       properties:

@@ -12,7 +12,7 @@ export { migrationCommands } from './migration/commands.js';
 export { notifyCommands } from './notifications/commands.js';
 export { oneOffCommands } from './one-off/commands.js';
 export { scheduleCommands } from './schedules/commands.js';
-export { stackCommands } from './stacks/commands.js';
+export { projectCommands, stackCommands } from './stacks/commands.js';
 export { execCommands } from './task-access/commands.js';
 export { usageCommands } from './usage/commands.js';
 export { backupCommands } from './volume-data/backups/commands.js';

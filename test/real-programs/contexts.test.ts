@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { saveContext } from '../../src/cli/base/client/docker-contexts.js';
 import { run, tryRun } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { createAuthority } from '../../src/security/certificates/authority.js';
@@ -9,6 +10,7 @@ import { ApiFixture, smallSpec } from '../helpers/api-fixture.js';
 import { startFakeDaemon } from '../helpers/fake-daemon.js';
 import { issueKeyPair, nodeID } from '../helpers/security/certificates.js';
 import { issueServerCertificate } from '../helpers/security/simulated-external-ca.js';
+import { argumentsIn } from '../helpers/suggested-commands.js';
 
 const program = join(packageRoot(), 'bin', 'shoal');
 
@@ -101,10 +103,52 @@ describe('contexts that Docker’s client has made', () => {
       return reachedBy(program, ['--context', name]);
     };
     assert.equal(await reachedWith('verified', `ca=${folder}/ca`), 'named');
+    const endpoint = `host=tcp://127.0.0.1:${port},cert=${folder}/cert,key=${folder}/key,ca=${folder}/ca`;
+    await run(program, ['context', 'create', '--docker', endpoint, 'by-shoal'], { env: base });
+    assert.equal(await reachedBy('docker', ['--context', 'by-shoal']), 'named');
     assert.equal(await reachedWith('unverified', 'skip-tls-verify=true'), 'named');
     assert.match(
       await reachedWith('mistrusted', `ca=${folder}/other`),
       /^TLS with the Shoal daemon at tcp:.* failed: /,
     );
+  });
+});
+
+describe('contexts that Shoal manages', () => {
+  const env = { DOCKER_CONFIG: '', SHOAL_HOST: '', DOCKER_HOST: '', DOCKER_CONTEXT: '' };
+  const docker = async (...args: string[]) => (await run('docker', ['context', ...args], { env })).trim();
+  const shoal = (...args: string[]) => tryRun(program, ['context', ...args], { env });
+  const save = (name: string, host: string) => saveContext(env, { name, host, description: 'Shop' });
+  beforeEach(async () => {
+    env.DOCKER_CONFIG = mkdtempSync(join(tmpdir(), 'shoal-contexts-'));
+    await docker('create', 'desktop', '--docker', `host=unix://${env.DOCKER_CONFIG}/docker.sock`);
+    await docker('use', 'desktop');
+  });
+  afterEach(() => rmSync(env.DOCKER_CONFIG, { recursive: true }));
+
+  it('get names that docker accepts, and replace no other', async () => {
+    const names = ['desktop', 'default', '2001:db8::1', 'x'].map((name, at) => save(name, `ssh://server${at}`));
+    assert.deepEqual(names, ['desktop-2', 'default-2', '2001-db8-1', 'cluster-x']);
+    assert.equal(save('again', 'ssh://server0'), 'desktop-2');
+    assert.match(await docker('ls'), /^desktop-2 +Shop +ssh:\/\/server0/m);
+    assert.equal((await shoal('ls', '-q')).stdout.trim(), await docker('ls', '-q'));
+    assert.match((await shoal('create', '--docker', 'host=ssh://a', 'desktop')).stderr, /already exists/);
+    assert.match((await shoal('create', '--docker', 'host=ssh://a', '../a')).stderr, /is invalid/);
+    assert.match((await shoal('use', 'typo')).stderr, /not found/);
+  });
+
+  it('are created as advised, chosen and removed without redirecting docker', async () => {
+    const { stderr } = await tryRun(program, ['service', 'ls'], { env });
+    await run(program, argumentsIn(stderr, 'context create'), { env });
+    assert.equal(await docker('show'), 'desktop');
+    assert.match((await shoal('rm', 'desktop')).stderr, /in use by docker: run "docker context use default" first/);
+    await docker('use', 'default');
+    assert.match((await shoal('ls')).stdout, /^NAME \* +ssh:\/\/USER@SERVER/m);
+    const overridden = await tryRun(program, ['context', 'use', 'NAME'], {
+      env: { ...env, DOCKER_CONTEXT: 'desktop' },
+    });
+    assert.match(overridden.stderr, /DOCKER_CONTEXT overrides the current context/);
+    assert.equal((await shoal('rm', 'desktop', 'NAME')).code, 0);
+    assert.equal(await docker('ls', '-q'), 'default');
   });
 });

@@ -39,6 +39,7 @@ export function completedCommand(command: DockerCommand): CompletedCommand {
   const isGroup = command.visibleCommands.length > 0;
   // `create` names something that is not there yet.
   const operands = isGroup ? [] : operandsOf(command.operandsUsage, command.name() === 'create');
+  const takesShortNames = command.flags.some(({ name }) => name === 'project-name');
   return {
     paths: path.length === 0 ? [''] : [command.name(), ...command.aliases()].map((name) => group.join('') + name),
     commands: command.visibleCommands.map((each) => ({
@@ -46,7 +47,9 @@ export function completedCommand(command: DockerCommand): CompletedCommand {
       description: each.description(),
     })),
     options: [...command.flags.map(completedOption), helpOption],
-    operands: operands.map(({ value }) => value),
+    operands: operands.map(({ value }) =>
+      value.source === 'service' && takesShortNames ? { ...value, source: 'project-service' } : value,
+    ),
     isLastRepeated: operands.at(-1)?.isRepeated ?? false,
     optionsFirst: command.optionsFirst,
   };

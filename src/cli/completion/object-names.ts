@@ -36,9 +36,10 @@ const readers: Readonly<Record<NamedObject, (context: CommandContext) => Promise
   network: async ({ client }) => (await client.get<Network[]>('/networks', limits)).map(({ Name }) => Name),
   node: async ({ client }) =>
     (await client.get<Node[]>('/nodes', limits)).map(({ Description }) => Description?.Hostname),
+  'project-service': async (context) => withShortNames(context, await specNames('/services')(context)),
   receiver: async ({ client }) =>
     (await client.get<{ Name: string }[]>('/shoal/receivers', limits)).map(({ Name }) => Name),
-  replica: replicaNames,
+  replica: async (context) => withShortNames(context, await replicaNames(context)),
   secret: specNames('/secrets'),
   service: specNames('/services'),
   stack: async ({ client }) =>
@@ -47,6 +48,15 @@ const readers: Readonly<Record<NamedObject, (context: CommandContext) => Promise
   volume: async ({ client }) =>
     (await client.get<VolumeList>('/shoal/volumes', limits)).Volumes.map(({ Name, CopyOf }) => CopyOf || Name),
 };
+
+/** Adds `web` for `shop_web` within the project `shop`. */
+async function withShortNames(context: CommandContext, names: (string | undefined)[]): Promise<(string | undefined)[]> {
+  const { findLocalProject } = await import('../project/find-project.js');
+  const stack = (await findLocalProject(context).catch(() => undefined))?.stack;
+  return names.flatMap((name) =>
+    stack && name?.startsWith(`${stack}_`) ? [name, name.slice(stack.length + 1)] : name,
+  );
+}
 
 /** `shoal __names KIND`, for completion scripts: prints names, a line each. Prints nothing if the daemon does not answer soon. */
 export const objectNames: CommandSpec = {

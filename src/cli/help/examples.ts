@@ -8,7 +8,7 @@ export interface CommandExample {
 export const commandExamples: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   shoal: {
     'Create a cluster on this machine': 'shoal swarm init',
-    'Deploy a Compose file': 'shoal stack deploy -c compose.yml shop',
+    'Deploy the Compose project in this directory': 'shoal deploy',
   },
   'shoal certificate authority': {
     'Save the root certificate, to install it on clients': 'shoal certificate authority > shoal-root.pem',
@@ -38,6 +38,11 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   },
   'shoal daemon': { 'Run the daemon and serve Prometheus metrics': 'shoal daemon --metrics-addr 10.0.0.1:9323' },
   'shoal dashboard': { "Print the dashboard's URL, using a fixed port": 'shoal dashboard --no-open --port 8000' },
+  'shoal deploy': {
+    'Build what has changed, deploy it, and print its URLs': 'shoal deploy',
+    'Preview a deployment': 'shoal deploy --dry-run',
+    'Deploy a second copy with other settings': 'shoal deploy -f compose.yml -f staging.yml -p shop-staging',
+  },
   'shoal doctor': {
     'Check all nodes, from a manager': 'shoal doctor',
     'Also write a file to attach to a bug report': 'shoal doctor --report',
@@ -51,6 +56,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Run a command in replica 2': 'shoal exec web.2 ls /data',
   },
   'shoal lab up': { 'Start a test cluster of three managers': 'shoal lab up --init' },
+  'shoal logs': { 'Follow the logs of the service "web"': 'shoal logs --tail 20 -f web' },
   'shoal network create': {
     'Create an encrypted network that spans all nodes': 'shoal network create -d overlay --opt encrypted backend',
   },
@@ -78,6 +84,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Reach a database at localhost:5432': 'shoal port-forward db 5432',
     'Forward local port 8080 to port 80 of replica 2': 'shoal port-forward web.2 8080:80',
   },
+  'shoal ps': { 'Show the tasks of the service "web", with complete error messages': 'shoal ps --no-trunc web' },
   'shoal raft dump': { 'Print a range of log entries': 'shoal raft dump --from 1200 --to 1210' },
   'shoal route logs': {
     'Follow the requests for a hostname': 'shoal route logs --tail 20 --follow shop.example.com',

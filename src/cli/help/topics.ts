@@ -6,8 +6,8 @@ export type HelpTopics = Readonly<Record<string, string>>;
 
 /** The commands that `shoal --help` lists. */
 export const commandTopics: HelpTopics = {
-  'Deploy applications': 'stack service secret config volume network route certificate',
-  'Monitor and troubleshoot': 'status dashboard top events doctor notify',
+  'Deploy applications': 'deploy stack service secret config volume network route certificate',
+  'Monitor and troubleshoot': 'status ps logs dashboard top events doctor notify',
   'Work with running services': 'exec run cp port-forward',
   'Manage the cluster': 'swarm node upgrade token system',
   'Manage this machine': 'context info version daemon socket completion raft lab',
@@ -62,9 +62,19 @@ export const daemonTopics: HelpTopics = {
   'Backups of the cluster state': 'backup-*',
 };
 
+const deployTopics: HelpTopics = {
+  Images: 'build no-build resolve-image with-registry-auth',
+  Confirmations: 'accept-*',
+  Progress: 'detach quiet wait-timeout',
+};
+
 /** The flags of the commands that have more than fit on a screen. */
 export const flagTopics: Readonly<Record<string, HelpTopics>> = {
   'shoal daemon': daemonTopics,
+  'shoal deploy': {
+    'Common options': 'file project-name env-file profile prune run-jobs takeover dry-run message',
+    ...deployTopics,
+  },
   'shoal lab up': {
     'Common options': 'init defaults name disks',
     Software: 'engine* shared-engine userns installation daemon-flag no-daemon clock',
@@ -80,9 +90,7 @@ export const flagTopics: Readonly<Record<string, HelpTopics>> = {
   'shoal service update': serviceTopics,
   'shoal stack deploy': {
     'Common options': 'compose-file env-file profile prune run-jobs takeover dry-run message',
-    Images: 'build no-build resolve-image with-registry-auth',
-    Confirmations: 'accept-*',
-    Progress: 'detach quiet wait-timeout',
+    ...deployTopics,
   },
   'shoal swarm init': swarmTopics,
   'shoal swarm restore': {

@@ -3,6 +3,7 @@ import { storedRegistryAuth } from '../../cli/base/client/registry-auth.js';
 import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import { booleanFlag, choiceFlag, textFlag, valueFlag } from '../../cli/base/command-line/flag.js';
 import { CliError } from '../../cli/base/errors.js';
+import { expandShortName } from '../../cli/project/short-names.js';
 import { getService } from '../../cli/service/requests.js';
 import { registryOf } from '../../model/service/image-name.js';
 import { splitWords } from '../../model/shell-words.js';
@@ -38,7 +39,7 @@ export const oneOffCommand: CommandSpec = {
   usage: '[OPTIONS] SERVICE[.SLOT] [COMMAND] [ARG...]',
   flags: [...processFlags, entrypoint, image, node, remove, volumes, withRegistryAuth],
   optionsFirst: true,
-  async run(context, values, [reference = '', ...words]) {
+  async run(context, values, [service = '', ...words]) {
     // Other options may be meant for the entry point.
     if (/^--(?:volumes|image|node|entrypoint)(?:=|$)/.test(words[0] ?? '')) {
       throw new CliError(`${words[0]} must go before the service. To pass it to the entrypoint, put -- before it`, {
@@ -52,6 +53,7 @@ export const oneOffCommand: CommandSpec = {
       Node: values.get(node),
       Volumes: values.get(volumes),
     };
+    const reference = await expandShortName(context, service);
     const headers: Record<string, string> = {};
     if (values.get(withRegistryAuth)) {
       const name =

@@ -34,3 +34,18 @@ export const stackCommands: FeatureCommands = {
     entry('services', 'List the services in the stack', () => import('./cli/services.js').then((m) => m.stackServices)),
   ],
 };
+
+/** The stack commands for the Compose project of the working directory. */
+export const projectCommands: FeatureCommands = {
+  commands: [
+    shoalEntry('deploy', 'Build and deploy the Compose project in this directory', () =>
+      import('./cli/project/deploy.js').then((m) => withMessageFlag(withDataGuard(m.projectDeploy))),
+    ),
+    shoalEntry('logs', 'Fetch the logs of the Compose project in this directory', () =>
+      import('./cli/project/ps-and-logs.js').then((m) => m.projectLogs),
+    ),
+    shoalEntry('ps', 'List the tasks of the Compose project in this directory', () =>
+      import('./cli/project/ps-and-logs.js').then((m) => m.projectPs),
+    ),
+  ],
+};

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { chooseEndpoint } from '../../../src/cli/base/client/choose-endpoint.js';
+import * as contexts from '../../../src/cli/base/client/docker-contexts.js';
 import { defaultHost } from '../../../src/cli/base/client/host-address.js';
 import { destinationArguments, parseSSHAddress } from '../../../src/cli/base/client/ssh/ssh-address.js';
 import { FlagValues } from '../../../src/cli/base/command-line/flag.js';
@@ -46,6 +47,30 @@ describe('the daemon of a command', () => {
     assert.equal(hostOn('node'), defaultHost);
     assert.equal(hostOn('node', { DOCKER_CONTEXT: 'mine' }), rootless);
     assert.equal(hostOn('laptop'), rootless);
+  });
+
+  it("is that of Shoal's own context before Docker's, but after the variables", () => {
+    useContext('ssh://prod');
+    const env = { DOCKER_CONFIG: folder };
+    contexts.useContext(env, contexts.saveContext(env, { name: 'own', host: 'ssh://own', description: '' }));
+    assert.equal(hostOn('laptop'), 'ssh://own');
+    assert.equal(hostOn('laptop', { DOCKER_CONTEXT: 'mine' }), 'ssh://prod');
+    assert.equal(hostOn('laptop', { DOCKER_HOST: 'tcp://b' }), 'tcp://b');
+    contexts.removeContext(env, 'own');
+    assert.equal(hostOn('laptop'), defaultHost);
+  });
+
+  it('comes with advice on a laptop that has no context, or that of Docker Desktop', () => {
+    const advice = (isNode: boolean) =>
+      chooseEndpoint(undefined, new FlagValues(), { DOCKER_CONFIG: folder }, () => isNode).advice;
+    assert.equal(advice(true), undefined);
+    assert.match(advice(false)!, /shoal swarm init ssh:/);
+    useContext('unix:///Users/me/.docker/run/docker.sock');
+    assert.match(advice(false)!, /shoal swarm init ssh:/);
+    useContext('npipe:////./pipe/dockerDesktopLinuxEngine');
+    assert.throws(() => advice(false), /shoal swarm init ssh:/);
+    useContext('ssh://prod');
+    assert.equal(advice(false), undefined);
   });
 
   it('is not guessed for a context without an endpoint', () => {

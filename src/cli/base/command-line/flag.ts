@@ -8,6 +8,7 @@ export type NamedObject =
   | 'context'
   | 'network'
   | 'node'
+  | 'project-service'
   | 'receiver'
   | 'replica'
   | 'secret'

@@ -1,12 +1,15 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, type FlagValues } from '../../../cli/base/command-line/flag.js';
 import { repeatFlags } from '../../../cli/base/command-line/repeat-flags.js';
+import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
 import { withoutBuildSecrets } from '../../../compose/convert/files.js';
 import { planStack } from '../../../compose/convert/plan.js';
 import { checkStackName } from '../../../compose/names.js';
+import type { Project } from '../../../compose/project.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
+import type { DeploymentSource } from '../../../model/types.js';
 import { printFileConflicts } from '../../project-files/cli/print-conflicts.js';
 import { sendProject } from '../../project-files/cli/send-project.js';
 import { checkCluster } from './apply/check-cluster.js';
@@ -25,10 +28,11 @@ import {
 } from './apply/takeover.js';
 import { buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
+import { sourceOf } from './deployment-source.js';
 import { printObjects } from './diff.js';
 import { gitCommitOf } from './git-commit.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
-import { composeFilesOf, loadSelectedProject, projectFlags } from './project-flags.js';
+import { loadSelectedProject, type ProjectFiles, projectFilesOf, projectFlags } from './project-flags.js';
 import { checkReading, newReadingFlag } from './readings/guard.js';
 
 // src/compose/ reads, validates and merges the compose files, and converts them into specifications; build/ builds images; apply/ sends it all to the
@@ -48,7 +52,7 @@ const runJobsFlag = {
 };
 const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
 /** Those that decide what is deployed. */
-const lastingFlags = [...projectFlags, stackAuthFlag, buildFlag, newReadingFlag, noBuildFlag, resolveImageFlag];
+export const lastingFlags = [...projectFlags, stackAuthFlag, buildFlag, newReadingFlag, noBuildFlag, resolveImageFlag];
 
 export const stackDeploy: CommandSpec = {
   usage: '[OPTIONS] STACK',
@@ -68,50 +72,84 @@ export const stackDeploy: CommandSpec = {
     timeoutFlag,
   ],
   async run(context, values, [stack = '']) {
-    checkStackName(stack);
-    const imageOptions = imageOptionsOf(values);
-    const buildMode = buildModeOf(values);
-    const taken = values.get(takeoverFlag);
-    if (taken !== undefined && values.get(detachFlag))
-      throw new CliError('--takeover and --detach cannot be used together');
-    if (taken !== undefined && isInProgress(await getTakeover(context, stack)) && !values.has(dryRunFlag)) {
-      context.err.write('A takeover is already in progress: following it instead of deploying.\n');
-      return void (await followTakeover(context, stack));
-    }
-    const { project: selected, names, readings } = await loadSelectedProject(context, values, stack);
-    const { project, present } = await chooseImages(context, stack, selected, buildMode);
-    // Everything is read and validated before anything is built.
-    const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
-    project.notes.print(context, project.services);
-    if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
-    const runsJobs = values.get(runJobsFlag);
-    await checkCluster(context, stack, plan, runsJobs);
-    const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
-    const takeover =
-      taken === undefined ? undefined : takeoverRequestOf(context, stack, project, taken, values.get(timeoutFlag));
-    const runningMounts = takeover && (await getRunningMounts(context, stack, plan, takeover));
-    const paths = await sendProject(context, stack, plan, { isDryRun: values.has(dryRunFlag), runningMounts });
-    const options = { ...imageOptions, kept, paths, runsJobs, takeover, built: present };
-    const dryRun = values.get(dryRunFlag);
-    if (dryRun !== undefined)
-      return printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
-    context.client.claim?.({ Commit: await gitCommitOf(composeFilesOf(context, values), context.env) });
-    const images = await buildImages(context, stack, project, values.get(noProgressFlag) ?? false);
-    const built = new Map(present);
-    for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
-    const request = await completeRequest(context, stack, plan, { ...options, built });
-    const send = () => sendDeployment(context, stack, 'deploy', request);
-    const suggest = (thrown: unknown) => suggestTakeover(context, stack, repeatFlags(values, lastingFlags), thrown);
-    const result = await (takeover ? followTakeover(context, stack, send) : send().catch(suggest));
-    if (result === undefined) return;
-    await followDeployment(context, stack, result, values).catch(suggest);
-    await printFileConflicts(context, paths, result);
-    printIfStopped(context, stack, result);
+    await deployFiles(context, values, {
+      stack,
+      ...projectFilesOf(context, values),
+      defaultBuildMode: 'missing',
+      commandWith: (flag) => `shoal stack deploy ${flag}${repeatFlags(values, lastingFlags)} ${stack}`,
+    });
   },
 };
 
-function buildModeOf(values: FlagValues): BuildMode {
+export interface LoadedFiles {
+  project: Project;
+  /** The keys of all services, also those of profiles that are not enabled. */
+  names: readonly string[];
+  source: DeploymentSource;
+}
+
+/** What `shoal deploy` and `shoal stack deploy` differ in. */
+interface DeployTarget extends ProjectFiles {
+  stack: string;
+  defaultBuildMode: BuildMode;
+  /** The command line that deploys the same with one more flag. */
+  commandWith(flag: string): string;
+  /** Throws to refuse the deployment, before anything is built or sent. */
+  check?(loaded: LoadedFiles): Promise<void>;
+}
+
+/** Resolves with whether the stack is meant to serve now: false after a dry run, or if it is stopped. */
+export async function deployFiles(context: CommandContext, values: FlagValues, target: DeployTarget): Promise<boolean> {
+  const { stack } = target;
+  checkStackName(stack);
+  const imageOptions = imageOptionsOf(values);
+  const buildMode = buildModeOf(values) ?? target.defaultBuildMode;
+  const taken = values.get(takeoverFlag);
+  if (taken !== undefined && values.get(detachFlag))
+    throw new CliError('--takeover and --detach cannot be used together');
+  if (taken !== undefined && isInProgress(await getTakeover(context, stack)) && !values.has(dryRunFlag)) {
+    context.err.write('A takeover is already in progress: following it instead of deploying.\n');
+    await followTakeover(context, stack);
+    return true;
+  }
+  const { project: selected, names, readings } = await loadSelectedProject(context, values, stack, target);
+  const source = await sourceOf(context, selected.directory, target);
+  await target.check?.({ project: selected, names, source });
+  const { project, present } = await chooseImages(context, stack, selected, buildMode);
+  // Everything is read and validated before anything is built.
+  const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
+  project.notes.print(context, project.services);
+  if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
+  const runsJobs = values.get(runJobsFlag);
+  await checkCluster(context, stack, plan, runsJobs);
+  const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
+  const takeover =
+    taken === undefined ? undefined : takeoverRequestOf(context, stack, project, taken, values.get(timeoutFlag));
+  const runningMounts = takeover && (await getRunningMounts(context, stack, plan, takeover));
+  const paths = await sendProject(context, stack, plan, { isDryRun: values.has(dryRunFlag), runningMounts });
+  const options = { ...imageOptions, kept, paths, runsJobs, takeover, built: present };
+  const dryRun = values.get(dryRunFlag);
+  if (dryRun !== undefined) {
+    printObjects(context, await previewStack(context, stack, plan, options), dryRun, true);
+    return false;
+  }
+  context.client.claim?.({ Commit: await gitCommitOf(target.files, context.env) });
+  const images = await buildImages(context, stack, project, values.get(noProgressFlag) ?? false);
+  const built = new Map(present);
+  for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
+  const request = await completeRequest(context, stack, plan, { ...options, built });
+  const send = () => sendDeployment(context, stack, 'deploy', { ...request, Source: source });
+  const suggest = (thrown: unknown) => suggestTakeover(context, stack, target.commandWith, thrown);
+  const result = await (takeover ? followTakeover(context, stack, send) : send().catch(suggest));
+  if (result === undefined) return true;
+  await followDeployment(context, stack, result, values).catch(suggest);
+  await printFileConflicts(context, paths, result);
+  printIfStopped(context, stack, result);
+  return !result.IsStopped;
+}
+
+function buildModeOf(values: FlagValues): BuildMode | undefined {
   const [builds, buildsNone] = [values.get(buildFlag), values.get(noBuildFlag)];
   if (builds && buildsNone) throw new CliError('--build and --no-build cannot be used together');
-  return builds ? 'always' : buildsNone ? 'never' : 'missing';
+  return builds ? 'always' : buildsNone ? 'never' : undefined;
 }

@@ -3,6 +3,7 @@ import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import type { CommandContext } from '../../../cli/base/context.js';
+import { sha256Hex } from '../../../model/sha256.js';
 
 const git_ms_max = 5_000;
 /** Under sudo, git must not leave an index that belongs to root, nor start the repository's file monitor. */
@@ -12,15 +13,10 @@ const gitOptions = ['--no-optional-locks', '--literal-pathspecs', '-c', 'core.fs
  * The commit of the first compose file's repository. It ends in `-dirty` unless git confirms that all tracked files are unchanged and all compose files
  * are tracked. '' without git or a repository.
  */
-export async function gitCommitOf(files: readonly string[], given: CommandContext['env']): Promise<string> {
-  const { GIT_DIR, GIT_WORK_TREE, GIT_INDEX_FILE, ...env } = given; // in a hook, they name another repository
-  if (!env.PATH || files[0] === '-') return '';
+export async function gitCommitOf(files: readonly string[], env: CommandContext['env']): Promise<string> {
+  if (files[0] === '-') return '';
   const paths = await Promise.all(files.map((file) => realpath(file).catch(() => file)));
-  const git = (...args: string[]) =>
-    promisify(execFile)('git', [...gitOptions, '-C', dirname(paths[0]!), ...args], { env, timeout: git_ms_max }).then(
-      ({ stdout }) => stdout.trim(),
-      () => undefined,
-    );
+  const git = gitIn(dirname(paths[0]!), env);
   const commit = (await git('rev-parse', '--verify', 'HEAD')) ?? '';
   if (!/^[0-9a-f]{40,64}$/.test(commit)) return '';
   const [changes, tracked] = await Promise.all([
@@ -28,4 +24,29 @@ export async function gitCommitOf(files: readonly string[], given: CommandContex
     git('ls-files', '--error-unmatch', '--', ...paths),
   ]);
   return changes === '' && tracked ? commit : `${commit}-dirty`;
+}
+
+/** A hash that is the same for a directory in all clones of a repository, whether by SSH or HTTPS. '' without a remote. */
+export async function gitRepositoryOf(directory: string, env: CommandContext['env']): Promise<string> {
+  const git = gitIn(directory, env);
+  const remote = await git('config', '--get', 'remote.origin.url');
+  if (!remote) return '';
+  const ownerAndName = remote
+    .toLowerCase()
+    .replace(/(\.git)?\/*$/, '')
+    .split(/[/:@]/)
+    .slice(-2);
+  return sha256Hex([...ownerAndName, await git('rev-parse', '--show-prefix')].join('/'));
+}
+
+/** Returns a function that resolves with git's output; with undefined if git fails. */
+function gitIn(directory: string, given: CommandContext['env']) {
+  const { GIT_DIR, GIT_WORK_TREE, GIT_INDEX_FILE, ...env } = given; // in a hook, they name another repository
+  return async (...args: string[]) => {
+    if (!(env.PATH || env.Path)) return undefined;
+    return promisify(execFile)('git', [...gitOptions, '-C', directory, ...args], { env, timeout: git_ms_max }).then(
+      ({ stdout }) => stdout.trim(),
+      () => undefined,
+    );
+  };
 }

@@ -1,5 +1,6 @@
 import { type FlagValues, listFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
+import { filesOfEnvironment } from '../../../cli/project/find-project.js';
 import { keysWithPreStartJobs, withPreStartJobs } from '../../../compose/convert/pre-start.js';
 import { loadProject } from '../../../compose/load.js';
 import { type Project, requestedProfiles, selectProfiles } from '../../../compose/project.js';
@@ -35,9 +36,18 @@ export const projectFlags = [composeFileFlag, envFileFlag, profileFlag];
 
 /** The files of --compose-file, or those that COMPOSE_FILE names. */
 export function composeFilesOf({ env }: CommandContext, values: FlagValues): readonly string[] {
-  const named = (env.COMPOSE_FILE ?? '').split(env.COMPOSE_PATH_SEPARATOR || ':').filter((path) => path !== '');
-  return values.get(composeFileFlag) ?? named;
+  return values.get(composeFileFlag) ?? filesOfEnvironment(env);
 }
+
+export interface ProjectFiles {
+  files: readonly string[];
+  envFiles: readonly string[] | undefined;
+}
+
+export const projectFilesOf = (context: CommandContext, values: FlagValues): ProjectFiles => ({
+  files: composeFilesOf(context, values),
+  envFiles: values.get(envFileFlag),
+});
 
 /**
  * Loads the project that the flags select for a stack, and says what was left out. `names` are the keys of all services, with those of profiles that are
@@ -47,11 +57,11 @@ export async function loadSelectedProject(
   context: CommandContext,
   values: FlagValues,
   stack: string,
+  { files, envFiles } = projectFilesOf(context, values),
 ): Promise<{ project: Project; names: string[]; readings: () => Promise<FormerReading[]> }> {
-  const options = { envFiles: values.get(envFileFlag), profiles: values.get(profileFlag), projectName: stack };
+  const options = { envFiles, profiles: values.get(profileFlag), projectName: stack };
   const repeatable = withRepeatableInput(context);
-  const reload: Reload = (within, others) =>
-    loadProject(surroundingsOf(within), composeFilesOf(context, values), { ...options, ...others });
+  const reload: Reload = (within, others) => loadProject(surroundingsOf(within), files, { ...options, ...others });
   const loaded = await reload(repeatable, {});
   const { project, skipped } = selectProfiles(loaded, requestedProfiles(loaded, values.get(profileFlag)));
   if (skipped.length > 0) {

@@ -41,9 +41,10 @@ export async function transact(
   {
     RequestID,
     User,
+    Source: given,
     Fingerprint: agreed,
     WithoutPreview,
-  }: Pick<DeployRequest, 'RequestID' | 'User' | 'Fingerprint'> & { WithoutPreview?: boolean },
+  }: Pick<DeployRequest, 'RequestID' | 'User' | 'Fingerprint' | 'Source'> & { WithoutPreview?: boolean },
   wantedIn: (view: View) => WantedStack,
 ): Promise<DeployResult> {
   for (const [field, text] of Object.entries({ RequestID, User })) checkShortText(field, text);
@@ -77,7 +78,8 @@ export async function transact(
     };
     let operations: OperationInit[] = [];
     if (decided.steps.some(({ Action }) => Action !== 'none')) {
-      const entry = recordDeployment(rehearsal, stack, { ...result, RequestID, Author });
+      const Source = given ?? deploymentsOf(view, stack).find((one) => one.Number === wanted.rollsBackTo)?.Source;
+      const entry = recordDeployment(rehearsal, stack, { ...result, RequestID, Author, Source });
       operations = asOneTransaction([...asFound, ...decided.operations, ...entry.operations]);
       checkDeploymentSize(stack, encodeTransaction({ Operations: operations }).length + envelope_bytes);
       // Proposing checks this again, but a refusal there would be taken for a lost race.

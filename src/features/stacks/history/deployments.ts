@@ -29,7 +29,7 @@ export function recordAsFound(rehearsal: Rehearsal, stack: string): OperationIni
 export function recordDeployment(
   rehearsal: Rehearsal,
   stack: string,
-  { Steps, ...fields }: Pick<Deployment, 'Steps' | 'RolledBackTo' | 'RequestID' | 'Author'>,
+  { Steps, ...fields }: Pick<Deployment, 'Steps' | 'RolledBackTo' | 'RequestID' | 'Author' | 'Source'>,
 ): { number: number; operations: OperationInit[] } {
   const { before, store, api } = rehearsal;
   const operations: OperationInit[] = [];

@@ -10,6 +10,7 @@ import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError, DaemonUnreachableError } from '../../../cli/base/errors.js';
 import { interruptible } from '../../../cli/base/interrupt.js';
 import { oneLine } from '../../../cli/base/output/table.js';
+import { expandShortName } from '../../../cli/project/short-names.js';
 import { messageOf } from '../../../model/errors.js';
 import { explainMissingCommand } from '../cli/old-daemon.js';
 import { measurePath, packPath } from './pack-path.js';
@@ -46,7 +47,12 @@ export const copyFilesCommand: CommandSpec = {
       const message = 'one of source and destination must be SERVICE:PATH, and the other a local path or -';
       throw new CliError(message, { exitCode: 125 });
     }
-    const copy = { context, values, reference, progress: new CopyProgress(context, values.get(quietFlag) ?? false) };
+    const copy = {
+      context,
+      values,
+      reference: await expandShortName(context, reference),
+      progress: new CopyProgress(context, values.get(quietFlag) ?? false),
+    };
     try {
       if (source.reference) await copyOut(copy, absoluteCopyPath('/', source.path), destination.path);
       else await copyIn(copy, source.path, absoluteCopyPath('/', destination.path));

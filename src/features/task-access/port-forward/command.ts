@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { listFlag } from '../../../cli/base/command-line/flag.js';
 import { interruptible } from '../../../cli/base/interrupt.js';
+import { expandShortName } from '../../../cli/project/short-names.js';
 import { isLoopback } from '../../../model/network/ip.js';
 import { parsePortMapping } from './local-ports.js';
 import { PortForward } from './port-forward.js';
@@ -20,7 +21,8 @@ export const portForwardCommand: CommandSpec = {
   flags: [addressFlag],
   async run(context, values, [reference = '', ...ports]) {
     const addresses = values.get(addressFlag) ?? ['localhost'];
-    const forward = new PortForward(context, reference, ports.map(parsePortMapping));
+    const mappings = ports.map(parsePortMapping);
+    const forward = new PortForward(context, await expandShortName(context, reference), mappings);
     for (const address of addresses.filter((one) => one !== 'localhost' && !isLoopback(one)))
       context.err.write(`Warning: anyone who reaches this machine at ${address} can connect to ${reference}\n`);
     await interruptible(context, (signal) => forward.run(addresses, signal));

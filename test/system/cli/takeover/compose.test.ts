@@ -144,6 +144,15 @@ describe('shoal stack deploy --takeover', () => {
     assert.deepEqual(dataOfDatabase(), ['third', 'shop_data', anonymous]);
   });
 
+  it('is suggested by shoal deploy in its own form, which then ends with the URLs', async () => {
+    containers = [containerOf('db', [volume(anonymous, '/index')], 'shop')];
+    const files = { '/my app/prod.yml': 'services: {db: {image: "db:1", ports: ["5432:5432"]}}' };
+    const shoal = (args: string[]) => cli(cluster, args, { files, onSleep: () => cluster.pass(0.5) });
+    const { err } = await shoal(['deploy', '-f', '/my app/prod.yml', '-p', 'shop']);
+    const { out } = await shoal(argumentsIn(err, 'deploy --takeover'));
+    assert.match(out, /Stack shop has taken over.*\nshop_db: tcp:\S+:5432\n$/s);
+  });
+
   function holdDatabase(): void {
     const { ID } = [...cluster.store.list('Task')].find(({ ServiceName }) => ServiceName === 'shop_db')!;
     const { text: Err, reasons: Reasons } = heldBackFor(

@@ -1,8 +1,9 @@
 import { lookup } from 'node:dns/promises';
-import { BlockList, isIPv6 } from 'node:net';
+import { isIPv6 } from 'node:net';
 import { isMissingRoute } from '../../../../model/network/dial.js';
 import type { HttpChallenge } from '../../../../model/types.js';
 import { askWeb } from '../../../../security/ask-web.js';
+import { inSubnets, isPrivate } from '../../address-ranges.js';
 
 const fetch_ms_max = 5_000;
 const answer_bytes_max = 1_024;
@@ -15,22 +16,10 @@ export interface NamePath {
   fetch(address: string, name: string, path: string): Promise<string>;
 }
 
-function subnets(...words: string[]): (address: string) => boolean {
-  const list = new BlockList();
-  const family = (address: string) => (isIPv6(address) ? 'ipv6' : 'ipv4');
-  for (const [address = '', bits] of words.map((word) => word.split('/')))
-    list.addSubnet(address, Number(bits), family(address));
-  return (address) => list.check(address, family(address));
-}
-
 /** No cluster is reached there, but a cloud's metadata is. */
-const isNeverFetched = subnets(
+const isNeverFetched = inSubnets(
   ...['0.0.0.0/8', '169.254.0.0/16', '100.100.100.200/32', '224.0.0.0/3'],
   ...['::/128', 'fe80::/10', 'fd00:ec2::/32', 'ff00::/8'],
-);
-const isPrivate = subnets(
-  ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'],
-  ...['::1/128', 'fc00::/7'],
 );
 
 /**

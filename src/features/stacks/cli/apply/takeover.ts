@@ -159,11 +159,11 @@ function reportEnd({ out }: CommandContext, takeover: ComposeTakeover, isInterru
   throw new CliError(lines.join('\n'), { exitCode: isInterrupted ? 130 : 1 });
 }
 
-/** Adds the command for a takeover to the error of a deployment that a Compose project holds up. `flags`: those to repeat. */
+/** Adds the command for a takeover to the error of a deployment that a Compose project holds up. */
 export async function suggestTakeover(
   context: CommandContext,
   stack: string,
-  flags: string,
+  commandWith: (flag: string) => string,
   thrown: unknown,
 ): Promise<never> {
   if (!(thrown instanceof CliError)) throw thrown;
@@ -173,7 +173,7 @@ export async function suggestTakeover(
       : await awaitedProject(context, stack);
   if (project) {
     const flag = project === stack ? '--takeover' : `--takeover=${quoteShellWord(oneLine(project))}`;
-    thrown.message += `\nTo stop the Compose project and start the stack with its data: shoal stack deploy ${flag}${flags} ${stack}`;
+    thrown.message += `\nTo stop the Compose project and start the stack with its data: ${commandWith(flag)}`;
   }
   throw thrown;
 }

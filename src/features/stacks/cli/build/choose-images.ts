@@ -15,8 +15,11 @@ import { isUsualForLocalImage } from '../../../../model/service/registry-failure
 import { stackServiceName } from '../../../../model/service/stack-service-name.js';
 import { type BuiltImage, defaultDockerfile } from './build-images.js';
 
-/** Which services with `build` are built: all, none, or those whose image is not to be had otherwise. */
-export type BuildMode = 'always' | 'never' | 'missing';
+/**
+ * Which services with `build` are built: all, none, or those whose image is not to be had otherwise. `sources`: also those whose
+ * sources are here, unless they ask for a pull; the engine's cache gives an unchanged build its former image.
+ */
+export type BuildMode = 'always' | 'never' | 'missing' | 'sources';
 
 export interface ImageChoice {
   /** Without `build` where an existing image is used. */
@@ -38,10 +41,11 @@ export async function chooseImages(
   for (const [name, service] of project.services) {
     const { build, ...others } = service;
     if (build === undefined) continue;
-    if (mode === 'missing' && (!service.image || service.pull_policy === 'build')) continue;
+    if (mode !== 'never' && (!service.image || service.pull_policy === 'build')) continue;
+    if (mode === 'sources' && service.pull_policy !== 'always' && hasSources(project, build)) continue;
     const image = service.image || builtImageName(stack, name);
     const found = await findImage(context, stack, normaliseImageName(image), service);
-    if (found === undefined && mode === 'missing' && hasSources(project, build)) continue;
+    if (found === undefined && mode !== 'never' && hasSources(project, build)) continue;
     if (typeof found === 'object') present.set(stackServiceName(stack, name), found);
     // No registry has a build, and without `build` nothing can be built.
     if (typeof found === 'object' || others.pull_policy === 'build') delete others.pull_policy;

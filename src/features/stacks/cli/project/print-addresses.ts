@@ -1,0 +1,66 @@
+import { isIP, isIPv6 } from 'node:net';
+import { encodeFilters } from '../../../../cli/base/client/filter.js';
+import { parseHost } from '../../../../cli/base/client/host-address.js';
+import type { CommandContext } from '../../../../cli/base/context.js';
+import { stackFilter } from '../../../../compose/names.js';
+import type { Node, Service, Task } from '../../../../model/api-types.js';
+import { isLoopback } from '../../../../model/network/ip.js';
+import { isPrivate } from '../../../https/address-ranges.js';
+import { describeSites, type HostLookup, lookUpHost } from '../../../https/cli/sites.js';
+import { getStackServices } from '../apply/stack-objects.js';
+
+/** Nothing says which protocol a published port speaks. These container ports usually serve the web. */
+const webPorts = [80, 3000, 4000, 5000, 8000, 8080];
+const anyNode = 'NODE-ADDRESS';
+
+/** Prints where a stack is reached: its published ports, then its routes. `waits`: for certificates that are being ordered. */
+export async function printAddresses(
+  context: CommandContext,
+  stack: string,
+  { waits, lookUp = lookUpHost }: { waits: boolean; lookUp?: HostLookup },
+): Promise<void> {
+  const { client, out } = context;
+  const nodes = await client.get<Node[]>('/nodes');
+  const addresses = await findClusterAddresses(client.host, nodes, lookUp);
+  const [address = anyNode] = addresses;
+  const filters = encodeFilters([stackFilter(stack), ['desired-state', 'running']]);
+  const tasks = await client.get<Task[]>('/tasks', { query: { filters } });
+  const addressOfTask = ({ NodeID }: Task) =>
+    nodes.length === 1 ? address : nodes.find(({ ID }) => ID === NodeID)?.Status?.Addr || anyNode;
+  const ports = (await getStackServices(context, stack)).flatMap((service) =>
+    describePorts(service, address, tasks.filter(({ ServiceID }) => ServiceID === service.ID).map(addressOfTask)),
+  );
+  const sites = await describeSites(context, stack, {
+    waits,
+    lookUp,
+    addresses: addresses.length > 0 ? addresses : [anyNode],
+  });
+  const hint = 'To serve a service over HTTPS, add this to its deploy.labels: shoal.http.host: YOUR-DOMAIN';
+  out.write(`\n${[...(sites.length === 0 ? [hint] : []), ...new Set(ports.sort()), ...sites].join('\n')}\n`);
+}
+
+/** Public addresses come first, then IPv4. Nodes may advertise a private network, so the address that the client connects to counts too. */
+async function findClusterAddresses(host: string, nodes: readonly Node[], lookUp: HostLookup): Promise<string[]> {
+  const target = parseHost(host);
+  const name = 'ssh' in target ? target.ssh.hostname : 'host' in target ? target.host : '';
+  const dialled = (name && (await lookUp(name))) || [];
+  const advertised = nodes.flatMap(({ Status }) => (Status?.State === 'ready' && Status.Addr) || []);
+  const rank = (address: string) => (isLoopback(address) ? 4 : isPrivate(address) ? 2 : 0) + Number(isIPv6(address));
+  return [...dialled, ...advertised].filter(isIP).sort((a, b) => rank(a) - rank(b));
+}
+
+function describePorts({ Spec, Endpoint }: Service, address: string, taskAddresses: readonly string[]): string[] {
+  return (Endpoint?.Ports ?? []).flatMap(
+    ({ Protocol = 'tcp', TargetPort = 0, PublishedPort, PublishMode, HostIPs = [] }) => {
+      if (!PublishedPort) return [];
+      const scheme =
+        Protocol !== 'tcp' ? Protocol : TargetPort === 443 ? 'https' : webPorts.includes(TargetPort) ? 'http' : 'tcp';
+      const bound = HostIPs.filter((one) => isIP(one) && !['0.0.0.0', '::'].includes(one));
+      const hosts = bound.length > 0 ? bound : PublishMode === 'host' ? taskAddresses : [address];
+      return hosts.map((host) => {
+        const note = bound.includes(host) && isLoopback(host) ? ' (only from the nodes themselves)' : '';
+        return `${Spec?.Name}: ${scheme}://${isIPv6(host) ? `[${host}]` : host}:${PublishedPort}${note}`;
+      });
+    },
+  );
+}

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import type { CommandContext } from '../../../src/cli/base/context.js';
+import { printAddresses } from '../../../src/features/stacks/cli/project/print-addresses.js';
+
+describe('the last lines of shoal deploy', () => {
+  const route = {
+    ServiceName: 'web',
+    Hosts: ['a.example.com'],
+    Match: '',
+    Schemes: ['https'],
+    State: 'no-certificate',
+  };
+  const certificate = { Name: 'a.example.com', Issuer: 'acme', State: 'pending', NotAfter: '2030-04-01T00:00:00Z' };
+  /** The server has a public address, and advertises a private one. */
+  const print = async (resolved: string[] | undefined, certificates: object[], routes: object[] = [route]) => {
+    const seen = { out: '', waited_ms: 0 };
+    const responses: Record<string, object[]> = {
+      '/nodes': [{ Status: { State: 'ready', Addr: '10.0.0.1' } }],
+      '/shoal/http-routes': routes,
+      '/shoal/certificates': certificates,
+    };
+    const context = {
+      client: { host: 'ssh://root@server', get: async (path: string) => responses[path] ?? [] },
+      out: { write: (text: string) => (seen.out += text) },
+      err: { write() {} },
+      clock: { monotonic: () => seen.waited_ms },
+      sleep: async (delay_ms: number) => (seen.waited_ms += delay_ms),
+      onInterrupt: () => () => {},
+    } as unknown as CommandContext;
+    const lookUp = async (name: string) => (name === 'server' ? ['2001:db8::1', '203.0.113.1'] : resolved);
+    await printAddresses(context, 'shop', { waits: true, lookUp });
+    return seen;
+  };
+
+  it("name a missing DNS record with the server's public address, without waiting", async () => {
+    const { out, waited_ms } = await print([], [certificate]);
+    assert.match(out, /Missing DNS record: a.example.com A 203.0.113.1\n/);
+    assert.equal(waited_ms, 0);
+  });
+
+  it('come after 30 seconds if an order takes longer, and claim nothing of a resolver that fails', async () => {
+    assert.deepEqual(await print(undefined, [certificate]), {
+      out: '\nweb: https://a.example.com (certificate pending)\n  Shoal keeps trying. To see the result: shoal certificate ls\n',
+      waited_ms: 30_000,
+    });
+  });
+
+  it('show one URL for a site behind a CDN, with a wildcard certificate and a route for its redirect', async () => {
+    const wildcard = { ...certificate, Name: '*.example.com', State: 'valid' };
+    const { out } = await print(['198.51.100.1'], [wildcard], [{ ...route, Schemes: ['http'] }, route]);
+    assert.equal(out, '\nweb: https://a.example.com (certificate valid until 2030-04-01)\n');
+  });
+
+  it('say why a route is refused', async () => {
+    const { out } = await print(['203.0.113.1'], [], [{ ...route, State: 'refused', Message: 'no such secret' }]);
+    assert.equal(out, '\nweb: https://a.example.com (not served)\n  no such secret\n');
+  });
+});
