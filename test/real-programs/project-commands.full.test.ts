@@ -67,7 +67,6 @@ describe('a Compose project on real engines, with pebble', function () {
     assert.match((await tryAt(host.engineSocket, 'deploy')).stderr, /is a container engine, not a Shoal cluster/);
 
     const first = await shoal('deploy');
-    console.log(first);
     assert.match(first, /^shop_web: http:\/\/[\d.]+:8080$/m);
     assert.match(first, /https:\/\/right.test \(certificate valid until /);
     assert.match(first, /https:\/\/wrong.test \(no certificate\)\n.*validation failed.*\n.*record to: wrong.test A /);

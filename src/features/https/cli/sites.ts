@@ -99,7 +99,7 @@ function describeSite(site: Site, certificate: CertificateRow | undefined, addre
     adviseRecord(site, certificate, addresses),
     isAwaited && 'Shoal keeps trying. To see the result: shoal certificate ls',
     certificate?.Issuer === 'private' &&
-      "Browsers must trust the cluster's own CA. To print its certificate: shoal certificate authority",
+      'Browsers must trust the private CA. To print its certificate: shoal certificate authority',
   ];
   const heading = isSecure(site) ? `${url} (${describeCertificate(certificate)})` : url;
   return [heading, ...details.flatMap((line) => (line ? oneLine(line) : []))].join('\n  ');

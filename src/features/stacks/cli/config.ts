@@ -26,7 +26,8 @@ export const stackConfig: CommandSpec = {
     const profiles = requestedProfiles(loaded, values.get(profileFlag));
     const { project } = selectProfiles(loaded, profiles);
     // Unreplaced variables cannot be validated.
-    if (!skipInterpolation) await planStack(context, anyName, withPreStartJobs(withoutBuildSecrets(project, project)));
+    if (!skipInterpolation)
+      await planStack(surroundingsOf(context), anyName, withPreStartJobs(withoutBuildSecrets(project, project)));
     project.notes.print(context, project.services);
     context.out.write(printProject(project, !skipInterpolation));
   },

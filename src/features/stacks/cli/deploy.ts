@@ -34,6 +34,7 @@ import { gitCommitOf } from './git-commit.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
 import { loadSelectedProject, type ProjectFiles, projectFilesOf, projectFlags } from './project-flags.js';
 import { checkReading, newReadingFlag } from './readings/guard.js';
+import { surroundingsOf } from './surroundings.js';
 
 // src/compose/ reads, validates and merges the compose files, and converts them into specifications; build/ builds images; apply/ sends it all to the
 // daemon, which decides what to change, and waits until the services run.
@@ -117,7 +118,7 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
   await target.check?.({ project: selected, names, source });
   const { project, present } = await chooseImages(context, stack, selected, buildMode);
   // Everything is read and validated before anything is built.
-  const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
+  const plan = await planStack(surroundingsOf(context), stack, withoutBuildSecrets(project, selected));
   project.notes.print(context, project.services);
   if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
   const runsJobs = values.get(runJobsFlag);

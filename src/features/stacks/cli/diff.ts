@@ -17,6 +17,7 @@ import { stackEndpoint } from './apply/send.js';
 import { chooseImages } from './build/choose-images.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
 import { loadSelectedProject, projectFlags } from './project-flags.js';
+import { surroundingsOf } from './surroundings.js';
 
 const formatFlag = textFlag('format', 'Format the output ("text", "json")', { defaultText: '"text"' });
 const pruneFlag = booleanFlag('prune', 'Also show the services that "shoal stack deploy --prune" would remove');
@@ -44,7 +45,7 @@ export const stackDiff: CommandSpec = {
       return printObjects(context, previewsOf(await getComparison(context, values, stack)), form, false);
     const { project: selected, names } = await loadSelectedProject(context, values, stack);
     const { project, present } = await chooseImages(context, stack, selected, 'missing');
-    const plan = await planStack(context, stack, withoutBuildSecrets(project, selected));
+    const plan = await planStack(surroundingsOf(context), stack, withoutBuildSecrets(project, selected));
     await checkCluster(context, stack, plan);
     const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
     const paths = await sendProject(context, stack, plan, { isDryRun: true });
