@@ -40,7 +40,6 @@ export const nodeCommands: readonly CommandEntry[] = [
 
 export const swarmCommands: readonly CommandEntry[] = [
   entry('ca', 'Display and rotate the root CA', () => import('./swarm/ca.js').then((m) => m.swarmCa)),
-  entry('init', 'Initialize a swarm', () => import('./swarm/init.js').then((m) => m.swarmInit)),
   entry('join', 'Join a swarm as a node and/or manager', () => import('./swarm/join.js').then((m) => m.swarmJoin)),
   entry('join-token', 'Manage join tokens', () => import('./swarm/join-token.js').then((m) => m.swarmJoinToken)),
   entry('leave', 'Leave the swarm', () => import('./swarm/leave.js').then((m) => m.swarmLeave)),

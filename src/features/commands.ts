@@ -12,6 +12,7 @@ export { migrationCommands } from './migration/commands.js';
 export { notifyCommands } from './notifications/commands.js';
 export { oneOffCommands } from './one-off/commands.js';
 export { scheduleCommands } from './schedules/commands.js';
+export { nodeSetupCommands, swarmSetupCommands } from './server-setup/commands.js';
 export { projectCommands, stackCommands } from './stacks/commands.js';
 export { execCommands } from './task-access/commands.js';
 export { usageCommands } from './usage/commands.js';

@@ -1,11 +1,7 @@
 // The machine has no internet access. Pebble stands in for Let's Encrypt, Garage for the S3 provider, and a local ntfy server for ntfy.sh and the
 // heartbeat monitor. Images of the real programs are loaded instead of pulled.
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createBridge, removeNetwork } from '../../src/lab/bridge.js';
-import { LabLayout } from '../../src/lab/layout.js';
 import { type LabCA, startLabCA } from '../helpers/acme/lab-ca.js';
 import { eventually } from '../helpers/eventually.js';
 import { useBackupServers } from '../helpers/real-programs/backup-servers.js';
@@ -13,23 +9,22 @@ import { loadImage } from '../helpers/real-programs/images.js';
 import { useProgram } from '../helpers/real-programs/programs.js';
 import { GuideReader } from './guide-reader.js';
 import { type GuideStep, guidePage, guideSection, stepsIn } from './guide-steps.js';
-import { hideUnavailablePackages, installDebian } from './machines/debian-tree.js';
-import { Machine } from './machines/machine.js';
+import { EmptyServers } from './machines/empty-servers.js';
+import type { Machine } from './machines/machine.js';
 import { copyTo } from './machines/machine-cluster.js';
 import { MachineMemory } from './machines/machine-memory.js';
 import { architecture, buildPackage } from './machines/package-files.js';
 
 const hostname = 'feeds.example.com';
 const images = ['miniflux/miniflux:latest', 'postgres:18', 'restic/restic:0.18.1'] as const;
-/** Of 1 GB (954 MiB), this leaves 254 MiB for the kernel and for services that the machine lacks, such as sshd. systemd and its journal are within the limit. */
+/** Of 1 GB (954 MiB), this leaves 254 MiB for the kernel and for services that the machine lacks, such as cron. systemd, its journal and sshd are within the limit. */
 const memory_bytes = 700 * 2 ** 20;
 
 describe('the tutorial, on an empty Debian server with 1 GB of memory and no swap', function () {
   this.timeout(600_000);
   this.bail(true); // each test builds on the previous ones
-  const folder = mkdtempSync(join(tmpdir(), 'shoal-tutorial-'));
-  const layout = new LabLayout(`tu${process.pid.toString(36)}`, join(folder, 'machines'));
-  const outside = { layout, hosts: [], clientPrefix: () => ['ip', 'netns', 'exec', layout.clientNamespace] };
+  const lab = new EmptyServers();
+  const { layout, outside } = lab;
   const ntfy = join(useProgram('ntfy'), 'bin/ntfy');
   const ntfyURL = `http://${layout.clientAddress}`;
   const servers = useBackupServers(() => outside);
@@ -38,30 +33,30 @@ describe('the tutorial, on an empty Debian server with 1 GB of memory and no swa
   let memory: MachineMemory;
   let expectedKills = 0;
   let ca: LabCA;
-  let reader: GuideReader;
+  let onLaptop: GuideReader;
+  let onServer: GuideReader;
 
   before(async function () {
     this.timeout(900_000); // the tree is downloaded the first time
-    const tree = await installDebian();
-    await createBridge(layout);
+    await lab.start();
     memory = new MachineMemory(layout.host(1), memory_bytes);
-    machine = new Machine(layout.host(1), tree, memory.commandPrefix);
-    await machine.start();
-    hideUnavailablePackages(machine.path('/'));
-    for (const format of ['deb', 'tar'] as const) copyTo(machine, await buildPackage(format, folder));
+    machine = await lab.addServer(1, memory.commandPrefix);
+    copyTo(machine, await buildPackage('tar', lab.folder));
     ca = await startLabCA(outside);
     await ca.setAddress(hostname, machine.address);
-    replaceLetsEncrypt();
+    lab.useCA(ca);
     const s3 = await servers.s3();
     await servers.serve([ntfy, 'serve', '--visitor-request-limit-burst=10000'], 'Listening on');
-    reader = new GuideReader(machine, {
+    const ownValues = {
       amd64: architecture,
       '203.0.113.10': machine.address,
       's3:https://s3.example.com/backups': s3.location,
       'AWS_ACCESS_KEY_ID=YOUR-KEY-ID\nAWS_SECRET_ACCESS_KEY=YOUR-SECRET-KEY\n': s3.credentials,
       'https://ntfy.sh': ntfyURL,
       'https://hc-ping.com/YOUR-CHECK': `${ntfyURL}/heartbeats/trigger`,
-    });
+    };
+    onLaptop = new GuideReader(lab.laptop, ownValues);
+    onServer = new GuideReader(machine, ownValues);
   });
   afterEach(() => {
     const [own, mapped] = Object.values(memory.peak_bytes).map((bytes) => Math.round(bytes / 2 ** 20));
@@ -69,22 +64,16 @@ describe('the tutorial, on an empty Debian server with 1 GB of memory and no swa
     assert.equal(memory.oomKills, expectedKills, `OOM kills: ${memory.oomKills}`);
   });
   after(async () => {
-    await Promise.all([machine?.remove(), ca?.stop()]);
-    await removeNetwork(layout);
+    await ca?.stop();
+    await lab.remove();
     await memory?.remove();
-    rmSync(folder, { recursive: true, force: true });
   });
 
-  function replaceLetsEncrypt(): void {
-    const roots = '/etc/ssl/certs/ca-certificates.crt';
-    for (const file of [ca.rootFile, ca.issuerRootFile]) appendFileSync(machine.path(roots), `${readFileSync(file)}\n`);
-    const dropIns = machine.path('/run/systemd/system/shoal.service.d');
-    mkdirSync(dropIns, { recursive: true });
-    const variables = `SHOAL_ACME_DIRECTORY=${ca.directory} NODE_EXTRA_CA_CERTS=${roots}`;
-    writeFileSync(join(dropIns, 'pebble.conf'), `[Service]\nEnvironment=${variables}\n`);
-  }
-
-  async function follow(heading: string, page = 'tutorial.md'): Promise<void> {
+  async function follow(
+    heading: string,
+    page = 'tutorial.md',
+    reader = page === 'tutorial.md' ? onLaptop : onServer,
+  ): Promise<void> {
     for (const step of stepsIn(guideSection(page, heading))) {
       await reader.follow(step);
       if (page === 'tutorial.md') followed.push(step);
@@ -140,10 +129,10 @@ describe('the tutorial, on an empty Debian server with 1 GB of memory and no swa
   });
 
   it('deploys a release during a backup', async () => {
-    await machine.shell(`sed -i 's/^ *BASE_URL:.*/&\\n      BATCH_SIZE: "50"/' /opt/feeds/compose.yml`);
+    await lab.laptop.shell(`sed -i 's/^ *BASE_URL:.*/&\\n      BATCH_SIZE: "50"/' /root/feeds/compose.yml`);
     const [backup] = await Promise.all([
       machine.shell('shoal swarm backup'),
-      machine.shell('cd /opt/feeds && shoal stack deploy -c compose.yml feeds'),
+      lab.laptop.shell('cd /root/feeds && shoal deploy'),
     ]);
     assert.match(backup, /Backed up feeds_data/);
     assert.match(await machine.shell('docker inspect $(docker ps -qf name=feeds_web)'), /BATCH_SIZE=50/);
@@ -156,9 +145,10 @@ describe('the tutorial, on an empty Debian server with 1 GB of memory and no swa
   });
 
   it('recovers the application, its data and its certificate from the bucket, with the tarball installed', async () => {
-    await machine.shell('docker volume rm $(docker volume ls -q) && mv /root/shoal-*.tar.gz /opt/feeds');
+    await machine.shell('docker volume rm $(docker volume ls -q)');
+    await lab.laptop.shell('scp /root/feeds/{backup_password,s3.env} server1:');
     await follow('Install on other distributions', 'install.md');
-    await follow('If you lose the server');
+    await follow('If you lose the server', 'tutorial.md', onServer);
     await ca.whenServed(hostname, machine.address);
     assert.equal(await categories(), 'All\nLinux\n');
     assert.equal(ca.issuedCount(), 1);

@@ -60,6 +60,10 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   'shoal network create': {
     'Create an encrypted network that spans all nodes': 'shoal network create -d overlay --opt encrypted backend',
   },
+  'shoal node add': {
+    'Set up two servers as workers': 'shoal node add ssh://root@server2 ssh://root@server3',
+    'Go from one manager to three': 'shoal node add --role manager ssh://root@server2 ssh://root@server3',
+  },
   'shoal node drain': {
     'Preview which tasks and volumes would move': 'shoal node drain --dry-run node2',
     'Move all tasks and volumes to other nodes': 'shoal node drain node2',
@@ -172,6 +176,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   'shoal swarm ca': { "Save the cluster's root certificate": 'shoal swarm ca > ca.pem' },
   'shoal swarm import': { 'Preview an import from the Docker Swarm on this machine': 'shoal swarm import --dry-run' },
   'shoal swarm init': {
+    'Install Shoal on a Debian or Ubuntu server, and create a cluster there': 'shoal swarm init ssh://root@server1',
     'Create a cluster with this machine as its first manager': 'shoal swarm init',
     'Choose the IP address that other nodes connect to': 'shoal swarm init --advertise-addr 10.0.0.1',
   },
@@ -212,7 +217,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Show the tasks of one service': 'shoal top web',
   },
   'shoal upgrade': {
-    'After installing a new package on a manager, preview the upgrade': 'shoal upgrade --all --dry-run',
+    'After installing a new version on this machine, preview the upgrade': 'shoal upgrade --all --dry-run',
     'Upgrade all nodes': 'shoal upgrade --all',
   },
   'shoal volume backup': { 'Back up a volume to its configured repository': 'shoal volume backup db-data' },

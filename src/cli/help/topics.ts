@@ -39,7 +39,8 @@ export const serviceTopics: HelpTopics = {
 };
 
 export const swarmTopics: HelpTopics = {
-  'Common options': 'advertise-addr listen-addr availability force-new-cluster defaults confirm yes dry-run',
+  'Common options':
+    'advertise-addr listen-addr availability allow-existing force-new-cluster defaults confirm yes dry-run',
   Backups: 'backup* volume-backup-*',
   "HTTPS certificates (Let's Encrypt, ACME)": 'acme-email acme-* http-orders-per-token',
   'HTTP proxy': 'http-access-log http-trusted-proxies http-* http-labels http-traefik-*',

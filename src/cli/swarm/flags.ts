@@ -90,6 +90,17 @@ export async function mergeSpec(
   return merged;
 }
 
+/** The fields that the requests to create and to join a cluster share. */
+export function readNodeFlags(values: FlagValues, listenAddress = defaultListenAddress) {
+  const availability = values.get(availabilityFlag);
+  return {
+    ListenAddr: withPort(values.get(listenFlag) ?? listenAddress),
+    AdvertiseAddr: values.get(advertiseFlag) ?? '',
+    DataPathAddr: values.get(dataPathFlag) ?? '',
+    Availability: availability === undefined ? '' : checkAvailability(availability),
+  };
+}
+
 /** Normalizes an availability. Throws for unknown ones. */
 export function checkAvailability(word: string): NodeAvailability {
   const availability = availabilities.find((one) => one === word.toLowerCase());

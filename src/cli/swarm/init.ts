@@ -1,19 +1,17 @@
 import type { CommandSpec } from '../base/command-line/command.js';
-import { booleanFlag, integerFlag, listFlag } from '../base/command-line/flag.js';
+import { booleanFlag, type FlagValues, integerFlag, listFlag } from '../base/command-line/flag.js';
+import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { defaultsFlag, requireDefaultsVersions } from './defaults-flag.js';
-import { externalCaFlag } from './external-ca.js';
 import {
   advertiseFlag,
   autolockFlag,
   availabilityFlag,
-  checkAvailability,
   dataPathFlag,
-  defaultListenAddress,
   listenFlag,
   mergeSpec,
+  readNodeFlags,
   specFlags,
-  withPort,
 } from './flags.js';
 import { printJoinCommand } from './join-token.js';
 import { printUnlockKey } from './unlock.js';
@@ -62,49 +60,59 @@ export const swarmInit: CommandSpec = {
     ),
   ],
   async run(context, values) {
-    const availability = values.get(availabilityFlag);
-    const autolock = values.get(autolockFlag) ?? false;
-    const root = await readUserCA(context, values);
-    const spec = await mergeSpec(context, { Labels: {} }, values, root.SigningCACert);
-    const hasOwnRoot = root.SigningCACert !== '' || root.SigningCAKey !== '';
-    if (values.has(defaultsFlag)) await requireDefaultsVersions(context);
-    const id = await context.client
-      .post<string>('/swarm/init', {
-        body: {
-          ListenAddr: withPort(values.get(listenFlag) ?? defaultListenAddress),
-          AdvertiseAddr: values.get(advertiseFlag) ?? '',
-          DataPathAddr: values.get(dataPathFlag) ?? '',
-          DataPathPort: values.get(dataPathPortFlag) ?? 0,
-          DefaultAddrPool: values.get(poolFlag) ?? [],
-          SubnetSize: values.get(maskFlag) ?? defaultSubnetSize,
-          ForceNewCluster: values.get(forceFlag) ?? false,
-          Defaults: values.get(defaultsFlag),
-          AutoLockManagers: autolock,
-          Spec: hasOwnRoot ? { ...spec, CAConfig: { ...spec.CAConfig, ...root } } : spec,
-          Availability: availability === undefined ? '' : checkAvailability(availability),
-        },
-      })
-      .catch((thrown: unknown) => {
-        const message = thrown instanceof Error ? thrown.message : '';
-        if (!/could not (choose|find) (an )?.*address/i.test(message) || message.includes('--advertise-addr'))
-          throw thrown;
-        throw new CliError(`${message} - specify one with --advertise-addr`);
-      });
-    context.out.write(`Swarm initialized: current node (${id}) is now a manager.\n\n`);
+    const request = await readInitRequest(context, values);
+    await initSwarm(context, request);
     await printJoinCommand(context, 'worker');
     context.out.write(
       "To add a manager to this swarm, run 'shoal swarm join-token manager' and follow the instructions.\n",
     );
-    if (values.has(externalCaFlag) && !hasOwnRoot) {
-      context.err.write(
-        '\nThe swarm created its own root CA. To have the external CA sign certificates, rotate to its root:\n' +
-          '\n    shoal swarm ca --rotate --ca-cert FILE --external-ca protocol=cfssl,url=URL\n',
-      );
-    }
-    if (autolock) {
-      context.out.write('\n');
-      const { UnlockKey } = await context.client.get<{ UnlockKey?: string }>('/swarm/unlockkey');
-      printUnlockKey(context, UnlockKey ?? '');
-    }
+    await printKeyAdvice(context, request);
   },
 };
+
+export type SwarmInitBody = Awaited<ReturnType<typeof readInitRequest>>;
+
+/** Checks the flags and reads the files that they name, without a daemon. */
+export async function readInitRequest(context: CommandContext, values: FlagValues) {
+  const root = await readUserCA(context, values);
+  const spec = await mergeSpec(context, { Labels: {} }, values, root.SigningCACert);
+  const hasOwnRoot = root.SigningCACert !== '' || root.SigningCAKey !== '';
+  return {
+    ...readNodeFlags(values),
+    DataPathPort: values.get(dataPathPortFlag) ?? 0,
+    DefaultAddrPool: values.get(poolFlag) ?? [],
+    SubnetSize: values.get(maskFlag) ?? defaultSubnetSize,
+    ForceNewCluster: values.get(forceFlag) ?? false,
+    Defaults: values.get(defaultsFlag),
+    AutoLockManagers: values.get(autolockFlag) ?? false,
+    Spec: hasOwnRoot ? { ...spec, CAConfig: { ...spec.CAConfig, ...root } } : spec,
+  };
+}
+
+export async function initSwarm(context: CommandContext, body: SwarmInitBody): Promise<void> {
+  if (body.Defaults !== undefined) await requireDefaultsVersions(context);
+  const id = await context.client.post<string>('/swarm/init', { body }).catch((thrown: unknown) => {
+    const message = thrown instanceof Error ? thrown.message : '';
+    if (!/could not (choose|find) (an )?.*address/i.test(message) || message.includes('--advertise-addr')) throw thrown;
+    throw new CliError(`${message} - specify one with --advertise-addr`);
+  });
+  context.out.write(`Swarm initialized: current node (${id}) is now a manager.\n\n`);
+}
+
+/** What the owner of a new cluster must do about its root CA and its unlock key. */
+export async function printKeyAdvice(
+  context: CommandContext,
+  { Spec, AutoLockManagers }: SwarmInitBody,
+): Promise<void> {
+  if (Spec.CAConfig?.ExternalCAs && !Spec.CAConfig.SigningCACert && !Spec.CAConfig.SigningCAKey) {
+    context.err.write(
+      '\nThe swarm created its own root CA. To have the external CA sign certificates, rotate to its root:\n' +
+        '\n    shoal swarm ca --rotate --ca-cert FILE --external-ca protocol=cfssl,url=URL\n',
+    );
+  }
+  if (AutoLockManagers) {
+    context.out.write('\n');
+    const { UnlockKey } = await context.client.get<{ UnlockKey?: string }>('/swarm/unlockkey');
+    printUnlockKey(context, UnlockKey ?? '');
+  }
+}

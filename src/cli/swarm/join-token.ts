@@ -27,7 +27,7 @@ export const swarmJoinToken: CommandSpec = {
   },
 };
 
-function tokenOf(swarm: Swarm, role: NodeRole): string {
+export function tokenOf(swarm: Swarm, role: NodeRole): string {
   return (role === 'worker' ? swarm.JoinTokens?.Worker : swarm.JoinTokens?.Manager) ?? '';
 }
 

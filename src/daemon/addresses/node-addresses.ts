@@ -79,7 +79,7 @@ function isLinkLocal({ family, address }: NetworkInterfaceInfo): boolean {
 }
 
 /** Devices of networks that are on this machine alone: those of engines, of other programs for containers and virtual machines, and Shoal's. */
-function isContainerDevice(name: string): boolean {
+export function isContainerDevice(name: string): boolean {
   return /^(docker\d|docker_gwbridge$|br-[\da-f]{12}$|veth|virbr|lxcbr|lxdbr|podman|cni|cali|flannel|kube-|shoal_ports$|shl\d|sh[vw]\d)/.test(
     name,
   );

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import type { FeatureCommands } from '../../cli/base/command-line/command.js';
 
 export const upgradeCommands: FeatureCommands = {
@@ -5,7 +6,10 @@ export const upgradeCommands: FeatureCommands = {
     {
       name: 'upgrade',
       summary: 'Upgrade this node or all nodes to the installed version',
-      isLocal: true,
+      // A node upgrades its own cluster, whatever its current context is.
+      get isLocal() {
+        return ['/var/run/shoal.sock', '/var/lib/shoal'].some((path) => existsSync(path));
+      },
       load: () => import('./cli/upgrade-command.js').then((m) => m.upgradeCommand),
     },
   ],

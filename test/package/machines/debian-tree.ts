@@ -10,6 +10,8 @@ const included = ['systemd-sysv', 'dbus', 'iproute2', 'procps', 'ca-certificates
 const downloaded = ['docker.io', 'nftables', 'iptables', 'conntrack', 'libstdc++6'];
 /** Downloaded too, but `withEngine` leaves them out: Shoal must install and upgrade without them. */
 const optional = ['wireguard-tools', 'wireguard-go'];
+/** Downloaded too, for `withSsh`. */
+const remoteAccess = ['openssh-server', 'sudo'];
 /** Recommended by those packages, but not downloaded. Nothing needs them. */
 const unavailable = ['apparmor', 'cgroupfs-mount', 'criu', 'git', 'needrestart', 'xz-utils', 'dns-root-data'];
 
@@ -20,7 +22,7 @@ export function hideUnavailablePackages(root: string): void {
 }
 
 /** Trees are made once for all tests of the machine. A changed recipe needs another name. */
-const tree = `/var/cache/shoal/debian/${suite}-3`;
+const tree = `/var/cache/shoal/debian/${suite}-4`;
 
 /** A fresh Debian without Docker Engine and Node.js. Returns its folder, which must stay as it is. Throws with what is missing. */
 export async function installDebian(): Promise<string> {
@@ -48,6 +50,7 @@ async function install(directory: string): Promise<void> {
     '--no-install-recommends',
     ...downloaded,
     ...optional,
+    ...remoteAccess,
   ];
   const args = [
     '--mode=root',
@@ -69,7 +72,33 @@ async function install(directory: string): Promise<void> {
  * The tree with Docker Engine and the tools installed, which takes each machine longer than all else: as a layer in `folder` above it. Returns what
  * machines take as their tree.
  */
-export async function withEngine(tree: string, folder: string): Promise<string> {
+export function withEngine(tree: string, folder: string): Promise<string> {
+  return withPackages(tree, folder, downloaded);
+}
+
+/**
+ * The tree with OpenSSH and sudo installed, and without package lists, as a provider hands a server over. Its mirror is a directory.
+ * All of its machines have the same host key.
+ */
+export function withSsh(tree: string, folder: string): Promise<string> {
+  const mirror = `mkdir root/srv/mirror && cd root
+for file in var/cache/apt/archives/*.deb; do
+  name=$(basename "$file" | tr -d %)
+  mv "$file" "srv/mirror/$name" && file=srv/mirror/$name
+  dpkg-deb --field "$file"
+  printf 'Filename: ./%s\\nSize: %s\\nSHA256: %.64s\\n\\n' "$name" "$(stat -c %s "$file")" "$(sha256sum "$file")"
+done >srv/mirror/Packages
+echo 'deb [trusted=yes] copy:/srv/mirror ./' >etc/apt/sources.list
+rm -f var/lib/apt/lists/*_* var/cache/apt/*.bin`;
+  return withPackages(tree, folder, remoteAccess, mirror);
+}
+
+async function withPackages(
+  tree: string,
+  folder: string,
+  packages: readonly string[],
+  afterwards = '',
+): Promise<string> {
   const script = `set -e
 mkdir -p "$2" && cd "$2" && mkdir layer work root
 mount -t overlay -o "lowerdir=$1,upperdir=layer,workdir=work" overlay root
@@ -77,8 +106,9 @@ mount --bind /dev root/dev
 mount -t proc proc root/proc
 printf '#!/bin/sh\\nexit 101\\n' >root/usr/sbin/policy-rc.d # no service is started here
 chmod +x root/usr/sbin/policy-rc.d
-chroot root apt-get install -qq --no-download --no-install-recommends ${downloaded.join(' ')}
-rm -f root/usr/sbin/policy-rc.d root/etc/machine-id`;
+chroot root apt-get install -qq --no-download --no-install-recommends ${packages.join(' ')}
+rm -f root/usr/sbin/policy-rc.d root/etc/machine-id
+${afterwards}`;
   const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive', TMPDIR: '/tmp' };
   await run('unshare', ['--mount', '--net', '--pid', '--fork', 'sh', '-c', script, '-', tree, folder], { env });
   return `${join(folder, 'layer')}:${tree}`;

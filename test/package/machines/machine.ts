@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createHostNetwork, removeHostNetwork } from '../../../src/lab/bridge.js';
+import type { HostConditions } from '../../../src/lab/conditions.js';
 import type { HostLayout } from '../../../src/lab/layout.js';
 import {
   childProcesses,
@@ -26,6 +27,7 @@ export class Machine {
     private readonly tree: string,
     /** For its boot, and for every command that runs in it. */
     private readonly commandPrefix: readonly string[] = [],
+    private readonly network: HostConditions = {},
   ) {}
 
   get name(): string {
@@ -39,7 +41,7 @@ export class Machine {
   async start(): Promise<void> {
     const { directory, namespaceFile } = this.layout;
     mkdirSync(directory, { recursive: true });
-    await createHostNetwork(this.layout);
+    await createHostNetwork(this.layout, this.network);
     const second = join(directory, 'switch-root.sh');
     writeFileSync(second, switchRootScript(this.layout, this.tree));
     const first = join(directory, 'unshare.sh');
@@ -79,7 +81,7 @@ export class Machine {
       const hasEnded = () => !isProcessAlive(init) && !isProcessAlive(this.process);
       await eventually(hasEnded, `the end of ${this.name} (process ${init?.pid})`, end_ms_max);
     } finally {
-      await removeHostNetwork(this.layout);
+      await removeHostNetwork(this.layout, this.network);
       await tryRun('unshare', ['--mount', '/bin/sh', '-c', cgroupCleanupScript(this.layout)]);
     }
     rmSync(this.layout.directory, { recursive: true, force: true });

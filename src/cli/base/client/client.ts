@@ -8,7 +8,7 @@ import { CliError, DaemonError, DaemonUnreachableError } from '../errors.js';
 import type { ClientTLS } from './client-tls.js';
 import { defaultPorts, parseHost } from './host-address.js';
 import type { RemoteProgram } from './ssh/ssh-dialer.js';
-import { socketTransport, sshTransport } from './transport.js';
+import { type StreamDialer, socketTransport, sshTransport } from './transport.js';
 
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -62,17 +62,19 @@ interface ClientOptions {
   remoteProgram?: RemoteProgram;
   /** Added to the errors that show that no Shoal daemon is there. */
   advice?: string | undefined;
+  /** Opens the connections to an ssh:// address, in place of a login of the client's own. */
+  dialer?: StreamDialer;
 }
 
 /** Creates a client that connects on first use and keeps the connection alive. `tls` applies to TCP only. */
 export function createClient(
   host: string,
   tls?: ClientTLS,
-  { accessToken = '', user = '', remoteProgram = 'Shoal daemon', advice }: ClientOptions = {},
+  { accessToken = '', user = '', remoteProgram = 'Shoal daemon', advice, dialer }: ClientOptions = {},
 ): Client {
   const target = parseHost(host, tls === undefined ? defaultPorts.plain : defaultPorts.tls);
   const sockets = new Set<Duplex>();
-  const transport = 'ssh' in target ? sshTransport(host, remoteProgram) : socketTransport(target, tls);
+  const transport = 'ssh' in target ? sshTransport(host, remoteProgram, dialer) : socketTransport(target, tls);
   const authorization: Readonly<Record<string, string>> =
     accessToken !== '' && tls !== undefined && 'host' in target ? { Authorization: `Bearer ${accessToken}` } : {};
   const claim = (claims: Partial<ClientClaims>) => Object.assign(authorization, claimHeaders(claims));

@@ -81,9 +81,11 @@ export function socketTransport(
   };
 }
 
-export function sshTransport(url: string, program: RemoteProgram): ClientTransport {
-  let loading: Promise<SSHDialer> | undefined;
-  let dialer: SSHDialer | undefined;
+export type StreamDialer = Pick<SSHDialer, 'connect' | 'close'>;
+
+export function sshTransport(url: string, program: RemoteProgram, given?: StreamDialer): ClientTransport {
+  let loading = given && Promise.resolve(given);
+  let dialer: StreamDialer | undefined;
   let agent: Agent | undefined;
 
   async function dial(isUnattended?: boolean): Promise<Duplex> {

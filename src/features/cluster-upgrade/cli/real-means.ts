@@ -79,13 +79,17 @@ export class RealUpgradeMeans implements UpgradeMeans {
     return describeInstallation(this.context.client, nodeID);
   }
 
-  async pack(): Promise<string> {
+  protected packageFor(_nodeID: string): Promise<PackedInstallation> {
     this.packed ??= packInstallation();
-    return (await this.packed).Package.SHA256;
+    return this.packed;
+  }
+
+  async pack(nodeID: string): Promise<string> {
+    return (await this.packageFor(nodeID)).Package.SHA256;
   }
 
   async send(nodeID: string, cancel: AbortSignal): Promise<void> {
-    await sendPackage(this.context.client, nodeID, await this.packed!, cancel);
+    await sendPackage(this.context.client, nodeID, await this.packageFor(nodeID), cancel);
   }
 
   async install(nodeID: string, sha256: string, settings: InstallSettings): Promise<void> {

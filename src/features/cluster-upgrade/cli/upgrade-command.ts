@@ -9,9 +9,13 @@ import { installedBuild } from '../../../model/build.js';
 import { newestLevel } from '../../../model/feature-level.js';
 import { thisInstallation } from '../package/installation.js';
 import { RealUpgradeMeans } from './real-means.js';
+import { RemoteUpgradeMeans } from './remote-means.js';
 import { upgradeAllNodes } from './upgrade-all.js';
 
-const allFlag = booleanFlag('all', "Upgrade all nodes to this node's installed version, one at a time, managers first");
+const allFlag = booleanFlag(
+  'all',
+  "Upgrade all nodes to this machine's installed version, one at a time, managers first",
+);
 const yesFlag = booleanFlag(
   'yes',
   'With --all, do not prompt before upgrading the last manager, after which managers cannot be downgraded',
@@ -41,9 +45,14 @@ export const upgradeCommand: CommandSpec = {
         });
       return upgrade.run(context, values, []);
     }
-    localSocket(context); // the files here must be those of the node that is asked
-    const target = { ...installedBuild(), ...thisInstallation(), FeatureLevel: newestLevel };
-    const means = new RealUpgradeMeans(context, target.Kind);
+    const isRemote = context.client.host.startsWith('ssh://');
+    if (!isRemote) localSocket(context); // the files here must be those of the node that is asked
+    const target = {
+      ...installedBuild(),
+      ...(isRemote ? { Kind: 'deb' } : thisInstallation()),
+      FeatureLevel: newestLevel,
+    };
+    const means = new (isRemote ? RemoteUpgradeMeans : RealUpgradeMeans)(context, target.Kind);
     try {
       await upgradeAllNodes(context, means, target, {
         isDryRun: values.get(check) ?? false,

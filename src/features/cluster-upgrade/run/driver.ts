@@ -138,7 +138,7 @@ export class UpgradeDriver {
 
   private async upgradeThisNode(node: PlannedNode, next: PlannedNode | undefined): Promise<NodeFinding> {
     // Packages are sent through this node's daemon, so there is only packing to do meanwhile. Its failure shows at the next node.
-    if (next !== undefined) this.means.pack().catch(() => {});
+    if (next !== undefined) this.means.pack(next.ID).catch(() => {});
     this.user.showStep(node, 'restarting');
     await this.means.upgradeThisNode(this.settings, this.ended.signal);
     return { is: 'this-node', Running: this.target };

@@ -24,8 +24,8 @@ export interface UpgradeMeans {
   /** For a daemon that runs the installed build: resolves once this node is ready, and its package is configured. */
   finishThisNode(settings: InstallSettings, cancel: AbortSignal): Promise<void>;
   describe(nodeID: string): Promise<NodeInstallation>;
-  /** Makes the package at the first call, and resolves to its SHA-256. */
-  pack(): Promise<string>;
+  /** Makes the package for the node at the first call, and resolves to its SHA-256. */
+  pack(nodeID: string): Promise<string>;
   send(nodeID: string, cancel: AbortSignal): Promise<void>;
   /** Resolves once the node has begun. */
   install(nodeID: string, sha256: string, settings: InstallSettings): Promise<void>;

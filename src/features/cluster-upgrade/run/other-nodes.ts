@@ -57,7 +57,7 @@ export class OtherNodes {
   /** Resolves once the node is ready with the new version. */
   async install(nodeID: string): Promise<NodeInstallation> {
     const { means, target } = this;
-    const sha256 = await means.pack();
+    const sha256 = await means.pack(nodeID);
     // After a late failure `shoal upgrade` would find the daemon up to date, ready or not. By force it restarts it, and waits for it.
     const force = this.settings.force || isSameBuild((await this.describe(nodeID)).Running, target);
     const settings = { ...this.settings, force };
@@ -106,7 +106,7 @@ export class OtherNodes {
   }
 
   private async send(nodeID: string): Promise<void> {
-    const sha256 = await this.means.pack();
+    const sha256 = await this.means.pack(nodeID);
     this.cancel.throwIfAborted();
     if ((await this.describe(nodeID)).HeldSHA256 === sha256) return;
     await despiteRestarts(this.means, this.cancel, () => this.means.send(nodeID, this.cancel));

@@ -5,10 +5,11 @@ import type { NodeInstallation, NodeRole } from '../../../model/types.js';
 import { isOlderRelease, packageRefusal } from '../transfer/refusal.js';
 import type { KnownNode, UpgradeOverview } from './stored-run.js';
 
-/** The installation of the node on which the command runs. */
+/** The installation of the machine on which the command runs. */
 export interface UpgradeTarget extends Build {
   Kind: string;
-  Architecture: string;
+  /** Left out by a client that makes a package for each. */
+  Architecture?: string;
   /** The highest that it supports. */
   FeatureLevel: number;
 }
@@ -87,7 +88,8 @@ const isNewer = (version: string, target: Build) => /^\d/.test(version) && isOld
 
 /** Why the node cannot get this installation, and what to do; undefined if it can. */
 function obstacleOf(installation: NodeInstallation, target: UpgradeTarget): string | undefined {
-  if (target.Kind === 'deb' || target.Kind === 'tar') return packageRefusal(installation, target)?.message;
+  if (target.Kind === 'deb' || target.Kind === 'tar')
+    return packageRefusal(installation, { Architecture: installation.Architecture, ...target })?.message;
   return `only the Debian package and the tarball can be sent, and the installation here is neither: install ${target.Version} there, then run \`shoal upgrade\``;
 }
 

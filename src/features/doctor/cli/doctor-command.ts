@@ -38,7 +38,7 @@ export const doctorCommand: CommandSpec = {
       throw new CliError('a file name needs --report; to check one node, use --node', { exitCode: 125 });
     const format = values.get(inspectFormatFlag) ?? '';
     const render = format === '' ? formatDiagnosis : format === 'json' ? JSON.stringify : await parseTemplate(format);
-    const isLocal = 'socketPath' in parseHost(context.client.host);
+    const isLocal = process.platform === 'linux' && 'socketPath' in parseHost(context.client.host);
     const diagnosis = await diagnose(context, values, isLocal);
     diagnosis.Findings.sort((a, b) => Number(b.Severity === 'error') - Number(a.Severity === 'error'));
     context.out.write(`${render(diagnosis)}\n`);

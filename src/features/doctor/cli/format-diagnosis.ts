@@ -37,7 +37,7 @@ function describeChecks(checks: readonly DoctorCheck[]): string {
   return detail.startsWith(scope) ? detail : [scope, detail].filter(Boolean).join(': ');
 }
 
-function describeFinding({ Severity, Code, Node, Message, Cause, Fix, Command }: DoctorFinding): string {
+export function describeFinding({ Severity, Code, Node, Message, Cause, Fix, Command }: DoctorFinding): string {
   const command = Command === '' ? [] : [`On ${Node || 'a manager'}, as root:`, `$ ${Command}`];
   return [`${Severity}: ${Message} [${Code}]`, `Cause: ${Cause}`, `Fix: ${Fix}`, ...command].map(oneLine).join('\n  ');
 }

@@ -18,7 +18,9 @@ export interface SharedLogin {
 
 /** `destination`: see `destinationArguments`. Adds no options where the user's configuration shares logins already, or no folder is safe for the socket. */
 export function shareLogin(destination: readonly string[]): SharedLogin {
-  const path = hasControlPath(destination) ? undefined : newControlPath();
+  // OpenSSH for Windows cannot share a login.
+  const isWanted = process.platform !== 'win32' && (sshSetting(destination, 'controlpath') ?? 'none') === 'none';
+  const path = isWanted ? newControlPath() : undefined;
   if (path === undefined) return { options: [], close() {} };
   const options = ['-o', 'ControlMaster=auto', '-o', `ControlPath=${path}`, '-o', `ControlPersist=${persist_s}`];
   return {
@@ -32,12 +34,13 @@ export function shareLogin(destination: readonly string[]): SharedLogin {
   };
 }
 
-function hasControlPath(destination: readonly string[]): boolean {
+/** The value that the user's configuration gives a keyword, which is in lower case. */
+export function sshSetting(destination: readonly string[], keyword: string): string | undefined {
   const { stdout } = spawnSync('ssh', ['-G', ...destination], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],
   });
-  return /^controlpath (?!none$)/m.test(stdout ?? '');
+  return new RegExp(`^${keyword} (.*)`, 'm').exec(stdout ?? '')?.[1];
 }
 
 /** In a folder that only this user can enter: whoever owns the socket reads all that is sent. ssh removes the socket when it ends. */

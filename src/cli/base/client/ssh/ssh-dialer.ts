@@ -10,7 +10,7 @@ export type RemoteProgram = 'Shoal daemon' | 'Docker Engine';
 
 /** sshd drops logins at random while ten are under way (MaxStartups). */
 const concurrentDials_max = 4;
-const sshFailed = 255;
+export const sshFailed = 255;
 const attendedOptions = ['-o', 'ConnectTimeout=30']; // as Docker's client
 const unattendedOptions = ['-o', 'ConnectTimeout=1', '-o', 'BatchMode=yes'];
 

@@ -4,7 +4,7 @@ import { Duplex } from 'node:stream';
 /** The end of what ssh and the remote command wrote on standard error says why they failed. */
 const errorText_bytes_max = 2_000;
 /** How long that is awaited once ssh has ended: the process for a jump host may keep the pipe open as long as the login lasts. */
-const lastWords_ms = 1_000;
+export const lastWords_ms = 1_000;
 const responseHead_bytes_max = 16 * 1024;
 
 /** `ssh` has ended, or was ended, before the API answered. */

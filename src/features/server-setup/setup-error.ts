@@ -1,0 +1,36 @@
+import type { SSHAddress } from '../../cli/base/client/ssh/ssh-address.js';
+import { CliError } from '../../cli/base/errors.js';
+import { quoteShellWord } from '../../model/shell-words.js';
+
+/** Why a server cannot be set up, in the form of doctor's findings. `commands` run on the client, in this order. */
+export class SetupError extends CliError {
+  constructor(problem: string, cause: string, fix: string, ...commands: string[]) {
+    const lines = [`error: ${problem}`, `Cause: ${cause.trim().replaceAll('\n', '\n    ')}`, `Fix: ${fix}`];
+    super([...lines, ...commands.map((command) => `$ ${command}`)].join('\n  '));
+  }
+}
+
+/** A server as messages name it. */
+export interface ServerIdentity {
+  url: string;
+  name: string;
+  address: SSHAddress;
+  user: string;
+}
+
+/** Double quotes where they suffice, since cmd.exe knows no others. */
+export function quoteArgument(word: string): string {
+  if (/^[\w@:./=+-]+$/.test(word)) return word;
+  return /["$`\\!]/.test(word) ? quoteShellWord(word) : `"${word}"`;
+}
+
+export function sshCommand({ user, hostname, port }: SSHAddress, program = 'ssh'): string {
+  return `${program} ${port ? `-p ${port} ` : ''}${user ? `${user}@` : ''}${hostname}`;
+}
+
+/** What to type on the client to run `command` as root on the server. */
+export function rootCommand({ address, user }: ServerIdentity, command: string): string {
+  if (user === 'root') return `${sshCommand(address)} ${quoteArgument(command)}`;
+  const whole = /[;&|>]/.test(command) ? `sh -c ${quoteShellWord(command)}` : command;
+  return `${sshCommand(address, 'ssh -t')} ${quoteArgument(`sudo ${whole}`)}`;
+}
