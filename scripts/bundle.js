@@ -50,7 +50,7 @@ const { metafile, outputFiles } = await build({
       name: 'lazy child_process',
       setup({ onResolve }) {
         onResolve({ filter: /^node:child_process$/ }, ({ importer }) =>
-          importer.includes('node_modules/commander/')
+          importer.includes(join('node_modules/commander/'))
             ? { path: resolve('scripts/lazy-child-process.cjs') }
             : undefined,
         );
@@ -90,7 +90,7 @@ for (const name of ['shoal', 'http-client', 'interim-dns', 'lease-watchdog', 're
 // For src/model/libc.ts. A new file, since a running program has the old one mapped.
 const koffi = `node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`;
 rmSync(join(folder, 'koffi.node'), { force: true });
-write('koffi.node', readFileSync(koffi));
+if (process.platform === 'linux') write('koffi.node', readFileSync(koffi));
 
 // The proxy starts a thread from this text.
 const bcrypt = await transform(readFileSync('node_modules/bcryptjs/umd/index.js', 'utf8'), { minify: true });
@@ -134,7 +134,9 @@ function thirdPartyLicences(packages) {
 
 function licenceOf(place) {
   const { name, version, license } = JSON.parse(readFileSync(join(place, 'package.json'), 'utf8'));
-  const texts = readdirSync(place).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
+  const texts = readdirSync(place)
+    .filter((file) => /^(licen[cs]e|copying|notice)/i.test(file))
+    .sort();
   const text = texts.map((file) => readFileSync(join(place, file), 'utf8')).join('\n');
   return { title: `${name} ${version} (${license})`, text };
 }

@@ -27,7 +27,7 @@ export const withoutUnusedModules = {
     );
     const notImported = new Set(names);
     onResolve({ filter: /./ }, ({ path, importer }) => {
-      const name = nameOf(path, /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(importer)?.[1]);
+      const name = nameOf(path, /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(importer.replaceAll('\\', '/'))?.[1]);
       if (!names.has(name)) return undefined;
       notImported.delete(name);
       return { path: name, namespace: 'unused' };

@@ -16,6 +16,7 @@ import {
 import { CliError } from './base/errors.js';
 import { parseLabel } from './base/output/labels.js';
 import { parseDuration } from './base/output/units.js';
+import { requireLinux } from './base/require-linux.js';
 
 const quoted = (value: string) => JSON.stringify(value);
 
@@ -239,6 +240,7 @@ export const daemon: CommandSpec = {
   usage: '[OPTIONS]',
   flags: daemonFlags,
   async run(_context, values) {
+    requireLinux('daemon');
     const options = daemonOptionsFrom(values);
     // Loaded lazily, so that other commands start quickly.
     const { runDaemon } = await import('../daemon/main.js');

@@ -1,8 +1,18 @@
 import { type CommandEntry, entry } from './base/command-line/command.js';
+import { requireLinux } from './base/require-linux.js';
 
 // The groups of commands that work on this machine itself, listed as in commands.ts.
 
-export const labCommands: readonly CommandEntry[] = [
+/** Help and completion still work on other systems. */
+function onlyOnLinux(group: string, commands: readonly CommandEntry[]): readonly CommandEntry[] {
+  if (process.platform === 'linux') return commands;
+  return commands.map((command) => ({
+    ...command,
+    load: async () => ({ ...(await command.load()), run: async () => requireLinux(`${group} ${command.name}`) }),
+  }));
+}
+
+export const labCommands = onlyOnLinux('lab', [
   entry('clock', 'Set the clock offset of one or more hosts (e.g. +400d)', () =>
     import('./lab/hosts.js').then((m) => m.labClock),
   ),
@@ -32,9 +42,9 @@ export const labCommands: readonly CommandEntry[] = [
   entry('start', 'Restart crashed hosts, keeping their disks', () => import('./lab/hosts.js').then((m) => m.labStart)),
   entry('status', 'Display the status of the hosts', () => import('./lab/hosts.js').then((m) => m.labStatus)),
   entry('up', 'Create and start a test cluster (3 hosts by default)', () => import('./lab/up.js').then((m) => m.labUp)),
-];
+]);
 
-export const socketCommands: readonly CommandEntry[] = [
+export const socketCommands = onlyOnLinux('socket', [
   {
     name: 'keep',
     summary: 'Keep the API socket open across daemon restarts, on machines without systemd',
@@ -59,7 +69,7 @@ export const socketCommands: readonly CommandEntry[] = [
     isLocal: true,
     load: () => import('./socket/socket.js').then((m) => m.socketTake),
   },
-];
+]);
 
 export const raftCommands: readonly CommandEntry[] = [
   entry('dump', "Display the records of a stopped manager's Raft log", () =>

@@ -1,7 +1,7 @@
 import type { PortConfig } from '../model/api-types.js';
 import { formatDuration } from '../model/units.js';
 import { errorAt } from './document.js';
-import { noteDifference, type Project, resolveProjectPath } from './project.js';
+import { noteDifference, type Project, resolveNodePath } from './project.js';
 import type { ComposeVolume, Model } from './schema.js';
 import { type ComposeService, startedFirst, type WrittenService } from './schema-service.js';
 import type { Folders } from './surroundings.js';
@@ -50,7 +50,7 @@ export function withAbsoluteDevices(
     if (device === undefined) continue;
     resolved.set(name, {
       ...volume,
-      driver_opts: new Map(volume.driver_opts).set('device', resolveProjectPath(device, folders)),
+      driver_opts: new Map(volume.driver_opts).set('device', resolveNodePath(device, folders)),
     });
     onChange?.(name);
   }

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { type ComposeDocument, type Place, placeOf } from './document.js';
 import type { extendService } from './merge.js';
-import { isRelativePath, resolveProjectPath } from './project.js';
+import { isRelativePath, resolveBindSource, resolveProjectPath } from './project.js';
 import { isRemoteContext } from './schema-build.js';
 import type { WrittenService } from './schema-service.js';
 import type { Folders } from './surroundings.js';
@@ -70,7 +70,7 @@ export function withAbsolutePaths(service: WrittenService, folders: Folders): Wr
         mount.type === 'bind' && mount.source
           ? {
               ...mount,
-              source: resolveProjectPath(mount.source, folders),
+              source: resolveBindSource(mount.source, folders),
               ...(isRelativePath(mount.source) && { wasRelative: true }),
             }
           : mount,

@@ -308,7 +308,7 @@ function versionOf(version: unknown): string {
   return /^3(\.\d{1,2})?$/.test(text) ? text : defaultVersion;
 }
 
-const normalizedName = (name: string) =>
+export const normalizedName = (name: string) =>
   name
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, '')

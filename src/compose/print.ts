@@ -4,7 +4,7 @@ import type { PortConfig } from '../model/api-types.js';
 import { labelledComposeKeys } from '../model/service/container-options/compose-labels.js';
 import { formatDuration } from '../model/units.js';
 import type { Project } from './project.js';
-import { resolveProjectPath } from './project.js';
+import { resolveBindSource, resolveProjectPath } from './project.js';
 import { resolveScalar, TypedScalar } from './scalars.js';
 import { type ComposeBuild, isRemoteContext } from './schema-build.js';
 import { startedFirst } from './schema-service.js';
@@ -124,7 +124,7 @@ function toComposeService(service: Service, project: Project): unknown {
     }),
     ...(volumes && {
       volumes: volumes.map(({ wasRelative: _, ...mount }) =>
-        mount.type === 'bind' ? { ...mount, source: resolveProjectPath(mount.source ?? '', project) } : mount,
+        mount.type === 'bind' ? { ...mount, source: resolveBindSource(mount.source ?? '', project) } : mount,
       ),
     }),
     ...(tmpfs && { tmpfs: tmpfs.map(formatTmpfs) }),

@@ -1,4 +1,5 @@
-import { join, resolve } from 'node:path';
+import { join, posix, resolve } from 'node:path';
+import { toLinuxPath } from '../model/volume/client-path.js';
 import { type ComposeDocument, placeOf } from './document.js';
 import type { Environment } from './interpolate.js';
 import type { Notes } from './notes.js';
@@ -27,12 +28,23 @@ export interface Project extends Folders {
   workingDirectory?: string | undefined;
 }
 
+/** Also true of a path with a drive letter, which can only be one of the client. */
 export const isRelativePath = (path: string): boolean => !/^[/~]/.test(path);
 
 /** Resolves a path relative to the project; `~` is the home directory of the user. */
 export function resolveProjectPath(path: string, { directory, home }: Folders): string {
   if (path.startsWith('~')) return join(home, path.slice(1), '.');
   return resolve(directory, path);
+}
+
+/** Resolves a path that nodes use. They run Linux, whatever the client runs. */
+export function resolveNodePath(path: string, folders: Folders): string {
+  return path.startsWith('/') ? posix.resolve(path) : toLinuxPath(resolveProjectPath(path, folders));
+}
+
+/** Makes the source of a bind mount absolute, for a Compose model: a path of the project remains one of the client. */
+export function resolveBindSource(path: string, folders: Folders): string {
+  return isRelativePath(path) ? resolveProjectPath(path, folders) : resolveNodePath(path, folders);
 }
 
 /** The profiles of --profile, or else those of COMPOSE_PROFILES. Without either that is '', which services may have too. */

@@ -105,7 +105,9 @@ const recursive: Validator<string> = (value, fieldPath) => {
 /** Parses short volume syntax: `/target`, `source:/target` or `source:/target:options`. */
 function shortMount(line: string, fieldPath: FieldPath): ComposeMount {
   if (line === '') throw new ComposeError('invalid empty volume spec');
-  const [source = '', target, options = '', ...more] = line.split(':');
+  // As from `$PWD/conf:/conf`. `c:/data:ro` is a volume.
+  const hasDrive = process.platform === 'win32' && /^[a-z]:[\\/][^:]*:\//i.test(line);
+  const [source = '', target, options = '', ...more] = line.split(hasDrive ? /(?<!^.):/ : ':');
   if (/^[a-z]$/i.test(source) && (target?.startsWith('\\') || options.startsWith('/')))
     throw new ComposeError(
       `invalid volume specification: ${line}: the nodes run Linux; use one of their paths, or a volume`,
@@ -114,7 +116,7 @@ function shortMount(line: string, fieldPath: FieldPath): ComposeMount {
     throw new ComposeError(`invalid volume specification: ${line}`);
   }
   if (target === undefined) return { type: 'volume', target: source };
-  const isPath = /^[./~]/.test(source);
+  const isPath = hasDrive || /^[./~]/.test(source);
   const mount: ComposeMount = { type: isPath ? 'bind' : 'volume', source, target };
   for (const option of options.split(',')) {
     if (option === 'ro') mount.read_only = true;

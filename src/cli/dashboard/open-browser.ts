@@ -5,9 +5,12 @@ import { join } from 'node:path';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
+/** Of the systems that always have a desktop. */
+const openers: Partial<Record<NodeJS.Platform, string>> = { darwin: 'open', win32: 'explorer.exe' };
+
 /** Whether this session has a screen, and is not one over ssh whose screen is elsewhere. */
 export function hasScreen(env: Env): boolean {
-  return Boolean(env.DISPLAY || env.WAYLAND_DISPLAY) && !env.SSH_CONNECTION;
+  return Boolean(process.platform in openers || env.DISPLAY || env.WAYLAND_DISPLAY) && !env.SSH_CONNECTION;
 }
 
 /**
@@ -20,7 +23,7 @@ export function openBrowser(url: string): () => void {
   writeFileSync(page, `<!doctype html><meta http-equiv="refresh" content="0;url=${url}"><title>Shoal</title>`, {
     mode: 0o600,
   });
-  const opener = spawn('xdg-open', [page], { detached: true, stdio: 'ignore' });
+  const opener = spawn(openers[process.platform] ?? 'xdg-open', [page], { detached: true, stdio: 'ignore' });
   opener.on('error', () => {}); // the address is printed as well
   opener.unref();
   return () => rmSync(folder, { recursive: true, force: true });

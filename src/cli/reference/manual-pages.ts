@@ -1,4 +1,5 @@
 import { homedir } from 'node:os';
+import { sep } from 'node:path';
 import { capital } from '../../model/text.js';
 import { DockerCommand } from '../base/command-line/command.js';
 import type { Flag } from '../base/command-line/flag.js';
@@ -91,7 +92,7 @@ function flagItem({ name, short, kind, usage, shoalUsage, defaultText, isShoalOn
 }
 
 /** Pages are read by others than who made them. */
-const withoutHome = (path: string) => path.replace(homedir(), '~');
+const withoutHome = (path: string) => path.replace(homedir(), '~').replaceAll(sep, '/');
 
 function exampleList(examples: readonly CommandExample[]): string {
   if (examples.length === 0) return '';

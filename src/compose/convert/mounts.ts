@@ -4,7 +4,7 @@ import { normaliseImageName } from '../../model/service/image-name.js';
 import { errorAt } from '../document.js';
 import { ComposeError } from '../errors.js';
 import { isExternal, objectName, stackLabels } from '../names.js';
-import { noteDifference, type Project, resolveProjectPath } from '../project.js';
+import { noteDifference, type Project, resolveNodePath } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 import type { ComposeMount } from '../short-syntax.js';
 
@@ -69,7 +69,7 @@ function convertMount(stack: string, project: Project, composeMount: ComposeMoun
     mount.ImageOptions = { Subpath: composeMount.image?.subpath ?? '' };
   } else {
     if (!composeMount.source) throw new ComposeError(`invalid ${type} source, source cannot be empty`);
-    mount.Source = type === 'bind' ? resolveProjectPath(composeMount.source, project) : composeMount.source;
+    mount.Source = type === 'bind' ? resolveNodePath(composeMount.source, project) : composeMount.source;
     const {
       propagation,
       recursive = 'enabled',

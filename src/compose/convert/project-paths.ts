@@ -1,8 +1,9 @@
-import { relative, sep } from 'node:path';
+import { isAbsolute, relative, sep } from 'node:path';
 import type { ProjectMount } from '../../model/types.js';
 import { cleanPath, isSystemPath, volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import { errorAt } from '../document.js';
-import { isRelativePath, type Project, resolveProjectPath } from '../project.js';
+import { ComposeError } from '../errors.js';
+import { isRelativePath, type Project, resolveNodePath, resolveProjectPath } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 import type { ComposeMount } from '../short-syntax.js';
 
@@ -11,6 +12,10 @@ const leadsUp = (path: string) => path.split(/[\\/]/)[0] === '..';
 /** In the one spelling by which a stack knows it: `.`, `./data` or `../data`. */
 function relativeToProject(project: Project, path: string): string {
   const inner = relative(project.directory, resolveProjectPath(path, project)).replaceAll(sep, '/');
+  if (isAbsolute(inner))
+    throw new ComposeError(
+      `${path} is on another drive than the project. Move it into ${project.directory}, or mount a path of the node, such as /srv/data`,
+    );
   return inner === '' ? '.' : leadsUp(inner) ? inner : `./${inner}`;
 }
 
@@ -19,9 +24,9 @@ export function bindMountsOf(project: Project, Service: string, { volumes = [] }
   return volumes
     .filter(({ type, source }) => type === 'bind' && source)
     .map((mount) => {
-      const [Source, Target] = [resolveProjectPath(mount.source!, project), cleanPath(mount.target ?? '')];
-      const path = relativeToProject(project, Source);
-      const isOwn = followsCheckout(project, mount) && !path.includes('{{') && !(leadsUp(path) && isSystemPath(Source));
+      const [Source, Target] = [resolveNodePath(mount.source!, project), cleanPath(mount.target ?? '')];
+      const path = followsCheckout(project, mount) ? relativeToProject(project, mount.source!) : '';
+      const isOwn = !path.includes('{{') && !(leadsUp(path) && isSystemPath(Source));
       return { Service, Target, Source, Path: isOwn ? path : '', ReadOnly: mount.read_only ?? false, Upload: '' };
     });
 }
@@ -54,6 +59,6 @@ export function pathChoicesOf(project: Project): PathChoices {
 /** Resolves relative paths in the label of data directories, like the sources of their mounts. */
 export function withAbsoluteDirectories(project: Project, labels: Record<string, string>): Record<string, string> {
   const { name } = volumeDirectoriesLabel;
-  const resolved = (path: string) => (/^\s*[.~]/.test(path) ? resolveProjectPath(path.trim(), project) : path);
+  const resolved = (path: string) => (/^\s*[.~]/.test(path) ? resolveNodePath(path.trim(), project) : path);
   return labels[name] === undefined ? labels : { ...labels, [name]: labels[name].split(',').map(resolved).join(',') };
 }

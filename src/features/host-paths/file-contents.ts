@@ -23,7 +23,7 @@ export function readChunk(path: string, index: number): Buffer {
   );
 }
 
-export const chunkDigestsOf = (path: string, size: number): string[] =>
+const chunkDigestsOf = (path: string, size: number): string[] =>
   Array.from({ length: Math.ceil(size / blob_bytes_max) }, (_, index) => blobDigest(readChunk(path, index)));
 
 /** Undefined if nothing is there. */

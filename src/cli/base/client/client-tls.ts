@@ -18,7 +18,7 @@ export interface ClientTLS {
 const tlsFlag = booleanFlag('tls', 'Use TLS; implied by --tlsverify');
 const verifyFlag = booleanFlag('tlsverify', 'Use TLS and verify the remote');
 const fileFlag = (name: string, usage: string, file: string) =>
-  textFlag(name, usage, { defaultText: JSON.stringify(join(homedir(), '.docker', file)), values: 'file' });
+  textFlag(name, usage, { defaultText: `"${join(homedir(), '.docker', file)}"`, values: 'file' });
 const caFlag = fileFlag('tlscacert', 'Trust certs signed only by this CA', 'ca.pem');
 const certFlag = fileFlag('tlscert', 'Path to TLS certificate file', 'cert.pem');
 const keyFlag = fileFlag('tlskey', 'Path to TLS key file', 'key.pem');

@@ -37,7 +37,7 @@ async function askHelper(context: CommandContext, name: string, action: string, 
     context.err.write(`WARNING: no registry credentials from ${program}${input && ` for ${input}`}: ${reason}\n`);
     return undefined;
   };
-  if (name.includes('/')) return report('a name must not be a path');
+  if (/[/\\]/.test(name)) return report('a name must not be a path');
   const { failure, output } = await runHelper(context, program, action, input);
   if (failure !== undefined) return output === notFound ? undefined : report(output || failure);
   try {
@@ -54,7 +54,12 @@ function runHelper(
   input: string,
 ): Promise<{ failure: string | undefined; output: string }> {
   return new Promise((resolve) => {
-    const helper = spawn(program, [action], { env: { ...process.env, ...env } });
+    const options = { env: { ...process.env, ...env } };
+    // On Windows a helper may be a batch file, as gcloud's is, which only the shell starts.
+    const needsShell = process.platform === 'win32' && /^[\w.-]+$/.test(program);
+    const helper = needsShell
+      ? spawn(`${program} ${action}`, { ...options, shell: true })
+      : spawn(program, [action], options);
     const chunks: Buffer[] = [];
     helper.stdout.on('data', (chunk: Buffer) => chunks.push(chunk));
     helper.stderr.pipe(err, { end: false }); // it may tell the user to sign in

@@ -5,7 +5,8 @@ export type ClientEnvironment = Readonly<Record<string, string | undefined>>;
 
 /** The folder of Docker's client, with config.json and the contexts. */
 export function dockerConfigFolder(env: ClientEnvironment): string {
-  return env.DOCKER_CONFIG || join(env.HOME || homedir(), '.docker');
+  // On Windows, Docker ignores HOME, which Git Bash may set to another directory.
+  return env.DOCKER_CONFIG || join((process.platform !== 'win32' && env.HOME) || homedir(), '.docker');
 }
 
 /** A field of an object that Docker's client reads: as in all of Go's JSON, the case of its name does not matter. */

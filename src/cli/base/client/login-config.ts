@@ -78,8 +78,9 @@ function credentialsOf(entry: unknown): RegistryCredentials {
 }
 
 /** The keychain that Docker's client uses while its configuration has nothing about logins; '' if its helper is not installed. */
-function platformHelper({ PATH = '' }: ClientEnvironment): string {
+function platformHelper({ Path = '', PATH = Path }: ClientEnvironment): string {
   const isInstalled = (program: string) => PATH.split(delimiter).some((at) => at && existsSync(join(at, program)));
+  if (process.platform === 'win32') return isInstalled('docker-credential-wincred.exe') ? 'wincred' : '';
   const ofLinux = isInstalled('pass') ? 'pass' : 'secretservice';
   const name = process.platform === 'darwin' ? 'osxkeychain' : ofLinux;
   return isInstalled(`docker-credential-${name}`) ? name : '';

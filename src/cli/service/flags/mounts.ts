@@ -3,6 +3,7 @@ import type { Mount } from '../../../model/api-types.js';
 import { bindRecursions } from '../../../model/service/bind-recursions.js';
 import { splitKeyValues } from '../../../model/shell-words.js';
 import { splitPair } from '../../../model/text.js';
+import { toLinuxPath } from '../../../model/volume/client-path.js';
 import { parseBoolean } from '../../base/command-line/flag.js';
 import { parseBytes } from '../../base/output/units.js';
 
@@ -52,7 +53,8 @@ function setField(mount: Mount, key: string, value: string, field: string): bool
       return true;
     case 'source':
     case 'src':
-      mount.Source = value === '.' || value.startsWith('./') || value.startsWith('../') ? resolve(value) : value;
+      mount.Source =
+        value === '.' || value.startsWith('./') || value.startsWith('../') ? toLinuxPath(resolve(value)) : value;
       return true;
     case 'target':
     case 'dst':

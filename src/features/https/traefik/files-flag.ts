@@ -1,5 +1,5 @@
 import { readdir, stat } from 'node:fs/promises';
-import { basename, join, resolve } from 'node:path';
+import { basename, join, posix, resolve } from 'node:path';
 import type { ClusterFlags } from '../../../cli/base/command-line/cluster-flags.js';
 import { listFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError } from '../../../cli/base/errors.js';
@@ -46,7 +46,7 @@ export const traefikFlags: ClusterFlags = {
         }
         if (status.isDirectory()) {
           const names = await readdir(path).catch(fail);
-          pending.push(...names.filter((name) => name !== '.git').map((name) => join(relative, name)));
+          pending.push(...names.filter((name) => name !== '.git').map((name) => posix.join(relative, name)));
         } else if (status.isFile() || relative === '') {
           Contents[relative] = (await context.readFile(path).catch(fail)).toString('base64');
         }

@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { getOrAdd } from '../../../model/collections.js';
 import { tryReadFile } from '../../../model/optional-file.js';
@@ -15,8 +15,12 @@ export class IgnoreRules {
   ) {}
 
   ignores(path: string, isDirectory: boolean): boolean {
-    const inner = relative(this.top, path).normalize();
+    const inner = this.#fromTop(path);
     return inner !== '' && this.#rulesIn(dirname(path)).ignores(isDirectory ? `${inner}/` : inner);
+  }
+
+  #fromTop(path: string): string {
+    return relative(this.top, path).replaceAll(sep, '/').normalize();
   }
 
   /** Later rules override earlier ones. */
@@ -26,7 +30,7 @@ export class IgnoreRules {
       const own = ['.git/info/exclude', '.gitignore'].flatMap((name) => linesOf(join(directory, name)));
       return ignore({ ignorecase: process.platform !== 'linux', allowRelativePaths: true })
         .add(outer)
-        .add(own.map((rule) => rebased(rule, relative(this.top, directory).normalize())));
+        .add(own.map((rule) => rebased(rule, this.#fromTop(directory))));
     });
   }
 }
@@ -37,7 +41,7 @@ export function topOf(directory: string, project: string, mayBeInCheckout: boole
   for (let at = directory; at !== dirname(at); at = dirname(at)) parents.push(dirname(at));
   return (
     parents.find((one) => mayBeInCheckout && fs.existsSync(join(one, '.git'))) ??
-    parents.find((one) => `${project}/`.startsWith(`${one}/`)) ??
+    parents.find((one) => (project + sep).startsWith(one + sep)) ??
     directory
   );
 }

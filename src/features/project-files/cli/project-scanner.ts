@@ -1,11 +1,14 @@
 import fs from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
 import { CliError } from '../../../cli/base/errors.js';
+import type { GitFiles } from '../../../cli/base/files/git-files.js';
+import { followGitLinks, LinuxView, withLF } from '../../../cli/base/files/linux-view.js';
 import type { PathChoices } from '../../../compose/convert/project-paths.js';
 import { messageOf } from '../../../model/errors.js';
 import type { ProjectContent } from '../../../model/types.js';
 import { isProjectPathWithin } from '../../../model/volume/project-mounts.js';
 import {
+  blob_bytes_max,
   blobDigest,
   encodeUpload,
   isPlainName,
@@ -13,9 +16,8 @@ import {
   uploadLimits,
   uploadLimitsText,
 } from '../../../model/volume/upload-format.js';
-import { chunkDigestsOf, readChunk, statsAt } from '../../host-paths/file-contents.js';
+import { readChunk, statsAt } from '../../host-paths/file-contents.js';
 import { isKeepFile } from '../checkout.js';
-import type { GitFiles } from './git-files.js';
 import { IgnoreRules, topOf } from './ignore-rules.js';
 
 /** Docker Compose would create a directory for a missing `./app.conf`. */
@@ -33,6 +35,7 @@ interface Scan {
   /** Relative to the project. */
   path: string;
   root: string;
+  view: LinuxView;
   isReadOnly: boolean;
   isChosen: boolean;
   /** By the path below the root. */
@@ -45,7 +48,7 @@ interface Scan {
 /** Tells a project's files from its data, and makes uploads of the files. */
 export class ProjectScanner {
   readonly #lists = new Map<string, Buffer>();
-  readonly #chunks = new Map<string, { file: string; index: number }>();
+  readonly #chunks = new Map<string, { file: string; read(): Buffer }>();
   #total = { bytes: 0, entries: 0 };
 
   constructor(
@@ -70,7 +73,7 @@ export class ProjectScanner {
 
   blob(digest: string): Buffer {
     const chunk = this.#chunks.get(digest);
-    const blob = this.#lists.get(digest) ?? (chunk && readChunk(chunk.file, chunk.index));
+    const blob = this.#lists.get(digest) ?? chunk?.read();
     if (blob && blobDigest(blob) === digest) return blob;
     throw new CliError(`${chunk?.file ?? digest} changed during the upload; deploy again`);
   }
@@ -80,13 +83,15 @@ export class ProjectScanner {
   }
 
   #contentOf(path: string, isReadOnly: boolean, mountPoints: readonly UploadEntry[]): Partial<ProjectContent> {
-    const local = join(this.directory, path);
+    const local = followGitLinks(this.git, join(this.directory, path));
     const [stats, choice] = [statsAt(local, fs.statSync), this.#choiceFor(path)];
     const isFile = stats ? !stats.isDirectory() : fileName.test(path) && !hiddenDirectory.test(path);
     const uploadOf = (entries: UploadEntry[]) =>
       `${isFile ? 'file' : 'directory'}:${encodeUpload(entries, this.#lists)}`;
     if (stats === undefined || choice === 'data') {
-      const Upload = uploadOf(isFile ? [{ ...emptyFile, mode: modeOf(local, stats) }] : []);
+      const Upload = uploadOf(
+        isFile ? [{ ...emptyFile, mode: modeOf(local, process.platform === 'win32' ? undefined : stats?.mode) }] : [],
+      );
       const isNeeded =
         choice !== 'data' &&
         ((isReadOnly && !this.writable.some((one) => isProjectPathWithin(one, path))) || isFile || choice === 'files');
@@ -96,11 +101,12 @@ export class ProjectScanner {
       return { Upload, IsAbsent: true, HasNoFiles: true, Refusal };
     }
     const root = fs.realpathSync(local);
-    const scan: Scan = { path, root, isReadOnly, isChosen: choice === 'files', found: new Map(), hasData: false };
+    const view = new LinuxView(this.git, root);
+    const scan: Scan = { path, root, view, isReadOnly, isChosen: choice === 'files', found: new Map(), hasData: false };
     if (isFile) this.#addSingleFile(scan, stats);
     else if (isReadOnly) this.#addDirectory(scan, '', undefined);
     else this.#addWritableDirectory(scan);
-    const entries = Array.from(scan.found, ([inner, one]) => this.#entryOf(root, inner, one));
+    const entries = Array.from(scan.found, ([inner, one]) => this.#entryOf(scan, inner, one));
     if (isReadOnly && !isFile) entries.push(...mountPoints.filter((point) => !scan.found.has(point.path)));
     const HasNoFiles = isFile ? stats.size === 0 : entries.length === 0;
     return { Upload: uploadOf(entries), HasNoFiles, IsChosen: scan.isChosen, HasData: scan.hasData };
@@ -120,7 +126,7 @@ export class ProjectScanner {
       const [directory, name] = [dirname(scan.root), basename(scan.root)];
       const isIgnored = this.#isProjectIgnored() ? undefined : this.git.ignores(directory, name);
       if (isIgnored ?? this.#rulesFor(directory).ignores(scan.root, false)) throw unclear(scan, 'git ignores it');
-      if (isBinaryData(scan.root, stats) && !this.git.list(directory)?.get(name))
+      if (isBinaryData(scan, '', stats) && !this.git.list(directory)?.get(name))
         throw unclear(scan, 'is a binary file that git does not track');
     }
     this.#add(scan, '', stats);
@@ -160,7 +166,7 @@ export class ProjectScanner {
       );
     const untracked = files.filter(([inner]) => !listed.get(inner.normalize()));
     const suspect = untracked.find(
-      ([inner, stats]) => untracked.length === files.length || isBinaryData(join(scan.root, inner), stats),
+      ([inner, stats]) => untracked.length === files.length || isBinaryData(scan, inner, stats),
     );
     if (suspect) throw unclear(scan, `git neither tracks nor ignores ${scan.path}/${suspect[0]}`);
   }
@@ -185,12 +191,13 @@ export class ProjectScanner {
       const { name } = entry;
       const inner = directory === '' ? name : `${directory}/${name}`;
       if (name === '.git' || !isPlainName(name) || (!scan.isReadOnly && isKeepFile(name))) continue;
+      if (name === '.DS_Store' && process.platform === 'darwin') continue; // a look with Finder must restart nothing
       if (this.#choiceFor(`${scan.path}/${inner}`) === 'data') continue;
-      if (listed ? !listed.has(inner.normalize()) : scan.rules?.ignores(`${scan.root}/${inner}`, entry.isDirectory())) {
+      if (listed ? !listed.has(inner.normalize()) : scan.rules?.ignores(join(scan.root, inner), entry.isDirectory())) {
         scan.hasData = true;
         continue;
       }
-      const stats = fs.lstatSync(`${scan.root}/${inner}`);
+      const stats = fs.lstatSync(join(scan.root, inner));
       if (stats.isFile() || stats.isDirectory() || stats.isSymbolicLink()) this.#add(scan, inner, stats);
       const isSeparate = scan.isReadOnly && this.writable.includes(`${scan.path}/${inner}`);
       if (stats.isDirectory() && !isSeparate) this.#addDirectory(scan, inner, listed);
@@ -206,26 +213,34 @@ export class ProjectScanner {
     );
   }
 
-  #entryOf(root: string, path: string, stats: fs.Stats): UploadEntry {
+  #entryOf({ root, view }: Scan, path: string, stats: fs.Stats): UploadEntry {
     const file = join(root, path);
     if (stats.isDirectory()) return { path };
-    if (stats.isSymbolicLink()) return { path, link: fs.readlinkSync(file) };
-    const chunks = chunkDigestsOf(file, stats.size);
-    for (const [index, digest] of chunks.entries()) this.#chunks.set(digest, { file, index });
-    return { path, chunks, size: stats.size, mode: modeOf(file, stats) };
+    const { mode, link, needsLF } = view.describe(path, stats);
+    if (link !== undefined) return { path, link };
+    const converted = needsLF ? withLF(fs.readFileSync(file)) : undefined;
+    const size = converted?.length ?? stats.size;
+    const chunks = Array.from({ length: Math.ceil(size / blob_bytes_max) }, (_, index) => {
+      const read = () =>
+        converted?.subarray(index * blob_bytes_max, (index + 1) * blob_bytes_max) ?? readChunk(file, index);
+      const digest = blobDigest(read());
+      this.#chunks.set(digest, { file, read });
+      return digest;
+    });
+    return { path, chunks, size, mode: modeOf(file, mode) };
   }
 }
 
 /** Independent of the client's umask, which would restart services. Only a mode that its owner must have chosen travels, as for a private key. */
-function modeOf(file: string, { mode } = { mode: 0o644 }): number {
+function modeOf(file: string, mode = 0o644): number {
   if (basename(file) === 'acme.json') return 0o600; // Traefik rejects any other mode, and git does not store this one
   const usual = mode & 0o100 ? 0o755 : 0o644;
   if ((mode & 0o044) === 0 && (process.umask() & 0o044) !== 0o044) return usual & 0o700;
   return (mode & 0o777) === 0o666 && process.umask() !== 0 ? 0o666 : usual;
 }
 
-const isBinaryData = (file: string, stats: fs.Stats) =>
-  stats.isFile() && (stats.mode & 0o100) === 0 && readChunk(file, 0).includes(0);
+const isBinaryData = ({ root, view }: Scan, inner: string, stats: fs.Stats) =>
+  stats.isFile() && readChunk(join(root, inner), 0).includes(0) && (view.describe(inner, stats).mode & 0o100) === 0;
 
 const asData = (path: string) =>
   `To leave it to the application, add to the Compose file: x-shoal: {data: [${JSON.stringify(path)}]}`;

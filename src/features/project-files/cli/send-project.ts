@@ -1,9 +1,11 @@
 import { statSync } from 'node:fs';
 import { hostname } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { objectPath } from '../../../cli/base/client/client.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
+import { GitFiles } from '../../../cli/base/files/git-files.js';
 import type { StackPlan } from '../../../compose/convert/plan.js';
 import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
 import { framed } from '../../../model/async/stream-reader.js';
@@ -15,7 +17,6 @@ import type { UploadEntry } from '../../../model/volume/upload-format.js';
 import { countOf } from '../../../model/wording.js';
 import { statsAt } from '../../host-paths/file-contents.js';
 import { inodeAt, machineIdentity } from '../checkout.js';
-import { GitFiles } from './git-files.js';
 import { mergeAdvice } from './merge-advice.js';
 import { ProjectScanner } from './project-scanner.js';
 
@@ -74,12 +75,16 @@ function checkoutOf({ env }: CommandContext, Directory: string) {
 }
 
 /** The volumes and directories that services mount inside the path's mounts. A fresh checkout lacks such a `node_modules`. */
-function mountPointsIn({ services }: StackPlan, mounts: readonly ProjectMount[], path: string): UploadEntry[] {
+function mountPointsIn({ project, services }: StackPlan, mounts: readonly ProjectMount[], path: string): UploadEntry[] {
+  const localPathOf = (source: string) => {
+    const inProject = mounts.find(({ Source }) => Source === source)?.Path;
+    return inProject ? join(project.directory, inProject) : source;
+  };
   const paths = mounts
     .filter(({ Path }) => Path === path)
     .flatMap(({ Service, Target }) =>
       (services.find(([{ Name }]) => Name === Service)![0].TaskTemplate?.ContainerSpec?.Mounts ?? [])
-        .filter(({ Type, Source = '' }) => Type !== 'bind' || !statsAt(Source, statSync)?.isFile())
+        .filter(({ Type, Source = '' }) => Type !== 'bind' || !statsAt(localPathOf(Source), statSync)?.isFile())
         .map((other) => cleanPath(other.Target ?? ''))
         .flatMap((other) => (other.startsWith(`${Target}/`) ? other.slice(Target.length + 1) : [])),
     );

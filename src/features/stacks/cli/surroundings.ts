@@ -1,15 +1,23 @@
 import { homedir } from 'node:os';
 import type { CommandContext } from '../../../cli/base/context.js';
+import { GitFiles } from '../../../cli/base/files/git-files.js';
+import { describeAsOnLinux, followGitLinks, withLF } from '../../../cli/base/files/linux-view.js';
 import type { Surroundings } from '../../../compose/surroundings.js';
 
 /** Compose files that the client reads may refer to its user's files and variables. */
 export function surroundingsOf(context: CommandContext): Surroundings {
+  const isWindows = process.platform === 'win32';
+  const git = new GitFiles(context.env);
   return {
     directory: process.cwd(),
     home: homedir(),
-    env: context.env,
+    env: isWindows ? { ...context.env, PWD: process.cwd() } : context.env, // as other systems' shells set it
     err: context.err,
-    readFile: (path) => context.readFile(path),
+    async readFile(given) {
+      const path = isWindows ? followGitLinks(git, given) : given;
+      const content = await context.readFile(path);
+      return content.includes('\r\n') && describeAsOnLinux(git, path)?.needsLF ? withLF(content) : content;
+    },
     get input() {
       return context.input;
     },

@@ -21,10 +21,11 @@ export function enterRawMode({ input, out }: CommandContext): (isAbrupt: boolean
   };
   const endBy = (signal: NodeJS.Signals) => {
     restore(true);
-    process.kill(process.pid, signal);
+    process.kill(process.pid, process.platform === 'win32' ? 'SIGTERM' : signal); // Windows cannot send SIGHUP
   };
   for (const signal of signals) process.on(signal, endBy);
   terminal.setRawMode(true);
+  if (process.platform === 'win32') return restore;
   // Node's raw mode still turns LF into CR LF, but full-screen programs move the cursor down with it. Leaving raw mode undoes this too.
   process
     .getBuiltinModule('node:child_process')

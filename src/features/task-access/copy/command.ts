@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import fs from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import nativePaths, { dirname, join, posix, resolve } from 'node:path';
 import { addAbortSignal, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { objectPath } from '../../../cli/base/client/client.js';
@@ -17,6 +17,7 @@ import { measurePath, packPath } from './pack-path.js';
 import { absoluteCopyPath, type CopyEnd, chooseCopyTarget, parseCopyOperand } from './path-rules.js';
 import type { PathStat, PathType } from './path-stat.js';
 import { CopyProgress } from './progress.js';
+import { checkLocalName } from './staged-copy.js';
 import { completeArchive, unpackArchive } from './unpack-archive.js';
 
 const archiveFlag = booleanFlag('archive', "Make the container's user the owner of files copied into a task", {
@@ -83,15 +84,16 @@ async function copyOut({ context, values, progress, reference }: Copy, from: str
 }
 
 function chooseLocalTarget(source: CopyEnd, destination: string): string {
-  let path = absoluteCopyPath('.', destination);
+  let path = absoluteCopyPath('.', destination, nativePaths);
   fs.statSync(path, { throwIfNoEntry: false }); // throws if links form a loop
   while (localTypeOf(path) === 'symlink') path = resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path));
   const type = localTypeOf(path);
   // The same command would follow that link the next time, and write wherever the container has chosen.
   if (source.type === 'symlink' && type !== 'directory')
     throw new CliError(`${source.path} is a symbolic link: add -L for what it points to, or copy it into a directory`);
-  const { directory, name } = chooseCopyTarget(source, { path, type });
+  const { directory, name } = chooseCopyTarget(source, { path, type }, nativePaths);
   if (localTypeOf(`${directory}/`) !== 'directory') throw new CliError(`no such directory: ${directory}`);
+  checkLocalName(name);
   return join(fs.realpathSync(directory), name);
 }
 
@@ -104,7 +106,7 @@ async function copyIn({ context, values, progress, reference }: Copy, from: stri
   const { directory, name } = source ? chooseCopyTarget(source, { path, type }) : { directory: path, name: '.' };
   if (type !== 'directory' && (await statRemote(context, TaskID, directory, true)).Type !== 'directory')
     throw new CliError(`no such directory: ${TaskName}:${directory}`);
-  const final = join(directory, name);
+  const final = posix.join(directory, name);
   const { Warnings } = name === '.' || final === path ? destination : await statRemote(context, TaskID, final);
   progress.total_bytes = source && measurePath(source.readPath);
   const archive = source ? await packPath(source.readPath, name, progress.warn) : context.input;
@@ -134,7 +136,7 @@ async function copyIn({ context, values, progress, reference }: Copy, from: stri
 
 /** What a link points to is copied under the link's name. */
 function findLocalSource(source: string, followsLink = false): CopyEnd & { readPath: string } {
-  const path = absoluteCopyPath('.', source);
+  const path = absoluteCopyPath('.', source, nativePaths);
   const readPath = followsLink ? fs.realpathSync(path) : path;
   const type = localTypeOf(readPath);
   if (type === 'missing') throw new CliError(`no such file or directory: ${path}`);

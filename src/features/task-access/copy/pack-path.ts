@@ -1,11 +1,14 @@
 import fs from 'node:fs';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Headers, Pack } from 'tar-stream';
+import { GitFiles } from '../../../cli/base/files/git-files.js';
+import { type LinuxFile, LinuxView } from '../../../cli/base/files/linux-view.js';
 import { tarSize } from '../../../model/encoding/tar-size.js';
 
-interface LocalEntry {
+/** Line endings stay as they are: a copy may be data. */
+interface LocalEntry extends Pick<LinuxFile, 'mode' | 'link'> {
   path: string;
   /** In the archive. */
   name: string;
@@ -13,15 +16,20 @@ interface LocalEntry {
 }
 
 /** Parents first; follows no links. */
-function* walk(path: string, name: string): Generator<LocalEntry> {
+function* walk(
+  path: string,
+  name: string,
+  view = new LinuxView(new GitFiles(process.env), path),
+  inner = '',
+): Generator<LocalEntry> {
   const stats = fs.lstatSync(path, { bigint: true }); // a number would round large inode numbers
-  if (name !== '.') yield { path, name, stats };
+  if (name !== '.') yield { path, name, stats, ...view.describe(inner, stats) };
   if (!stats.isDirectory()) return;
   for (const bytes of fs.readdirSync(path, 'buffer')) {
     const child = bytes.toString();
     if (!bytes.equals(Buffer.from(child)))
       throw new Error(`the name of ${join(path, child)} is not valid UTF-8; rename it, or send a tar archive with -`);
-    yield* walk(join(path, child), join(name, child));
+    yield* walk(join(path, child), posix.join(name, child), view, posix.join(inner, child));
   }
 }
 
@@ -48,11 +56,11 @@ async function addEntries(archive: Pack, entries: Iterable<LocalEntry>, warn: (t
   const namesByInode = new Map<string, string>();
   const addEmpty = (header: Headers) => new Promise((resolve) => archive.entry(header, '', resolve));
   for (const entry of entries) {
-    const { path, name, stats } = entry;
+    const { path, name, stats, link } = entry;
     const inode = `${stats.dev}:${stats.ino}`;
     const header = headerOf(entry, 0);
     if (stats.isDirectory()) await addEmpty({ ...header, type: 'directory' });
-    else if (stats.isSymbolicLink()) await addEmpty({ ...header, type: 'symlink', linkname: fs.readlinkSync(path) });
+    else if (link !== undefined) await addEmpty({ ...header, type: 'symlink', linkname: link });
     else if (!stats.isFile()) warn(`${path} is skipped: it is a device, socket or named pipe`);
     else if (namesByInode.has(inode)) await addEmpty({ ...header, type: 'link', linkname: namesByInode.get(inode) });
     else {
@@ -71,7 +79,7 @@ async function addContent(archive: Pack, entry: LocalEntry): Promise<void> {
 }
 
 /** The library's plain header would garble large user IDs, and times before 1970 or after 2038. */
-function headerOf({ name, stats }: LocalEntry, size: number): Headers & { pax: Record<string, string> } {
+function headerOf({ name, stats, mode }: LocalEntry, size: number): Headers & { pax: Record<string, string> } {
   const pax = { uid: `${stats.uid}`, gid: `${stats.gid}`, mtime: `${stats.mtimeMs / 1000n}`, ...tarSize(size).pax };
-  return { name, size, mode: Number(stats.mode), mtime: new Date(0), pax };
+  return { name, size, mode, mtime: new Date(0), pax };
 }

@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import type { Headers } from 'tar-stream';
 import type { PathType } from './path-stat.js';
 
@@ -8,6 +8,12 @@ const keptModeBits = 0o1777;
 
 const componentsOf = (name: string) => name.split('/').filter((part) => part !== '' && part !== '.');
 const statIfExists = (path: string) => fs.lstatSync(path, { throwIfNoEntry: false });
+
+/** Throws for a task's file name that Windows forbids or reads differently: `..\x` would leave the target, and `a:b` is a hidden stream of `a`. */
+export function checkLocalName(name: string): void {
+  if (process.platform === 'win32' && /[\\:*?"<>|]/.test(name))
+    throw new Error(`Windows does not allow the file name ${name}; use - as the destination for a tar archive`);
+}
 
 /**
  * An untrusted archive, unpacked in a private directory and moved to its target only when complete.
@@ -51,7 +57,7 @@ export class StagedCopy {
     if (type === 'directory') {
       fs.mkdirSync(path, 0o700);
       this.#directories.set(name, { mode, mtime });
-    } else if (type === 'symlink') fs.symlinkSync(header.linkname ?? '', path);
+    } else if (type === 'symlink') this.#addSymbolicLink(path, header);
     else if (type === 'link') this.#addHardLink(path, header);
     else this.warn(`${header.name} is skipped: it is a ${type ?? 'special file'}`);
   }
@@ -73,6 +79,7 @@ export class StagedCopy {
   #nameBelowTop(entryName: string): string {
     const parts = componentsOf(entryName);
     const name = parts.slice(this.#topName!.length).join('/') || '.';
+    checkLocalName(name);
     const isBelow = !parts.includes('..') && this.#topName!.every((part, at) => parts[at] === part);
     if (isBelow && (name === '.' || this.#directories.has(dirname(name)))) return name;
     throw new Error(`the archive names ${entryName}, which is outside of the copied path`);
@@ -94,6 +101,16 @@ export class StagedCopy {
     if (file !== undefined) fs.closeSync(file);
   }
 
+  #addSymbolicLink(path: string, { name, linkname }: Headers): void {
+    try {
+      fs.symlinkSync(linkname ?? '', path, 'file'); // without a type, Windows would open the target, which may name a server
+    } catch (error) {
+      if (process.platform !== 'win32' || path === this.#top || (error as NodeJS.ErrnoException).code !== 'EPERM')
+        throw error;
+      this.warn(`${name} is skipped: Windows allows symbolic links only in Developer Mode`);
+    }
+  }
+
   #addHardLink(path: string, { name, linkname }: Headers): void {
     const original = join(this.#top, this.#nameBelowTop(linkname ?? ''));
     // Some systems would follow a symbolic link.
@@ -113,7 +130,7 @@ export class StagedCopy {
     if (!existing || !isDirectory) return yield name;
     if (final === this.#staging) throw new Error(`the source contains ${final}, which this copy is written to`);
     this.#directories.delete(name);
-    for (const child of fs.readdirSync(staged)) yield* this.#planMoves(join(name, child));
+    for (const child of fs.readdirSync(staged)) yield* this.#planMoves(posix.join(name, child));
   }
 }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { GitFiles } from '../../../../src/features/project-files/cli/git-files.js';
+import { GitFiles } from '../../../../src/cli/base/files/git-files.js';
 import { IgnoreRules } from '../../../../src/features/project-files/cli/ignore-rules.js';
 import { useProjects } from '../../../helpers/project-directory.js';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
+import { GitFiles } from '../../../../src/cli/base/files/git-files.js';
 import { inspectPath } from '../../../../src/features/host-paths/inspect-path.js';
-import { GitFiles } from '../../../../src/features/project-files/cli/git-files.js';
 import { ProjectScanner } from '../../../../src/features/project-files/cli/project-scanner.js';
 import { linkedEntries_min } from '../../../../src/features/project-files/installer/link-release.js';
 import { StackDirectory } from '../../../../src/features/project-files/installer/stack-directory.js';

@@ -1,9 +1,11 @@
 import { createReadStream } from 'node:fs';
-import { lstat, readdir, readFile, readlink } from 'node:fs/promises';
-import { join, relative, resolve, sep } from 'node:path';
+import { lstat, readdir, readFile } from 'node:fs/promises';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { PassThrough, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { CliError } from '../../../../cli/base/errors.js';
+import { GitFiles } from '../../../../cli/base/files/git-files.js';
+import { describeAsOnLinux, LinuxView, withLF } from '../../../../cli/base/files/linux-view.js';
 import { tarSize } from '../../../../model/encoding/tar-size.js';
 import { fileErrorMessage } from '../../../../model/text-files.js';
 
@@ -25,25 +27,31 @@ export async function packBuildContext(
   directory: string,
   dockerfile: string,
   inline: string | undefined,
+  git = new GitFiles(process.env),
 ): Promise<BuildContext> {
   const path = resolve(directory, dockerfile);
-  const isInside = inline === undefined && !relative(directory, path).startsWith('..');
-  const content = inline ?? (await readText(path));
-  const name = isInside ? relative(directory, path).split(sep).join('/') : addedDockerfile;
+  const inner = relative(directory, path); // absolute if it is on another drive
+  const isInside = inline === undefined && !inner.startsWith('..') && !isAbsolute(inner);
+  const content = inline ?? (await readText(path, git));
+  const name = isInside ? inner.split(sep).join('/') : addedDockerfile;
   const ignoreFile =
     (await readIfExists(`${path}.dockerignore`)) ?? (await readIfExists(join(directory, '.dockerignore')));
   const isIgnored = await createFilter(ignoreFile ?? '', name);
   const added: Record<string, string> = isInside
     ? {}
-    : { [addedDockerfile]: content, '.dockerignore': `${ignoreFile ?? ''}\n${addedDockerfile}\n` };
+    : {
+        [addedDockerfile]: content,
+        '.dockerignore': `${ignoreFile?.replaceAll('\r\n', '\n') ?? ''}\n${addedDockerfile}\n`,
+      };
   const names = await listFiles(directory, isIgnored);
-  return { archive: await pack(directory, names, added), dockerfile: name };
+  return { archive: await pack(directory, new LinuxView(git, directory), names, added), dockerfile: name };
 }
 
-async function readText(path: string): Promise<string> {
-  return readFile(path, 'utf8').catch((thrown: unknown) => {
+async function readText(path: string, git: GitFiles): Promise<string> {
+  const content = await readFile(path).catch((thrown: unknown) => {
     throw new CliError(fileErrorMessage(path, thrown), { cause: thrown });
   });
+  return String(describeAsOnLinux(git, path)?.needsLF ? withLF(content) : content);
 }
 
 async function readIfExists(path: string): Promise<string | undefined> {
@@ -90,6 +98,7 @@ async function listFiles(directory: string, filter: Filter, folder = ''): Promis
 
 async function pack(
   directory: string,
+  view: LinuxView,
   names: readonly string[],
   added: Readonly<Record<string, string>>,
 ): Promise<Readable> {
@@ -102,10 +111,14 @@ async function pack(
       if (Object.hasOwn(added, name)) continue;
       const path = join(directory, name);
       const stats = await lstat(path);
-      const header = { name, mode: stats.mode & 0o7777, mtime: stats.mtime };
+      const { mode, link, needsLF } = view.describe(name, stats);
+      const header = { name, mode, mtime: stats.mtime };
       if (stats.isDirectory()) archive.entry({ ...header, type: 'directory' });
-      else if (stats.isSymbolicLink()) archive.entry({ ...header, type: 'symlink', linkname: await readlink(path) });
-      else if (stats.isFile() && stats.size === 0) archive.entry(header, '');
+      else if (link !== undefined) archive.entry({ ...header, type: 'symlink', linkname: link });
+      else if (needsLF) {
+        const content = withLF(await readFile(path));
+        await new Promise((resolve) => archive.entry(header, content, resolve));
+      } else if (stats.isFile() && stats.size === 0) archive.entry(header, '');
       else if (stats.isFile()) {
         const end = stats.size - 1; // a log that grows meanwhile
         await pipeline(createReadStream(path, { end }), archive.entry({ ...header, ...tarSize(stats.size) }));
