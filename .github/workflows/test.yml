@@ -28,6 +28,30 @@ jobs:
       - if: ${{ !cancelled() && github.event_name == 'schedule' }} # also after a failed check
         run: npm audit
 
+  # These runners have no Linux engine, so they test the client without a cluster.
+  client:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # npm clones this checkout
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: git switch -c under-test
+      - run: npm install -g "git+$(node -p 'url.pathToFileURL(process.cwd()).href')#under-test"
+      - run: shoal --version
+      - run: npm ci
+      - run: npx mocha dist/test/system/cli/linux-view.test.js
+      - run: node scripts/package/build.js --format deb --compression none
+      - run: npm install -g "./$(npm pack --silent)"
+      - run: shoal deploy --help
+
   # The gate for each change; all tests at night, on demand and for a release.
   list-shards:
     runs-on: ubuntu-24.04
@@ -98,7 +122,6 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: bash scripts/setup
       - run: bash scripts/setup
       - run: PATH="$(node scripts/shipped-node.js):$PATH" npm run soak -- --minutes 120 --seed "$GITHUB_RUN_NUMBER"
       - if: always()

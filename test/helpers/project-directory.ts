@@ -28,6 +28,16 @@ export class ProjectDirectory {
       execFileSync('git', ['-C', this.path, ...args], { stdio: 'ignore' });
     return this;
   }
+
+  /** Commits the files, and clones them with the default settings of Git for Windows. */
+  cloneAsOnWindows(destination: string): void {
+    const git = (words: string, ...more: string[]) =>
+      execFileSync('git', ['-C', this.path, ...words.split(' '), ...more], { stdio: 'pipe' });
+    git('init');
+    git('-c core.autocrlf=false add -A');
+    git('-c user.name=a -c user.email=a@a.test commit -m files');
+    git('clone -c core.autocrlf=true -c core.symlinks=false .', destination);
+  }
 }
 
 /** Returns what makes a project. All are removed after the tests of the `describe`. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { tryRun } from '../../../src/lab/run.js';
@@ -26,6 +26,29 @@ describe('bin/shoal', function () {
     const link = join(folder, 'shoal');
     symlinkSync(program, link);
     assert.equal((await run(link, 'service', 'ls', '--format', '{{.Name}}')).stdout, 'web\n');
+  });
+
+  it("replaces npm's command for a daemon, which keeps its process ID and systemd's socket", async () => {
+    writeFileSync(join(folder, 'node'), '#!/bin/sh\necho "$(($$ - LISTEN_PID)) $MALLOC_ARENA_MAX $*" >&3\n', {
+      mode: 0o755,
+    });
+    const line = 'PATH=$0 LISTEN_FDS=1 LISTEN_PID=$$ exec "$@" 3>&1';
+    const { stdout, stderr } = await run(
+      'sh',
+      '-c',
+      line,
+      folder,
+      process.execPath,
+      `${program}.js`,
+      'daemon',
+      '--help',
+    );
+    assert.equal(stdout + stderr, `0 1 --max-semi-space-size=16 --no-sparkplug -- ${program} daemon --help\n`);
+  });
+
+  it("keeps --env-file from Node.js when npm's command starts it", async () => {
+    const { stdout } = await run(`${program}.js`, 'stack', 'config', '--env-file', 'missing', '--help');
+    assert.match(stdout, /Usage: +shoal stack config/);
   });
 
   it('ends without an error when nobody reads on, and with one when the output cannot be written', async () => {
