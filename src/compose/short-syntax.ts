@@ -1,3 +1,4 @@
+import { isAbsolute } from 'node:path';
 import type { PortConfig } from '../model/api-types.js';
 import { bindRecursions } from '../model/service/bind-recursions.js';
 import { parseHostIP, parsePublish } from '../model/service/port-syntax.js';
@@ -105,8 +106,8 @@ const recursive: Validator<string> = (value, fieldPath) => {
 /** Parses short volume syntax: `/target`, `source:/target` or `source:/target:options`. */
 function shortMount(line: string, fieldPath: FieldPath): ComposeMount {
   if (line === '') throw new ComposeError('invalid empty volume spec');
-  // As from `$PWD/conf:/conf`. `c:/data:ro` is a volume.
-  const hasDrive = process.platform === 'win32' && /^[a-z]:[\\/][^:]*:\//i.test(line);
+  // Only on Windows, as from `$PWD/conf:/conf`. `c:/data:ro` is a volume.
+  const hasDrive = /^[a-z]:[^:]*:\//i.test(line) && isAbsolute(line);
   const [source = '', target, options = '', ...more] = line.split(hasDrive ? /(?<!^.):/ : ':');
   if (/^[a-z]$/i.test(source) && (target?.startsWith('\\') || options.startsWith('/')))
     throw new ComposeError(

@@ -1,9 +1,9 @@
 import { createWriteStream } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
-import { PassThrough, Readable } from 'node:stream';
+import { PassThrough, Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import tar, { type Headers, type Pack } from 'tar-stream';
+import type { Headers, Pack } from 'tar-stream';
 
 /** Content that is read while the archive is written. */
 export interface StreamedContent {
@@ -76,13 +76,14 @@ function arHeader(name: string, time_s: number, size: number): string {
 }
 
 function tarOf(entries: Entries, time_s: number, prefix: string): Readable {
-  const archive = tar.pack();
-  const output = archive.pipe(new PassThrough());
-  addEntries(archive, entries, time_s, prefix).catch((error) => output.destroy(error));
+  const output = new PassThrough();
+  writeEntries(output, entries, time_s, prefix).catch((error) => output.destroy(error));
   return output;
 }
 
-async function addEntries(archive: Pack, entries: Entries, time_s: number, prefix: string): Promise<void> {
+async function writeEntries(output: Writable, entries: Entries, time_s: number, prefix: string): Promise<void> {
+  const archive = (await import('tar-stream')).default.pack();
+  archive.pipe(output);
   const common = { mtime: new Date(time_s * 1000), uname: 'root', gname: 'root' };
   const directories = new Set<string>();
   for (const { path, content, isExecutable, target } of entries.toSorted(byEntryPath)) {

@@ -4,7 +4,13 @@ import { mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError } from '../../../cli/base/errors.js';
-import type { PackageEntry, StreamedContent } from '../../../cli/packaging/archives.js';
+import {
+  fastGzip,
+  type PackageEntry,
+  type StreamedContent,
+  writeDeb,
+  writeTarball,
+} from '../../../cli/packaging/archives.js';
 import { bundleID } from '../../../model/build.js';
 import { messageOf } from '../../../model/errors.js';
 import { packageRoot } from '../../../model/package-root.js';
@@ -39,7 +45,6 @@ export async function packInstallation(root = packageRoot()): Promise<PackedInst
   try {
     const path = join(folder, 'package');
     const { Kind, Architecture, Version, Time } = contents;
-    const { fastGzip, writeDeb, writeTarball } = await import('../../../cli/packaging/archives.js');
     await (Kind === 'deb' ? writeDeb : writeTarball)(path, installedEntries(root, contents), Time, fastGzip);
     const measured = { SHA256: await checksumOfFile(path), Size: (await stat(path)).size };
     const Package = { Kind, Architecture, Version, Build: bundleID(root), ...measured };
