@@ -3,6 +3,7 @@ import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { ComposeDocument, errorAt, withPlace } from '../../compose/document.js';
 import { readProjectEnvironment, readReferencedFile } from '../../compose/environment.js';
 import { type Environment, interpolate, variableOf } from '../../compose/interpolate.js';
+import { normalizedName } from '../../compose/load.js';
 import { Notes } from '../../compose/notes.js';
 import { InterpolatedText } from '../../compose/validators.js';
 import type { CommandContext } from '../base/context.js';
@@ -94,9 +95,3 @@ async function readName(context: Reader, files: readonly string[], variables: En
     );
   return stack;
 }
-
-const normalizedName = (name: string) =>
-  name
-    .toLowerCase()
-    .replace(/[^a-z0-9_-]/g, '')
-    .replace(/^[_-]+/, '');
