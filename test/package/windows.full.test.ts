@@ -57,6 +57,9 @@ describe("the client on Windows' Node.js, under Wine", function () {
     wine = new Wine();
     await wine.start();
     await wine.run(`npm install -g .\\${basename(await packInto(wine.path('')))}`);
+    // npm's wrapper jumps to a missing label to suppress a prompt after Ctrl-C. Wine's cmd.exe drops the rest of that line.
+    const wrapper = wine.path('npm global/shoal.cmd');
+    fs.writeFileSync(wrapper, fs.readFileSync(wrapper, 'utf8').replace(/^endLocal & goto .*%COMSPEC% & /m, ''));
   });
   after(() => wine.remove());
 
@@ -134,7 +137,7 @@ describe("the client on Windows' Node.js, under Wine", function () {
     });
 
     it('leaves nothing to change for a deployment from Linux', async () => {
-      const tasks = await onWindows('ps -q');
+      const tasks = await onWindows('ps -q 2>NUL');
       assert.match(
         await onLinux('stack', 'deploy', '--build', '-c', 'compose.yml', 'shop'),
         /Service shop_web is up to date/,
