@@ -1,4 +1,6 @@
 import { withMessageFlag } from './base/change-message.js';
+import { dockerConfigFolder } from './base/client/docker-config.js';
+import { shoalContextName } from './base/client/docker-contexts.js';
 import { type CommandEntry, entry, shoalEntry } from './base/command-line/command.js';
 import { withDataGuard } from './base/data-loss.js';
 
@@ -140,9 +142,15 @@ export const configCommands: readonly CommandEntry[] = [
 ];
 
 export const systemCommands: readonly CommandEntry[] = [
-  entry('dial-stdio', 'Connect standard input and output to the daemon, for clients that use ssh://', () =>
-    import('./system/dial-stdio.js').then((m) => m.dialStdio),
-  ),
+  {
+    ...entry('dial-stdio', 'Connect standard input and output to the daemon, for clients that use ssh://', () =>
+      import('./system/dial-stdio.js').then((m) => m.dialStdio),
+    ),
+    // Setting up another cluster from this server must not redirect its remote clients.
+    get isLocal() {
+      return !process.env.DOCKER_CONTEXT && Boolean(shoalContextName(dockerConfigFolder(process.env)));
+    },
+  },
 ];
 
 export const contextCommands: readonly CommandEntry[] = [

@@ -81,7 +81,13 @@ describe('contexts that Docker’s client has made', () => {
         assert.equal(await reachedBy('unshare', onNode, { DOCKER_CONTEXT }), 'own');
       assert.equal(await reachedBy('unshare', onNode, { DOCKER_CONTEXT: 'named' }), 'named');
       assert.equal(await reachedBy('unshare', onNode), 'current');
+
+      await run(program, ['context', 'use', 'named'], { env: base });
+      assert.equal(await reachedBy('unshare', onNode), 'named');
+      const input = 'GET /v1.41/services HTTP/1.0\r\n\r\n';
+      assert.match(await run('unshare', [...onNode, 'system', 'dial-stdio'], { env: base, input }), /"own"/);
     } finally {
+      rmSync(join(folder, 'shoal'), { recursive: true, force: true });
       await own.close();
     }
   });

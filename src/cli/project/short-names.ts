@@ -44,5 +44,6 @@ export async function expandShortName(context: CommandContext, reference: string
     throw thrown;
   });
   if (full === undefined && problem) context.err.write(`Warning: short service names are not available: ${problem}\n`);
+  if (full && full !== reference) context.err.write(`Using cluster ${context.client.host}, service ${full}\n`);
   return full ?? reference;
 }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import type { ServerResponse } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { splitWords } from '../../../src/model/shell-words.js';
 import { type CliResult, cli } from '../../helpers/cli.js';
@@ -23,7 +22,7 @@ describe('within a Compose project', () => {
     process.chdir(join(project.path, 'shop'));
     return project;
   };
-  const machine = { folder: tmpdir(), env: { PATH: process.env.PATH! } };
+  const machine = { folder: '/', env: { PATH: process.env.PATH! } };
 
   describe('shoal deploy', () => {
     let cluster: StackCluster;
@@ -138,6 +137,8 @@ describe('within a Compose project', () => {
       );
       const reason = /was deployed with compose.yml, my prod.yml, prod.env, but would now get compose.yml\./;
       const refusal = await refused(reason);
+      const forgotten = await shoal('deploy', '-f', 'compose.yml', '-f', 'my prod.yml');
+      assert.match(forgotten.err, /as before, add: --env-file prod.env\n/);
       assert.match((await follow(refusal, 'as before')).out, /shop_web is up to date/);
       await follow(refusal, 'switch files');
       await succeed('deploy');
@@ -162,7 +163,7 @@ describe('within a Compose project', () => {
       assert.equal(userOfWeb(), 'third');
     });
 
-    it('leaves a stack of unknown origin alone if it has other services, or would get an override file', async () => {
+    it('leaves a stack of unknown origin alone until its files are named', async () => {
       await succeed(
         'service',
         'create',
@@ -177,6 +178,9 @@ describe('within a Compose project', () => {
       await refused(/has services that this project lacks \(shop_blog\)/);
       enter({ 'compose.yml': `name: shop\n${web()}`, 'compose.override.yml': web() });
       await refused(/would apply to a running stack/);
+      enter({ 'compose.yml': `name: shop\n${web()}` });
+      await follow(await refused(/does not say which files/), 'only one');
+      await succeed('deploy', '-d');
     });
 
     it("does not fall back to the directory's name if the variable in name is not set", async () => {
@@ -223,7 +227,7 @@ describe('within a Compose project', () => {
 
     it("may lack the stack's prefix, unless another service has that name", async () => {
       enter({ 'compose.yml': web('user: "$UNSET", unknown: key') });
-      await reach('web', 'one');
+      assert.match(await reach('web', 'one'), /^Using cluster \S+, service shop_web\n$/);
       await reach('web.2', 'two');
       await reach('web.v2.1', 'dotted');
       await reach('two', 'two');

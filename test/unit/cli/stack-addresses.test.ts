@@ -12,15 +12,20 @@ describe('the last lines of shoal deploy', () => {
   };
   const certificate = { Name: 'a.example.com', Issuer: 'acme', State: 'pending', NotAfter: '2030-04-01T00:00:00Z' };
   /** The server has a public address, and advertises a private one. */
-  const print = async (resolved: string[] | undefined, certificates: object[], routes: object[] = [route]) => {
+  const print = async (
+    resolved: string[] | undefined,
+    certificates: object[],
+    routes: object[] = [route],
+    Description = {},
+  ) => {
     const seen = { out: '', waited_ms: 0 };
     const responses: Record<string, object[]> = {
-      '/nodes': [{ Status: { State: 'ready', Addr: '10.0.0.1' } }],
+      '/nodes': [{ Description, Status: { State: 'ready', Addr: '10.0.0.1' } }],
       '/shoal/http-routes': routes,
       '/shoal/certificates': certificates,
     };
     const context = {
-      client: { host: 'ssh://root@server', get: async (path: string) => responses[path] ?? [] },
+      client: { get: async (path: string) => responses[path] ?? [] },
       out: { write: (text: string) => (seen.out += text) },
       err: { write() {} },
       clock: { monotonic: () => seen.waited_ms },
@@ -28,7 +33,7 @@ describe('the last lines of shoal deploy', () => {
       onInterrupt: () => () => {},
     } as unknown as CommandContext;
     const lookUp = async (name: string) => (name === 'server' ? ['2001:db8::1', '203.0.113.1'] : resolved);
-    await printAddresses(context, 'shop', { waits: true, lookUp });
+    await printAddresses(context, 'shop', { waits: true, lookUp, server: 'server' });
     return seen;
   };
 
@@ -49,6 +54,12 @@ describe('the last lines of shoal deploy', () => {
     const wildcard = { ...certificate, Name: '*.example.com', State: 'valid' };
     const { out } = await print(['198.51.100.1'], [wildcard], [{ ...route, Schemes: ['http'] }, route]);
     assert.equal(out, '\nweb: https://a.example.com (certificate valid until 2030-04-01)\n');
+  });
+
+  it('name the firewall rule that a node lacks', async () => {
+    const node = { Hostname: 'node1', Http: { Firewall: { Command: 'ufw allow 80,443/tcp' } } };
+    const { out } = await print(['203.0.113.1'], [{ ...certificate, State: 'failed' }], [route], node);
+    assert.match(out, /provider's firewall.*\nA firewall on node1 .*: ufw allow 80,443\/tcp\n$/s);
   });
 
   it('say why a route is refused', async () => {

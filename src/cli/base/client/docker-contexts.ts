@@ -138,7 +138,7 @@ export function removeContext(env: ClientEnvironment, name: string): void {
 
 export const contextNotFound = (folder: string, name: string) =>
   new CliError(
-    `context ${JSON.stringify(name)} not found in ${folder}: "docker context ls" lists those that exist, as does "shoal context ls"`,
+    `context ${JSON.stringify(name)} not found in ${folder}: "docker context ls" lists those that exist\nTo list them without docker: shoal context ls`,
   );
 
 function validName(name: string): string {

@@ -4,6 +4,7 @@ import { encodeFilters } from '../../../cli/base/client/filter.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { interruptible } from '../../../cli/base/interrupt.js';
 import { oneLine } from '../../../cli/base/output/table.js';
+import type { Node } from '../../../model/api-types.js';
 import { wildcardOver } from '../../../model/certificates/pem.js';
 import { isPrivate } from '../address-ranges.js';
 import type { CertificateRow, RouteRow } from '../api/answers.js';
@@ -58,7 +59,17 @@ export async function describeSites(
     context,
     waits ? sites.filter(({ resolved }) => resolved?.length !== 0) : [],
   );
-  return [...new Set(sites.map((site) => describeSite(site, certificateOf(site, certificates), addresses)))];
+  const described = new Set(sites.map((site) => describeSite(site, certificateOf(site, certificates), addresses)));
+  // Only now: a node checks its firewall once it has a route.
+  return [...described, ...(await context.client.get<Node[]>('/nodes')).flatMap(describeFirewall)];
+}
+
+function describeFirewall({ Description, Status }: Node): string[] {
+  const command = Status?.State === 'ready' && Description?.Http?.Firewall?.Command;
+  if (!command) return [];
+  return [
+    oneLine(`A firewall on ${Description.Hostname} drops HTTP requests. Open the ports on that node: ${command}`),
+  ];
 }
 
 const isSecure = ({ route }: Site) => route.Schemes.includes('https');
@@ -97,6 +108,10 @@ function describeSite(site: Site, certificate: CertificateRow | undefined, addre
     State === 'served' && Message,
     certificate?.Err,
     adviseRecord(site, certificate, addresses),
+    isAwaited &&
+      certificate.State === 'failed' &&
+      site.resolved?.length !== 0 &&
+      "Check that your provider's firewall allows ports 80 and 443.",
     isAwaited && 'Shoal keeps trying. To see the result: shoal certificate ls',
     certificate?.Issuer === 'private' &&
       'Browsers must trust the private CA. To print its certificate: shoal certificate authority',

@@ -1,3 +1,4 @@
+import { devNull } from 'node:os';
 import type { CommandContext } from '../../../cli/base/context.js';
 import type { DeploymentSource } from '../../../model/types.js';
 import { gitRepositoryOf } from './git-commit.js';
@@ -10,7 +11,7 @@ export async function sourceOf(
   Directory: string,
   { files, envFiles = [] }: ProjectFiles,
 ): Promise<DeploymentSource> {
-  const variables = envFiles.map((path) => relativePath(path, Directory));
+  const variables = envFiles.filter((path) => path !== devNull).map((path) => relativePath(path, Directory));
   return {
     Directory,
     Repository: await gitRepositoryOf(Directory, env),

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { devNull } from 'node:os';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { FlagValues } from '../../../../cli/base/command-line/flag.js';
@@ -36,10 +37,19 @@ export async function checkDefaults(
     if (last && !isSameProject(last, source)) refuseName(stack, `was deployed from ${last.Directory}`);
     if (!last && foreign.length > 0) refuseName(stack, `has services that this project lacks (${foreign.join(', ')})`);
   }
+  if (last) return checkSameFiles(found, last, source, values.has(envFileFlag));
   if (!found.hasDefaultFiles) return;
-  if (last) checkSameFiles(found, last, source, values.has(envFileFlag));
-  else checkOverride(context, found, project, deployed.length > 0);
+  checkOverride(context, found, project, deployed.length > 0);
+  if (deployed.length > 0) {
+    throw new CliError(
+      `stack ${stack} is running, but its history does not say which files it was deployed with. Nothing was changed.\n` +
+        `Name all of them with --file and --env-file. ${rememberedNote}\n` +
+        `If this is the only one, add:${pathFlags('file', found.files)}`,
+    );
+  }
 }
+
+const rememberedNote = 'The next deployment that changes something records your choice.';
 
 const isSameProject = (last: RecordedSource, { Directory, Repository }: DeploymentSource) =>
   last.Repository && Repository ? last.Repository === Repository : last.Directory === Directory;
@@ -48,27 +58,36 @@ function refuseName(stack: string, finding: string): never {
   throw new CliError(
     `stack ${stack} ${finding}, so it may belong to another project. Nothing was changed.\n` +
       'To deploy this project as a separate stack, add "name: OTHER-NAME" to its Compose file.\n' +
-      `To update the existing stack, add: --project-name ${stack}`,
+      `To update the existing stack, add: --project-name ${stack}\n${rememberedNote}`,
   );
 }
 
+/** Compares only the kinds of files that the command does not name. */
 function checkSameFiles(
-  { stack, files }: FoundProject,
+  { stack, files, hasDefaultFiles }: FoundProject,
   { Files = [], EnvFiles = [] }: RecordedSource,
   source: DeploymentSource,
   namesEnvFiles: boolean,
 ): void {
-  if (isDeepStrictEqual(Files, source.Files) && (namesEnvFiles || isDeepStrictEqual(EnvFiles, source.EnvFiles))) return;
+  const switchesFiles = hasDefaultFiles && !isDeepStrictEqual(Files, source.Files);
+  const switchesEnvFiles = !namesEnvFiles && !isDeepStrictEqual(EnvFiles, source.EnvFiles);
+  if (!switchesFiles && !switchesEnvFiles) return;
   const here = (paths: readonly string[]) => paths.map((path) => resolve(source.Directory, path));
+  const flagsFor = (composeFiles: readonly string[], envFiles: readonly string[]) => {
+    const named = envFiles.length > 0 ? here(envFiles) : here(['.env']).filter(existsSync);
+    const envFlags = pathFlags('env-file', named) || ` --env-file ${devNull}`;
+    return `${switchesFiles ? pathFlags('file', composeFiles) : ''}${switchesEnvFiles ? envFlags : ''}`;
+  };
   const [before, now] = [
     [...Files, ...EnvFiles],
     [...source.Files, ...source.EnvFiles],
   ];
-  const same = `${pathFlags('file', here(Files))}${namesEnvFiles ? '' : pathFlags('env-file', here(EnvFiles))}`;
   throw new CliError(
     `stack ${stack} was deployed with ${before.join(', ')}, but would now get ${now.join(', ')}. Nothing was changed.\n` +
-      (here(before).every(existsSync) ? `To use the same files as before, add:${same}\n` : '') +
-      `To switch files, add:${pathFlags('file', files)}${namesEnvFiles ? '' : pathFlags('env-file', here(source.EnvFiles))}`,
+      (here(before).every(existsSync)
+        ? `To use the same files as before, add:${flagsFor(here(Files), EnvFiles)}\n`
+        : '') +
+      `To switch files, add:${flagsFor(files, source.EnvFiles)}\n${rememberedNote}`,
   );
 }
 

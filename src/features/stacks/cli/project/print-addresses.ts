@@ -1,6 +1,8 @@
 import { isIP, isIPv6 } from 'node:net';
 import { encodeFilters } from '../../../../cli/base/client/filter.js';
 import { parseHost } from '../../../../cli/base/client/host-address.js';
+import { sshSetting } from '../../../../cli/base/client/ssh/shared-login.js';
+import { destinationArguments } from '../../../../cli/base/client/ssh/ssh-address.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { stackFilter } from '../../../../compose/names.js';
 import type { Node, Service, Task } from '../../../../model/api-types.js';
@@ -17,11 +19,15 @@ const anyNode = 'NODE-ADDRESS';
 export async function printAddresses(
   context: CommandContext,
   stack: string,
-  { waits, lookUp = lookUpHost }: { waits: boolean; lookUp?: HostLookup },
+  {
+    waits,
+    lookUp = lookUpHost,
+    server = serverNameOf(context.client.host),
+  }: { waits: boolean; lookUp?: HostLookup; server?: string },
 ): Promise<void> {
   const { client, out } = context;
   const nodes = await client.get<Node[]>('/nodes');
-  const addresses = await findClusterAddresses(client.host, nodes, lookUp);
+  const addresses = await findClusterAddresses(server, nodes, lookUp);
   const [address = anyNode] = addresses;
   const filters = encodeFilters([stackFilter(stack), ['desired-state', 'running']]);
   const tasks = await client.get<Task[]>('/tasks', { query: { filters } });
@@ -39,11 +45,16 @@ export async function printAddresses(
   out.write(`\n${[...(sites.length === 0 ? [hint] : []), ...new Set(ports.sort()), ...sites].join('\n')}\n`);
 }
 
-/** Public addresses come first, then IPv4. Nodes may advertise a private network, so the address that the client connects to counts too. */
-async function findClusterAddresses(host: string, nodes: readonly Node[], lookUp: HostLookup): Promise<string[]> {
+/** '' for a socket. An SSH host may be an alias. */
+function serverNameOf(host: string): string {
   const target = parseHost(host);
-  const name = 'ssh' in target ? target.ssh.hostname : 'host' in target ? target.host : '';
-  const dialled = (name && (await lookUp(name))) || [];
+  if ('ssh' in target) return sshSetting(destinationArguments(target.ssh), 'hostname') ?? target.ssh.hostname;
+  return 'host' in target ? target.host : '';
+}
+
+/** Public addresses come first, then IPv4. Nodes may advertise a private network, so the address that the client connects to counts too. */
+async function findClusterAddresses(server: string, nodes: readonly Node[], lookUp: HostLookup): Promise<string[]> {
+  const dialled = (server && (await lookUp(server))) || [];
   const advertised = nodes.flatMap(({ Status }) => (Status?.State === 'ready' && Status.Addr) || []);
   const rank = (address: string) => (isLoopback(address) ? 4 : isPrivate(address) ? 2 : 0) + Number(isIPv6(address));
   return [...dialled, ...advertised].filter(isIP).sort((a, b) => rank(a) - rank(b));
