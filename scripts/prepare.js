@@ -1,6 +1,6 @@
 // Builds the program. npm runs this after it has installed what a clone needs and before it packs.
 import { spawnSync } from 'node:child_process';
-import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 process.chdir(join(import.meta.dirname, '..'));
@@ -23,16 +23,7 @@ function removeLinkToClone() {
   mkdirSync(place);
 }
 
-/** The first line of bin/shoal.js needs `env -S`, which BusyBox lacks. */
-function adaptCommandToBusyBox() {
-  if (isWindows || spawnSync('/usr/bin/env', ['-S', 'true']).status === 0) return;
-  writeFileSync('bin/shoal.js', '#!/bin/sh\nexec "$(dirname "$(readlink -f "$0")")/shoal" "$@"\n');
-}
-
-if (basename(process.cwd()).startsWith('git-clone')) {
-  if (isGlobal) removeLinkToClone();
-  adaptCommandToBusyBox();
-}
+if (isGlobal && basename(process.cwd()).startsWith('git-clone')) removeLinkToClone();
 if (isGlobal) {
   delete process.env.npm_config_global;
   delete process.env.npm_config_prefix;

@@ -19,6 +19,12 @@ describe('the npm package', () => {
     assert.deepEqual(listed.map((path) => path.replace('package/', '')).sort(), expectedFiles().sort());
   });
 
+  it("installs a command that starts with BusyBox's env, as on Alpine Linux", async () => {
+    const script =
+      'mount --bind "$(command -v busybox)" /usr/bin/env && npm install -gs --prefer-offline --prefix "$0" "$1" && "$0/bin/shoal" --version';
+    assert.match(await run('unshare', ['--mount', 'sh', '-c', script, join(root, 'alpine'), tarball]), /Shoal version/);
+  });
+
   it('bundles no package that only tests and builds use', async () => {
     const licences = await run('tar', ['-xzOf', tarball, 'package/dist/bundle/third-party-licences.txt']);
     const isBundled = (name: string) => new RegExp(`^${name} \\d\\S+ \\(`, 'm').test(licences);

@@ -10,6 +10,7 @@ export interface LinuxFile {
   link?: string;
   /** Whether the content must pass `withLF`. */
   needsLF?: boolean;
+  isTracked?: boolean;
 }
 
 /**
@@ -39,6 +40,7 @@ export class LinuxView {
     const isExecutable = entry?.type === 'executable' || start.startsWith('#!') || start.startsWith('\x7fELF');
     return {
       mode: isExecutable ? mode | ((mode & 0o444) >> 2) : mode,
+      isTracked: entry?.type !== undefined,
       needsLF: entry?.needsLF || /^#!.*\r\n/.test(start),
     };
   }

@@ -14,9 +14,12 @@ export function surroundingsOf(context: CommandContext): Surroundings {
     env: isWindows ? { ...context.env, PWD: process.cwd() } : context.env, // as other systems' shells set it
     err: context.err,
     async readFile(given) {
-      const path = isWindows ? followGitLinks(git, given) : given;
+      if (!isWindows) return context.readFile(given);
+      const path = followGitLinks(git, given);
       const content = await context.readFile(path);
-      return content.includes('\r\n') && describeAsOnLinux(git, path)?.needsLF ? withLF(content) : content;
+      const file = content.includes('\r\n') ? describeAsOnLinux(git, path) : undefined;
+      // A password that is not committed must keep its bytes when it is added to .gitignore.
+      return file?.needsLF && (file.isTracked || content.indexOf('#!') === 0) ? withLF(content) : content;
     },
     get input() {
       return context.input;
