@@ -16,6 +16,7 @@ export class LaptopUser {
     this.transcript += stdout;
     console.log(`$ ${command}\n${stdout}(${this.lastCommand_s} s)`);
     assert.equal(code, exitCode, stdout);
+    assert.doesNotMatch(stdout, /^\(node:\d+\) /m); // a warning of Node.js
     return stdout;
   }
 

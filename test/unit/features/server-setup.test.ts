@@ -65,6 +65,10 @@ describe('the plan for a server', () => {
       factsWith('program /usr/bin/shoal\npackage installed'),
       /Cannot tell whether web is in a cluster/,
     ],
+    'a node whose upgrade has failed': [
+      factsWith('program /usr/bin/shoal\npackage half-configured\nstate node.json'),
+      /systemctl restart shoal/,
+    ],
     'a tarball of another version': [factsWith(running, { version: '0.4.0' }), /apt cannot replace it/],
   };
   for (const [name, [facts, expected]] of Object.entries(refusals))

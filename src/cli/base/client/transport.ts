@@ -103,7 +103,9 @@ export function sshTransport(url: string, program: RemoteProgram, given?: Stream
         },
         // In place of those for sockets. An idle stream leaves the pool when it is destroyed.
         keepSocketAlive: (stream: SSHStream) => Boolean(stream.setTimeout(0).once('end', stream.destroy)),
-        reuseSocket: (stream: SSHStream) => stream.off('end', stream.destroy),
+        // The agent's own method removes the error listener that each idle period adds.
+        reuseSocket: (stream: SSHStream, request: ClientRequest) =>
+          http.Agent.prototype.reuseSocket.call(agent, stream.off('end', stream.destroy), request),
       });
       return http.request({ agent, ...options }, onResponse);
     },

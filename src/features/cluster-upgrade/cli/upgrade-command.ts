@@ -3,6 +3,7 @@ import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
 import { mentionOldDefaults } from '../../../cli/base/output/old-defaults.js';
+import { requireLinux } from '../../../cli/base/require-linux.js';
 import { localSocket } from '../../../cli/upgrade/daemon-process.js';
 import { upgrade, upgradeFlags, upgradeTimeout_ms } from '../../../cli/upgrade/upgrade.js';
 import { installedBuild } from '../../../model/build.js';
@@ -43,6 +44,7 @@ export const upgradeCommand: CommandSpec = {
         throw new CliError('--yes needs --all: upgrading a single node does not prompt for confirmation', {
           exitCode: 125,
         });
+      requireLinux('upgrade');
       return upgrade.run(context, values, []);
     }
     const isRemote = context.client.host.startsWith('ssh://');

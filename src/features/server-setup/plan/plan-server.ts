@@ -46,7 +46,7 @@ export function describeServerPlan({ user }: ServerIdentity, plan: ServerPlan, {
 
 function checkInstallation(server: ServerIdentity, facts: ServerFacts, goal: SetupGoal): void {
   const { name } = server;
-  const isInstalled = facts.hasProgram && !facts.isInstallUnfinished;
+  const isInstalled = facts.hasProgram && (facts.hasClusterState || !facts.isInstallUnfinished);
   if (facts.version === undefined && isInstalled) {
     throw new SetupError(
       `Cannot tell whether ${name} is in a cluster`,

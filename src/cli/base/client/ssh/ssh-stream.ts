@@ -73,6 +73,11 @@ export class SSHStream extends Duplex {
     return this;
   }
 
+  /** As a socket's. ssh always keeps this process alive. */
+  ref(): this {
+    return this;
+  }
+
   override _read(): void {
     this.#ssh.stdout.resume();
   }
