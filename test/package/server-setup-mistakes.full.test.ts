@@ -162,18 +162,21 @@ describe('setup over SSH, with the usual mistakes and interruptions', function (
     assert.equal(await second.shell('rm /usr/local/bin/cat; ls /var/cache/shoal-setup'), '');
   });
 
-  it("continues after dpkg was killed, and names the rule that is missing in the new server's firewall", async () => {
+  it("names the rule that is missing in the new server's firewall", async () => {
     await second.shell(
       `apt-get update && apt-get install -y iptables && iptables -A INPUT -p udp --dport 4789 -j DROP`,
     );
-    const failing = user.fail(add, /Cannot install the package on server2/);
-    await second.shell('until [ -e /usr/lib/shoal ]; do sleep 0.02; done; kill -9 $(pidof dpkg)');
-    await failing;
     const [open] = await user.fail(add, /a firewall rule closes port 4789\/udp/);
     await user.type(open!);
   });
 
-  it('adds a server once although it is named twice, and although another one fails', async () => {
+  it('reports a dpkg that is killed while it unpacks the package', async () => {
+    const failing = user.fail(add, /Cannot install the package on server2/);
+    const kill = 'until [ -e /usr/lib/shoal ]; do sleep 0.02; done; kill -9 $(pidof dpkg)';
+    await allEnded([failing, second.run('timeout', '180', 'sh', '-c', kill)]);
+  });
+
+  it('continues with that server, although it is named twice, and although another one fails', async () => {
     await user.fail(
       `${add} ssh://root@server3:23 ssh://admin@${second.address}`,
       /the same server as.*ready as worker node1-2.*Cannot log in to server3:23/s,
@@ -196,6 +199,15 @@ describe('setup over SSH, with the usual mistakes and interruptions', function (
     assert.ok(!existsSync(third.path('/var/cache/shoal-setup')));
     await user.type(beside!);
     assert.equal(await third.shell('docker node ls >/dev/null && docker ps -q --no-trunc'), container);
+  });
+
+  it('lets ssh ask about one new host after the other', async () => {
+    await user.type('sed -i /^server[23]/d .ssh/known_hosts');
+    const answers = { "host 'server2": 'yes\n', "host 'server3": 'yes\n' };
+    assert.match(
+      await user.converse(`${add} ssh://root@server3`, answers, 1),
+      /server2 is already in this.*server3 is already in a/s,
+    );
   });
 
   it('leaves the nodes of another cluster as they are', async () => {

@@ -38,7 +38,7 @@ export async function explainUnreachable(
         problem,
         `the manager advertises that address, but this server reaches it only at ${better}`,
         'Change the advertised address, and repeat the command. Services and data stay; tasks with published ports may restart.',
-        `shoal -H ${quoteArgument(client.host)} swarm init --force-new-cluster --advertise-addr ${better}`,
+        `shoal swarm init --force-new-cluster --advertise-addr ${better} ${quoteArgument(client.host)}`,
       );
     }
     const rule = (await requestDiagnosis(client)).Notes.find(({ Code }) => Code === 'firewall-drops');

@@ -14,7 +14,7 @@ mkdir -p ${directory} && cd ${directory}
 rm -f part.*
 trap 'rm -f part.$$' EXIT
 cat >part.$$
-echo "${sha256}  part.$$" | sha256sum --check --quiet >&2
+echo "${sha256}  part.$$" | sha256sum --check --status || { echo 'the upload is incomplete or damaged' >&2; exit 1; }
 mv part.$$ ${uploadedPackage}`;
 
 /** Prints the diagnosis of the package's own doctor, without installing it. */
@@ -39,18 +39,24 @@ export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 
 # apt's own DPkg::Lock::Timeout covers only one of its three locks.
 when_unlocked() {
-  attempts=0
+  attempts=0 announcer=
   until "$@" >output 2>&1 9>&-; do
+    [ -z "$announcer" ] || kill $announcer 2>/dev/null || true
     reason=$(grep -Em1 'Could not get lock|locked by' output) || return 1
     [ $((attempts += 1)) -lt ${lockAttempts_max} ] || { cat output >&2; exit 1; }
     echo "progress: waiting for apt's lock$(echo "$reason" | sed -En 's/.* process (with pid )?([0-9])/, held by process \\2/p')" >&2
     sleep 1
+    # An attempt that lasts has got the lock.
+    (sleep 3; begin "$step") 9>&- &
+    announcer=$!
   done
+  [ -z "$announcer" ] || { kill $announcer 2>/dev/null; (begin "$step"); } || true
 }
+begin() { step=$1; echo "progress: $step" >&2; }
 status_of() { dpkg-query --show --showformat='\${db:Status-Status}' "$1" 2>/dev/null || true; }
 if_available() { if apt-cache policy "$1" | grep -q 'Candidate: [0-9]'; then echo "$1"; fi; }
 
-echo 'progress: updating the package lists' >&2
+begin 'updating the package lists'
 # One broken repository need not matter.
 when_unlocked apt-get update -q || true
 update_errors=$(grep '^[EW]:' output || true)
@@ -62,7 +68,7 @@ grep -q '^ *SHOAL_ACCEPT_UPGRADES=' /etc/default/shoal || printf '\\nSHOAL_ACCEP
 
 # Debian 13 has the engine's client in a package of its own. The engine needs what it recommends, such as AppArmor's parser.
 set -- ${needsEngine ? '--install-recommends docker.io $(if_available docker-cli)' : '--no-install-recommends'} $(if_available wireguard-tools)
-echo 'progress: installing with apt' >&2
+begin 'installing with apt'
 # Continues after a dpkg that was killed. What still lacks a dependency is left to apt.
 [ "$(status_of shoal)" != half-installed ] || when_unlocked dpkg --unpack ${uploadedPackage} || true
 when_unlocked dpkg --force-confold --configure --pending || true

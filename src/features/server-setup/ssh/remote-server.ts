@@ -82,7 +82,8 @@ export class RemoteServer implements ServerIdentity {
       return this.#ssh(`${prefix}sh -c true`, { input });
     };
     let outcome = await attempt('sudo -n ', '');
-    if (![0, commandNotFound, sshFailed].includes(outcome.code!) && isTerminal(input)) {
+    const mayNeedPassword = ![0, commandNotFound, sshFailed].includes(outcome.code!);
+    if (mayNeedPassword && isTerminal(input)) {
       const [password] = await readSecrets(input, err, [`[sudo] password for ${this.user} on ${this.name}: `]);
       outcome = await attempt(sudoWithPassword, `${password}\n`);
     }
@@ -91,7 +92,7 @@ export class RemoteServer implements ServerIdentity {
     throw new SetupError(
       `${this.user} cannot become root on ${this.name}`,
       outcome.errors,
-      `Log in as root, or as a user who may use sudo.${isTerminal(input) ? '' : " To enter sudo's password, run this command in a terminal."}`,
+      `Log in as root, or as a user who may use sudo.${mayNeedPassword ? ` If ${this.user} may, repeat the command in a terminal, and enter that user's password.` : ''}`,
     );
   }
 
