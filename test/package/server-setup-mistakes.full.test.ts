@@ -68,6 +68,11 @@ describe('setup over SSH, with the usual mistakes and interruptions', function (
     });
   }
 
+  it('installs nothing for --force-new-cluster on an empty server', async () => {
+    await user.fail(`${init} --force-new-cluster`, /has no cluster to recover/);
+    await assertUntouched(first);
+  });
+
   it('explains a name that does not resolve', async () => {
     await user.fail('shoal swarm init ssh://root@nowhere.invalid', /Could not resolve.*\n.*Fix: Check the name/);
   });

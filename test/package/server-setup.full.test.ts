@@ -126,6 +126,7 @@ describe('setup over SSH, from a laptop to HTTPS on empty servers', function () 
     writeFileSync(lab.laptop.path('/root/.ssh/config'), alias);
     assert.match(await setUp('shoal node add ssh://inner ssh://root@server2'), /server2 is already in this cluster/);
     assert.equal(await versionOn(servers[3]!), `${shoalVersion()}\n`);
+    await servers[3]!.shell("grep -e '--no-install-recommends wireguard-tools$' /var/log/apt/history.log");
     assert.equal(await servers[3]!.shell('id -Gn admin'), 'admin\n'); // a worker needs no access
   });
 
@@ -134,7 +135,10 @@ describe('setup over SSH, from a laptop to HTTPS on empty servers', function () 
     const before = await database();
     assert.match(await user.type('shoal upgrade --all --dry-run'), /^node4 +worker +\S+ +upgrade/m);
     assert.equal(await versionOn(servers[0]!), `${shoalVersion()}\n`);
-    assert.match(await user.type('shoal upgrade --all'), /All nodes run 99\.0\.0/);
+    assert.match(
+      await user.type('shoal upgrade --all'),
+      /^Using cluster ssh:\/\/root@server1\n.*All nodes run 99\.0\.0/s,
+    );
     for (const server of servers) assert.equal(await versionOn(server), '99.0.0\n');
     assert.equal(await database(), before);
     await assertServed();

@@ -48,6 +48,10 @@ async function initServer(session: SetupSession, url: string, values: FlagValues
   // Not a copy, which would evaluate the client of the current context.
   const remote: CommandContext = Object.create(session.context, { client: { value: server.client } });
   const { membership } = facts;
+  if (!membership && request.ForceNewCluster) {
+    const cause = '--force-new-cluster needs a running daemon with the state of a manager';
+    throw new SetupError(`${server.name} has no cluster to recover`, cause, 'To create a new cluster, omit that flag.');
+  }
   if (!membership) await prepareFirstNode(session, server, facts, request, values.get(allowExistingFlag) ?? false);
   if (!membership || request.ForceNewCluster) {
     await initSwarm(remote, request);

@@ -28,8 +28,10 @@ export function sshCommand({ user, hostname, port }: SSHAddress, program = 'ssh'
   return `${program} ${port ? `-p ${port} ` : ''}${user ? `${user}@` : ''}${hostname}`;
 }
 
-/** What to type on the client to run `command` as root on the server. */
-export function rootCommand({ address, user }: ServerIdentity, command: string): string {
+/** What to type on the client to run a command as root on the server. */
+export function rootCommand({ address, user }: ServerIdentity, typed: string): string {
+  // The server's own current context may be another cluster.
+  const command = typed.replace(/^shoal /, 'shoal --context default ');
   if (user === 'root') return `${sshCommand(address)} ${quoteArgument(command)}`;
   const whole = /[;&|>]/.test(command) ? `sh -c ${quoteShellWord(command)}` : command;
   return `${sshCommand(address, 'ssh -t')} ${quoteArgument(`sudo ${whole}`)}`;

@@ -8,6 +8,7 @@ describe('the command line of a setup over SSH', () => {
     'swarm init --availability never ssh://server.invalid': /invalid availability/,
     'swarm init ssh://root:password@server.invalid': /cannot contain a password/,
     'node add ssh://a.invalid ssh://b.invalid/run/shoal.sock': /invalid server/,
+    '-H ssh://server.invalid upgrade': /add --all/,
     'node add --role leader ssh://a.invalid': /use worker, manager/,
     'node add --advertise-addr 192.0.2.1 ssh://a.invalid ssh://b.invalid': /several servers cannot share/,
   };

@@ -69,6 +69,10 @@ describe('the plan for a server', () => {
       factsWith('program /usr/bin/shoal\npackage half-configured\nstate node.json'),
       /systemctl restart shoal/,
     ],
+    'a daemon in a container, whose state is in use': [
+      factsWith('running 812\nstate node.json'),
+      /already runs a Shoal daemon[^$]*$/,
+    ],
     'a tarball of another version': [factsWith(running, { version: '0.4.0' }), /apt cannot replace it/],
   };
   for (const [name, [facts, expected]] of Object.entries(refusals))
@@ -77,7 +81,7 @@ describe('the plan for a server', () => {
 
   it('never advises a locked manager to leave', () => {
     const { message } = refuseMember(root, factsWith('daemon {"Swarm":{"LocalNodeState":"locked"}}'));
-    assert.match(message, /"shoal swarm unlock"$/);
+    assert.match(message, /"shoal --context default swarm unlock"$/);
   });
 
   it("chooses the first node's address only if there are several, and prefers that of the login", () => {

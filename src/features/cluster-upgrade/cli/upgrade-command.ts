@@ -44,10 +44,16 @@ export const upgradeCommand: CommandSpec = {
         throw new CliError('--yes needs --all: upgrading a single node does not prompt for confirmation', {
           exitCode: 125,
         });
+      if (context.client.host.startsWith('ssh://'))
+        throw new CliError(
+          'run this command on the node itself, with -H unix://PATH\nTo upgrade the whole cluster from this machine, add --all.',
+        );
       requireLinux('upgrade');
       return upgrade.run(context, values, []);
     }
-    const isRemote = context.client.host.startsWith('ssh://');
+    const { host } = context.client;
+    const isRemote = host.startsWith('ssh://');
+    if (isRemote && !values.get(quiet)) context.err.write(`Using cluster ${host}\n`);
     if (!isRemote) localSocket(context); // the files here must be those of the node that is asked
     const target = {
       ...installedBuild(),

@@ -66,17 +66,19 @@ groupadd --system --force docker
 [ -e /etc/default/shoal ] || cp defaults /etc/default/shoal
 grep -q '^ *SHOAL_ACCEPT_UPGRADES=' /etc/default/shoal || printf '\\nSHOAL_ACCEPT_UPGRADES=yes\\n' >>/etc/default/shoal
 
-# Debian 13 has the engine's client in a package of its own. The engine needs what it recommends, such as AppArmor's parser.
-set -- ${needsEngine ? '--install-recommends docker.io $(if_available docker-cli)' : '--no-install-recommends'} $(if_available wireguard-tools)
+apt_install() {
+  when_unlocked apt-get install -qy --no-remove --allow-downgrades -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold "$@"
+}
+fail() { { echo "$update_errors"; tail -n 15 output; } >&2; exit 1; }
+
 begin 'installing with apt'
-# Continues after a dpkg that was killed. What still lacks a dependency is left to apt.
+# Continues after a dpkg that was killed. apt repairs dependencies only when it is given no package.
 [ "$(status_of shoal)" != half-installed ] || when_unlocked dpkg --unpack ${uploadedPackage} || true
-when_unlocked dpkg --force-confold --configure --pending || true
-if ! when_unlocked apt-get install -qy --fix-broken --no-remove --allow-downgrades -o Dpkg::Use-Pty=0 \\
-  -o Dpkg::Options::=--force-confold "$@" ${uploadedPackage}; then
-  { echo "$update_errors"; tail -n 15 output; } >&2
-  exit 1
-fi
+when_unlocked dpkg --force-confold --configure --pending || apt_install --fix-broken --no-install-recommends || true
+# On its own, because what it recommends can be a real-time kernel.
+apt_install --no-install-recommends $(if_available wireguard-tools) || fail
+# The engine needs what it recommends, such as AppArmor's parser. Debian 13 has its client in a package of its own.
+apt_install ${needsEngine ? '--install-recommends docker.io $(if_available docker-cli)' : '--no-install-recommends'} ${uploadedPackage} || fail
 # Some images forbid packages to start their services.
 systemctl start shoal
 rm -rf ${directory}`;

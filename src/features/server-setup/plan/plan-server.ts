@@ -46,6 +46,13 @@ export function describeServerPlan({ user }: ServerIdentity, plan: ServerPlan, {
 
 function checkInstallation(server: ServerIdentity, facts: ServerFacts, goal: SetupGoal): void {
   const { name } = server;
+  if (facts.isDaemonRunning && !facts.hasProgram && !facts.isInstallUnfinished) {
+    throw new SetupError(
+      `${name} already runs a Shoal daemon, and was left as it is`,
+      'the server has no "shoal" command, so the daemon runs in a container or from a checkout',
+      'Use that installation to run "shoal swarm init" or "shoal swarm join".',
+    );
+  }
   const isInstalled = facts.hasProgram && (facts.hasClusterState || !facts.isInstallUnfinished);
   if (facts.version === undefined && isInstalled) {
     throw new SetupError(

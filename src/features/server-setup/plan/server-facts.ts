@@ -35,6 +35,8 @@ fact project engine ps --format '{{.Label "com.docker.compose.project"}}'
 fact listener ss -Hltnp '( sport = :80 or sport = :443 )'
 fact program command -v shoal
 fact daemon timeout 30 shoal --host unix:///var/run/shoal.sock info --format json
+fact running pgrep -f '/shoal([.]c?js)? daemon'
+fact running sh -c 'ss -Hlx | grep -F /shoal.sock'
 fact state ls /var/lib/shoal/node.json
 fact configured-address grep -Eo '^[^#]*--(advertise|listen)-addr' /etc/default/shoal
 fact upload sha256sum ${uploadedPackage}
@@ -86,6 +88,8 @@ export function parseServerFacts(output: string) {
     version: info?.ShoalVersion,
     /** Undefined unless the daemon is in a cluster. */
     membership: info?.Swarm?.LocalNodeState === 'inactive' ? undefined : info?.Swarm,
+    /** Also in a container, or with another socket. */
+    isDaemonRunning: has('running'),
     hasClusterState: has('state'),
     uploadedSHA256: column(first('upload'), 0),
   };
