@@ -18,6 +18,7 @@ const exempt = {
     'features/task-access/process/protocol',
     'features/task-access/port-forward/routes',
   ],
+  'only the command runs it, and prints it for its own user': ['features/server-setup/ssh/run-ssh'],
   'nothing is quoted': ['worker/readiness/early-health-check', 'features/volume-data/restic/program/restic-program'],
   'a process of Shoal itself': [
     'network/dns/interim-server',

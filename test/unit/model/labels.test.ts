@@ -26,7 +26,8 @@ describe('the table of labels', () => {
     const named = files.flatMap(
       (name) => readFileSync(join(src, name), 'utf8').match(/(?<=')shoal\.[\w.-]*\w(?=')/g) ?? [],
     );
-    const isFileOrDomain = (name: string) => /^shoal\.(?:log|sock|service|socket|bash|fish|internal)$/.test(name);
+    const isFileOrDomain = (name: string) =>
+      /^shoal\.(?:log|sock|service|socket|bash|fish|deb|default|internal)$/.test(name);
     const unknown = named.filter((name) => !isFileOrDomain(name) && !labelTable.some((row) => isNameOf(row, name)));
     assert.deepEqual(unknown, []);
     assert.ok(named.includes('shoal.spec.hash'));
