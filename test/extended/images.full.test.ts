@@ -46,10 +46,10 @@ describe('images that the cluster brought', function () {
       });
     return (await Promise.all(versions)).sort();
   };
-  const haveVersions = (expected: string[]) =>
+  const haveVersions = (onBuilder: string[], onOther = onBuilder) =>
     eventually(async () => {
       const found = await Promise.all(hosts().map(versionsOn));
-      return found.every((versions) => versions.join() === expected.join()) ? undefined : JSON.stringify(found);
+      return found.join(';') === [onBuilder, onOther].join(';') ? undefined : JSON.stringify(found);
     });
 
   before(async () => {
@@ -95,7 +95,12 @@ describe('images that the cluster brought', function () {
     assert.equal(rolledBack.code, 0, rolledBack.stderr);
     await haveVersions(['three', 'two']);
     assert.equal((await shoal(hosts()[0], 'stack', 'rm', 'shop')).code, 0);
-    await haveVersions([]);
+    // The last build stays until the next one takes its name.
+    await haveVersions(['three'], []);
+    const last = await atEngine(hosts()[0], 'image', 'ls', '-q', 'shop-web:latest');
+    await deploy('four');
+    await haveVersions(['four']);
+    await eventually(async () => !(await atEngine(hosts()[0], 'image', 'ls', '-aq')).includes(last), 'its removal');
   });
 });
 
