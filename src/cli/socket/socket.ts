@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
+import { setFlagsFromString } from 'node:v8';
 import { hasSystemd } from '../../daemon/process/machine-shutdown.js';
 import { type DockerSocketPaths, releaseDockerSocket, takeDockerSocket } from '../../daemon/sockets/docker-socket.js';
 import { movedEngineSocket } from '../../daemon/sockets/engine-path.js';
@@ -76,6 +77,8 @@ export const socketKeep = socketCommand(async (_context, socket) => {
   const { keepSocket } = await import('../../daemon/sockets/socket-keeper.js');
   const { createLog } = await import('../../daemon/process/log.js');
   const stopping = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
+  // A relay keeps nothing, yet V8 would enlarge its young generation until the process has 56 MiB.
+  setFlagsFromString('--semi-space-growth-factor=1');
   const stop = await keepSocket(socket, createLog('info'));
   await stopping;
   stop();
