@@ -143,6 +143,15 @@ describe('contexts that Shoal manages', () => {
     assert.match((await shoal('use', 'typo')).stderr, /not found/);
   });
 
+  it('are suggested first while none is current, and after the current one is removed', async () => {
+    for (const name of ['NAME', 'other']) save(name, `ssh://${name}`);
+    const { stderr } = await tryRun(program, ['service', 'ls'], { env });
+    assert.match(stderr, /shoal context ls\n.*shoal context use NAME\n.*shoal swarm init/);
+    for (const command of ['context ls', 'context use']) await run(program, argumentsIn(stderr, command), { env });
+    assert.equal((await shoal('rm', 'other')).stderr, '');
+    assert.match((await shoal('rm', 'NAME')).stderr, /^No saved context is current now/);
+  });
+
   it('are created as advised, chosen and removed without redirecting docker', async () => {
     const { stderr } = await tryRun(program, ['service', 'ls'], { env });
     await run(program, argumentsIn(stderr, 'context create'), { env });

@@ -1,10 +1,16 @@
-import { currentContextName, defaultContextHost, overridingVariable } from '../base/client/choose-endpoint.js';
+import {
+  currentContextName,
+  defaultContextHost,
+  overridingVariable,
+  savedContextsAdvice,
+} from '../base/client/choose-endpoint.js';
 import { dockerConfigFolder } from '../base/client/docker-config.js';
 import {
   defaultContext,
   listContexts,
   removeContext,
   type StoredContext,
+  shoalContextName,
   useContext,
 } from '../base/client/docker-contexts.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -63,9 +69,11 @@ export const contextUse: CommandSpec = {
 export const contextRm: CommandSpec = {
   usage: 'CONTEXT [CONTEXT...]',
   flags: [],
-  run: ({ env, out }, _values, names) =>
+  run: ({ env, out, err }, _values, names) =>
     forEachReference(names, async (name) => {
+      const wasCurrent = !overridingVariable(env) && name === shoalContextName(dockerConfigFolder(env));
       removeContext(env, name);
       out.write(`${name}\n`);
+      if (wasCurrent) err.write(`No saved context is current now.\n${savedContextsAdvice}\n`);
     }),
 };

@@ -40,6 +40,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   'shoal dashboard': { "Print the dashboard's URL, using a fixed port": 'shoal dashboard --no-open --port 8000' },
   'shoal deploy': {
     'Build what has changed, deploy it, and print its URLs': 'shoal deploy',
+    'Serve HTTPS, with "shoal.http.host: DOMAIN" under deploy.labels': 'shoal deploy',
     'Preview a deployment': 'shoal deploy --dry-run',
     'Deploy a second copy with other settings': 'shoal deploy -f compose.yml -f staging.yml -p shop-staging',
   },

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { join, resolve } from 'node:path';
 import { splitWords } from '../../../src/model/shell-words.js';
@@ -94,6 +95,53 @@ describe('within a Compose project', () => {
       );
       assert.match((await withToken(argumentsIn(out, 'certificate'))).out, /BEGIN CERTIFICATE/);
       assert.match((await withToken(['ps', 'web'])).out, /shop_web.1/);
+    });
+
+    for (const flags of [[], ['--detach']])
+      it(`warns of the hostnames that a typo drops${flags.map((flag) => `, with ${flag}`)}`, async () => {
+        enter({ 'compose.yml': web() });
+        const deploy = async (label: string) => {
+          writeFileSync('compose.yml', web(`deploy: {labels: {${label}}}, expose: [80]`));
+          return (await succeed('deploy', ...flags)).err;
+        };
+        const hosts = (names: string) => `shoal.http.host: "${names}", shoal.http.port: "80"`;
+        const right = hosts('a.localhost,b.localhost');
+        await deploy(right);
+        assert.match(
+          await deploy(hosts('a.localhost,c.localhost')),
+          /no longer serves b.localhost.\n.*deploy again.\n$/,
+        );
+        assert.match(await deploy('shaol.http.host: a.localhost'), /no longer serves a.localhost, c.localhost.\n/);
+        assert.doesNotMatch(await deploy(right), /no longer/);
+      });
+
+    it('says to stop publishing port 80, before and after a hostname is added', async () => {
+      const advice = /remove port 80 from "ports:".*shoal.http.port: "3000"/;
+      const labels = 'deploy: {labels: {shoal.http.host: shop.localhost, shoal.http.port: "3000"}}';
+      enter({ 'compose.yml': web('ports: ["80:3000", "443:443/udp"]') });
+      assert.match((await succeed('deploy')).out, advice);
+      writeFileSync('compose.yml', web(`ports: ["80:3000"], ${labels}`));
+      assert.match((await succeed('deploy')).out, advice);
+      writeFileSync('compose.yml', web(labels));
+      assert.doesNotMatch((await succeed('deploy')).out, /publishes/);
+    });
+
+    it("is suggested for Compose's up, as the stack commands are for its other commands", async () => {
+      enter({ 'compose.yml': web() });
+      const equivalents = {
+        up: 'deploy',
+        compose: 'service restart',
+        start: 'stack start',
+        restart: 'stack restart',
+        stop: 'stack stop',
+        down: 'stack rm',
+      };
+      for (const [word, command] of Object.entries(equivalents)) {
+        const { err } = await shoal(word, '-d');
+        assert.match(err, /^shoal: unknown command: shoal \w+\n\nTo /);
+        await succeed(...argumentsIn(err.replaceAll('STACK', 'shop').replace('SERVICE', 'shop_web'), command));
+        cluster.settle();
+      }
     });
 
     it('prints no URL in a dry run, or for a stopped stack', async () => {

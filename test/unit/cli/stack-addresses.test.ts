@@ -17,10 +17,12 @@ describe('the last lines of shoal deploy', () => {
     certificates: object[],
     routes: object[] = [route],
     Description = {},
+    services: object[] = [],
   ) => {
     const seen = { out: '', waited_ms: 0 };
     const responses: Record<string, object[]> = {
       '/nodes': [{ Description, Status: { State: 'ready', Addr: '10.0.0.1' } }],
+      '/services': services,
       '/shoal/http-routes': routes,
       '/shoal/certificates': certificates,
     };
@@ -60,6 +62,13 @@ describe('the last lines of shoal deploy', () => {
     const node = { Hostname: 'node1', Http: { Firewall: { Command: 'ufw allow 80,443/tcp' } } };
     const { out } = await print(['203.0.113.1'], [{ ...certificate, State: 'failed' }], [route], node);
     assert.match(out, /provider's firewall.*\nA firewall on node1 .*: ufw allow 80,443\/tcp\n$/s);
+  });
+
+  it('blame a published port 443 for a failed order, not a firewall', async () => {
+    const Spec = { Name: 'web', EndpointSpec: { Ports: [{ PublishedPort: 443, TargetPort: 8000 }] } };
+    const { out } = await print(['203.0.113.1'], [{ ...certificate, State: 'failed' }], [route], {}, [{ Spec }]);
+    assert.match(out, /remove port 443 from "ports:".*shoal.http.port: "8000"\n$/);
+    assert.doesNotMatch(out, /firewall/);
   });
 
   it('say why a route is refused', async () => {

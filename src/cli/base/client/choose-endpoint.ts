@@ -8,6 +8,7 @@ import {
   defaultContext,
   dockerContextName,
   type Endpoint,
+  listContexts,
   readContext,
   shoalContextName,
 } from './docker-contexts.js';
@@ -23,6 +24,9 @@ export const contextFlag = textFlag(
 export const noClusterAdvice =
   'To create a cluster on a server: shoal swarm init ssh://USER@SERVER\n' +
   'To use an existing cluster: shoal context create --use --docker host=ssh://USER@SERVER NAME';
+
+export const savedContextsAdvice =
+  'To list the saved clusters: shoal context ls\nTo choose one: shoal context use NAME';
 
 export interface ChosenEndpoint extends Endpoint {
   /** Added to the errors that show that no Shoal daemon is there. */
@@ -73,13 +77,15 @@ export function chooseEndpoint(
   if (endpoint === undefined) throw contextNotFound(folder, name);
   const isRequested = flagged || host !== undefined || overridingVariable(env) !== undefined;
   if (isRequested || !(endpoint.host === defaultHost || isLocalEngine(endpoint)) || isNode()) return endpoint;
+  const hasSavedCluster = listContexts(folder).some((saved) => !isLocalEngine(saved));
+  const advice = hasSavedCluster ? `${savedContextsAdvice}\n${noClusterAdvice}` : noClusterAdvice;
   if (endpoint.host.startsWith('npipe://'))
     throw new CliError(
-      `context ${JSON.stringify(name)} is this machine's Docker Engine, not a Shoal cluster.\n${noClusterAdvice}`,
+      `context ${JSON.stringify(name)} is this machine's Docker Engine, not a Shoal cluster.\n${advice}`,
     );
-  return { ...endpoint, advice: noClusterAdvice };
+  return { ...endpoint, advice };
 }
 
-function isLocalEngine({ host }: Endpoint): boolean {
+function isLocalEngine({ host }: { host: string }): boolean {
   return /^(unix|npipe):\/\//.test(host) && !host.endsWith('/shoal.sock');
 }

@@ -2,6 +2,7 @@ import { Command, type ParseOptionsResult } from 'commander';
 import { suggest } from '../../../model/suggestions.js';
 import type { CommandContext } from '../context.js';
 import { CliError } from '../errors.js';
+import { describeComposeEquivalents } from './compose-equivalents.js';
 import { type Flag, FlagValues } from './flag.js';
 import { parseArguments } from './parser.js';
 
@@ -65,8 +66,9 @@ export class DockerCommand extends Command {
       );
       const hint =
         suggestions.length === 0 ? '' : `\nDid you mean this?\n${suggestions.map((name) => `\t${name}\n`).join('')}`;
+      const equivalents = this.parent === null ? describeComposeEquivalents(first) : '';
       throw new CliError(
-        `shoal: unknown command: ${this.path} ${first}\n${hint}\nRun '${this.path} --help' for more information`,
+        `shoal: unknown command: ${this.path} ${first}\n${equivalents ? `\n${equivalents}` : hint}\nRun '${this.path} --help' for more information`,
       );
     }
     // Commander passes the remaining arguments to the subcommand.

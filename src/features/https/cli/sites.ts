@@ -28,6 +28,8 @@ interface SiteOptions {
   lookUp: HostLookup;
   /** Of the cluster; the first is suggested for DNS records. */
   addresses: readonly string[];
+  /** A service publishes port 80 or 443, which explains a failed order better than a firewall does. */
+  hasPortConflict: boolean;
 }
 
 interface Site {
@@ -37,14 +39,13 @@ interface Site {
   resolved: string[] | undefined;
 }
 
+export const getStackRoutes = ({ client }: CommandContext, stack: string) =>
+  client.get<RouteRow[]>('/shoal/http-routes', { query: { filters: encodeFilters([['stack', stack]]) } });
+
 /** Each URL of a stack's routes with the state of its certificate, followed by lines on what is missing. */
-export async function describeSites(
-  context: CommandContext,
-  stack: string,
-  { waits, lookUp, addresses }: SiteOptions,
-): Promise<string[]> {
-  const query = { filters: encodeFilters([['stack', stack]]) };
-  const routes = await context.client.get<RouteRow[]>('/shoal/http-routes', { query });
+export async function describeSites(context: CommandContext, stack: string, options: SiteOptions): Promise<string[]> {
+  const { waits, lookUp, addresses } = options;
+  const routes = await getStackRoutes(context, stack);
   if (routes.length === 0) return [];
   const siteOf = async (route: RouteRow, host: string): Promise<Site> => {
     const needsRecord = route.Hosts.length > 0 && !isIP(host) && !/^\*|(^|\.)localhost$/.test(host);
@@ -59,7 +60,7 @@ export async function describeSites(
     context,
     waits ? sites.filter(({ resolved }) => resolved?.length !== 0) : [],
   );
-  const described = new Set(sites.map((site) => describeSite(site, certificateOf(site, certificates), addresses)));
+  const described = new Set(sites.map((site) => describeSite(site, certificateOf(site, certificates), options)));
   // Only now: a node checks its firewall once it has a route.
   return [...described, ...(await context.client.get<Node[]>('/nodes')).flatMap(describeFirewall)];
 }
@@ -99,7 +100,11 @@ function awaitCertificates(context: CommandContext, sites: readonly Site[]): Pro
   });
 }
 
-function describeSite(site: Site, certificate: CertificateRow | undefined, addresses: readonly string[]): string {
+function describeSite(
+  site: Site,
+  certificate: CertificateRow | undefined,
+  { addresses, hasPortConflict }: SiteOptions,
+): string {
   const { ServiceName, State, Message } = site.route;
   const url = `${ServiceName}: ${isSecure(site) ? 'https' : 'http'}://${locationOf(site)}`;
   if (State === 'refused') return `${url} (not served)\n  ${oneLine(Message)}`;
@@ -109,6 +114,7 @@ function describeSite(site: Site, certificate: CertificateRow | undefined, addre
     certificate?.Err,
     adviseRecord(site, certificate, addresses),
     isAwaited &&
+      !hasPortConflict &&
       certificate.State === 'failed' &&
       site.resolved?.length !== 0 &&
       "Check that your provider's firewall allows ports 80 and 443.",

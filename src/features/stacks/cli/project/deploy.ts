@@ -5,6 +5,7 @@ import { detachFlag } from '../apply/follow.js';
 import { deployFiles, lastingFlags, stackDeploy } from '../deploy.js';
 import { composeFileFlag } from '../project-flags.js';
 import { checkDefaults } from './check-defaults.js';
+import { getServedHosts, warnOfDroppedHosts } from './dropped-hosts.js';
 import { announceTarget, fileFlag, projectNameFlag, requireProject } from './open-project.js';
 import { printAddresses } from './print-addresses.js';
 
@@ -14,16 +15,22 @@ export const projectDeploy: CommandSpec = {
   async run(context, values) {
     const found = await requireProject(context, values, '--file');
     await announceTarget(context, found);
-    const serves = await deployFiles(context, values, {
-      ...found,
-      defaultBuildMode: 'sources',
-      commandWith: (flag) => `shoal deploy ${flag}${repeatFlags(values, [fileFlag, projectNameFlag, ...lastingFlags])}`,
-      check: (loaded) => checkDefaults(context, values, found, loaded),
-    });
-    if (!serves) return;
-    await printAddresses(context, found.stack, { waits: !values.get(detachFlag) }).catch((thrown: unknown) => {
-      if (!(thrown instanceof CliError)) throw thrown;
-      context.err.write(`Warning: the stack was deployed, but its URLs are unknown: ${thrown.message}\n`);
-    });
+    const hosts = await getServedHosts(context, found.stack);
+    try {
+      const serves = await deployFiles(context, values, {
+        ...found,
+        defaultBuildMode: 'sources',
+        commandWith: (flag) =>
+          `shoal deploy ${flag}${repeatFlags(values, [fileFlag, projectNameFlag, ...lastingFlags])}`,
+        check: (loaded) => checkDefaults(context, values, found, loaded),
+      });
+      if (!serves) return;
+      await printAddresses(context, found.stack, { waits: !values.get(detachFlag) }).catch((thrown: unknown) => {
+        if (!(thrown instanceof CliError)) throw thrown;
+        context.err.write(`Warning: the stack was deployed, but its URLs are unknown: ${thrown.message}\n`);
+      });
+    } finally {
+      await warnOfDroppedHosts(context, found.stack, hosts);
+    }
   },
 };

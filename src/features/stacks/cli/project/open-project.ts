@@ -1,5 +1,9 @@
 import { relative, sep } from 'node:path';
-import { noClusterAdvice, overridingVariable } from '../../../../cli/base/client/choose-endpoint.js';
+import {
+  noClusterAdvice,
+  overridingVariable,
+  savedContextsAdvice,
+} from '../../../../cli/base/client/choose-endpoint.js';
 import { type FlagValues, listFlag, textFlag } from '../../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
@@ -43,9 +47,7 @@ export async function announceTarget(
   const { headers } = (await client.stream('/_ping', { version: '' })).resume();
   if (/^(Docker|Libpod)\//.test(String(headers.server))) {
     const variable = overridingVariable(env);
-    const hint = variable
-      ? `${variable} is set, and overrides the current context.`
-      : 'To list the saved clusters: shoal context ls';
+    const hint = variable ? `${variable} is set, and overrides the current context.` : savedContextsAdvice;
     throw new CliError(`${client.host} is a container engine, not a Shoal cluster.\n${hint}\n${noClusterAdvice}`);
   }
   const paths = [...files, ...envFiles].map((path) => relativePath(path)).join(', ');

@@ -33,16 +33,33 @@ export async function printAddresses(
   const tasks = await client.get<Task[]>('/tasks', { query: { filters } });
   const addressOfTask = ({ NodeID }: Task) =>
     nodes.length === 1 ? address : nodes.find(({ ID }) => ID === NodeID)?.Status?.Addr || anyNode;
-  const ports = (await getStackServices(context, stack)).flatMap((service) =>
+  const services = await getStackServices(context, stack);
+  const conflicts = services.flatMap(describePortConflict);
+  const ports = services.flatMap((service) =>
     describePorts(service, address, tasks.filter(({ ServiceID }) => ServiceID === service.ID).map(addressOfTask)),
   );
   const sites = await describeSites(context, stack, {
     waits,
     lookUp,
     addresses: addresses.length > 0 ? addresses : [anyNode],
+    hasPortConflict: conflicts.length > 0,
   });
   const hint = 'To serve a service over HTTPS, add this to its deploy.labels: shoal.http.host: YOUR-DOMAIN';
-  out.write(`\n${[...(sites.length === 0 ? [hint] : []), ...new Set(ports.sort()), ...sites].join('\n')}\n`);
+  const published = new Set(ports.sort());
+  const lines = sites.length === 0 ? [hint, ...conflicts, ...published] : [...published, ...sites, ...conflicts];
+  out.write(`\n${lines.join('\n')}\n`);
+}
+
+/** A service that publishes port 80 or 443 keeps the HTTP proxy from listening there. */
+function describePortConflict({ Spec }: Service): string[] {
+  const ports = (Spec?.EndpointSpec?.Ports ?? []).filter(({ Protocol = 'tcp' }) => Protocol === 'tcp');
+  const taken = [80, 443].flatMap((port) => ports.find(({ PublishedPort }) => PublishedPort === port) ?? []);
+  if (taken.length === 0) return [];
+  const names = taken.map(({ PublishedPort }) => `port ${PublishedPort}`).join(' and ');
+  return [
+    `${Spec?.Name} publishes ${names}, which Shoal's HTTP proxy needs.`,
+    `  To use the proxy, remove ${names} from "ports:" in the Compose file, and name the container's port in deploy.labels: shoal.http.port: "${taken[0]!.TargetPort}"`,
+  ];
 }
 
 /** '' for a socket. An SSH host may be an alias. */
