@@ -9,6 +9,8 @@ import { createProgram } from '../../../src/cli/program.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 
 const program = join(packageRoot(), 'dist/src/cli/reference/write.js');
+/** Not /root, which is part of ssh://root@… in examples. */
+const HOME = '/home/packager';
 
 describe('the man pages', () => {
   let folder: string;
@@ -21,7 +23,7 @@ describe('the man pages', () => {
 
   before(() => {
     folder = mkdtempSync(join(tmpdir(), 'shoal-man-'));
-    const env = { ...process.env, SOURCE_DATE_EPOCH: '1767225600' };
+    const env = { ...process.env, HOME, SOURCE_DATE_EPOCH: '1767225600' };
     execFileSync(process.execPath, [program, folder], { env });
     pages = readdirSync(join(folder, 'man')).sort();
   });
@@ -63,8 +65,7 @@ describe('the man pages', () => {
   });
 
   it('are the same for everyone: the home directory is ~', () => {
-    const { HOME = '' } = process.env;
-    assert.ok(HOME.length > 1);
+    assert.match(shown('shoal.1'), /~\/\.docker\/ca\.pem/);
     for (const page of pages) assert.ok(!readFileSync(join(folder, 'man', page), 'utf8').includes(HOME), page);
   });
 });
