@@ -149,7 +149,7 @@ describe("the client on Windows' Node.js, under Wine", function () {
       await onWindows('cp web:/app/bin C:\\copied');
       assert.equal(fs.readFileSync(wine.path('copied/start.sh'), 'utf8'), script);
       await onWindows('cp ..\\..\\copied web:/data/back');
-      assert.equal(await onWindows('exec web /data/back/start.sh'), 'ran\n');
+      assert.equal(await onWindows('exec web /data/back/start.sh 2>NUL'), 'ran\n');
     });
 
     it('copies no file whose name Windows would read as a path', async () => {
