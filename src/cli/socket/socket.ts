@@ -77,8 +77,8 @@ export const socketKeep = socketCommand(async (_context, socket) => {
   const { keepSocket } = await import('../../daemon/sockets/socket-keeper.js');
   const { createLog } = await import('../../daemon/process/log.js');
   const stopping = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
-  // A relay keeps nothing, yet V8 would enlarge its young generation until the process has 56 MiB.
-  setFlagsFromString('--semi-space-growth-factor=1');
+  // A relay keeps nothing, yet V8 would take 56 MiB for a larger young generation, optimized code and closed sockets in the old generation.
+  setFlagsFromString('--semi-space-growth-factor=1 --no-turbofan --gc-global');
   const stop = await keepSocket(socket, createLog('info'));
   await stopping;
   stop();
