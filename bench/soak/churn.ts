@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { converged } from '../../test/helpers/service.js';
 import { ask, type Side } from '../converge/swarm.js';
-import type { SoakCluster, Step } from './cluster.js';
+import { outputOf, type SoakCluster, type Step } from './cluster.js';
 
 const image = 'shoal/web:1';
 const update_config = { parallelism: 0, monitor: '5s' };
@@ -14,12 +14,28 @@ const routeTo = (host: string) => ({
   'shoal.http.certificate': 'private',
 });
 
+let builds = 0;
+
 async function deploy(cluster: SoakCluster, stack: string, compose: object, files: Record<string, string> = {}) {
   const directory = join(cluster.lab.layout.directory, 'project');
   mkdirSync(directory, { recursive: true });
   for (const [name, text] of Object.entries({ ...files, 'compose.yml': JSON.stringify(compose) }))
     writeFileSync(join(directory, name), text);
-  await cluster.shoal('stack', 'deploy', '--quiet', '--build', '-c', join(directory, 'compose.yml'), stack);
+  // Managers build in turn, so that each has its build cache by the end of the warm-up.
+  const manager = files.Dockerfile
+    ? cluster.managers[builds++ % cluster.managers.length]!
+    : cluster.pick(cluster.managers);
+  await outputOf(
+    manager,
+    'shoal',
+    'stack',
+    'deploy',
+    '--quiet',
+    '--build',
+    '-c',
+    join(directory, 'compose.yml'),
+    stack,
+  );
 }
 
 /** The lasting stack. Its site is global, so that faults do not change which node has how many tasks. */

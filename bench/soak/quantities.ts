@@ -1,4 +1,5 @@
 import { quoteShellCommand } from '../../src/model/shell-words.js';
+import { portRules } from '../../src/network/traffic/port-rules.js';
 
 export type Rule =
   /** Its level may rise by this much. */
@@ -10,12 +11,16 @@ export type Rule =
 
 /** Sizes are in KiB. */
 const MiB = 1024;
-/** Without those that the kernel expires. */
-const countElements = quoteShellCommand([
-  process.execPath,
-  '-p',
-  `JSON.parse(fs.readFileSync(0)).nftables.flatMap((one) => (one.set ?? one.map)?.elem ?? []).filter((one) => one.elem?.expires === undefined).length`,
-]);
+/** Evaluates `expression` on the ruleset. `elements(true)` are those of the sets of port counters. Those that the kernel expires are left out. */
+const onElements = (expression: string) =>
+  `nft -j list ruleset | ${quoteShellCommand([
+    process.execPath,
+    '-p',
+    `const portSets = ${JSON.stringify([...portRules(true).sets.keys()])};
+    const sets = JSON.parse(fs.readFileSync(0)).nftables.flatMap((one) => one.set ?? one.map ?? []);
+    const elements = (ofPorts) => sets.filter(({ name }) => portSets.includes(name) === ofPorts).flatMap(({ elem = [] }) => elem).filter((one) => one.elem?.expires === undefined);
+    ${expression}`,
+  ])}`;
 /** A host inherits the namespaces of all labs on the machine, which come and go. */
 const listMounts = 'grep -v /run/netns/ /proc/1/mountinfo';
 
@@ -36,8 +41,12 @@ export const quantities: Record<string, Rule & { command: string }> = {
   processes: { command: 'set -- /proc/[0-9]*; echo $#', tolerance: 1 },
 
   'nftables objects': { command: `rules=$(nft -a list ruleset) && echo "$rules" | grep -c '# handle'`, tolerance: 0 },
-  // The published port gets a counter when it first has something to count, which may be late.
-  'nftables elements': { command: `nft -j list ruleset | ${countElements}`, tolerance: 1 },
+  'nftables elements': { command: onElements('elements(false).length'), tolerance: 0 },
+  // A port gets the counter of a status class or latency bucket with its first such response, which may be late.
+  'ports with counters': {
+    command: onElements('new Set(elements(true).map((one) => one.elem?.val ?? one)).size'),
+    tolerance: 0,
+  },
   links: { command: 'count ip -o link', tolerance: 0 },
   addresses: { command: 'count ip -o address', tolerance: 0 },
   routes: { command: 'count ip -o route show table all', tolerance: 0 },
