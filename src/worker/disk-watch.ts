@@ -3,7 +3,13 @@ import { exponentialDelay } from '../model/async/backoff.js';
 import type { Clock } from '../model/async/clock.js';
 import { waitAtMost } from '../model/async/pause.js';
 import { messageOf } from '../model/errors.js';
-import { type DiskReserve, type DiskUsage, defaultDiskReserve, diskSpaceOf } from '../model/node/disks.js';
+import {
+  type DiskReserve,
+  type DiskUsage,
+  defaultDiskReserve,
+  diskSpaceOf,
+  isReserveOff,
+} from '../model/node/disks.js';
 import type { NodeLimitations } from '../model/node/node-limitations.js';
 import { hasReason, reasonCodeOf } from '../model/reasons/reasons.js';
 import type { DiskShortage, TaskStatus } from '../model/types.js';
@@ -153,7 +159,7 @@ export class DiskWatch {
       this.engineDisk = typeof usage === 'object' ? usage : undefined;
     } else
       this.#isStateDiskLow = typeof usage === 'object' && findDiskShortage(usage, defaultDiskReserve) !== undefined;
-    if (typeof usage !== 'object' || reserve.bytes === 0 || reserve.share === 0) return [];
+    if (typeof usage !== 'object' || isReserveOff(reserve)) return [];
     const lacked = (Lacks: string) => this.#shortages.some((one) => one.Use === Use && one.Lacks === Lacks);
     if (await isReadOnly?.(Directory, isSuspected || lacked('read-only')).catch(() => false))
       return [{ Use, Directory, Lacks: 'read-only' }];

@@ -1,4 +1,5 @@
 // What `shoal doctor` observes on a machine. The daemon does this, or the client if there is none.
+
 import { existsSync, readFileSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { machine as architecture, hostname, release } from 'node:os';
@@ -11,6 +12,7 @@ import { installedBuild } from '../../model/build.js';
 import { complete } from '../../model/encoding/codec.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { dataPathPort_default } from '../../model/network/data-path.js';
+import { isReserveOff } from '../../model/node/disks.js';
 import { NodeLimitations } from '../../model/node/node-limitations.js';
 import { tryReadFile } from '../../model/optional-file.js';
 import { systemRandom } from '../../model/random.js';
@@ -188,7 +190,7 @@ async function inspectCapabilities(machine: InspectedMachine, facts: MachineFact
 
 async function inspectDisks({ options }: InspectedMachine, engineDirectory: string | undefined, facts: MachineFacts) {
   const { diskReserve: reserve } = options;
-  if (reserve.bytes === 0 || reserve.share === 0) throw notApplicable('--min-free-disk is 0');
+  if (isReserveOff(reserve)) throw notApplicable('--min-free-disk is 0');
   const measure = async (directory: string) => {
     const lacks = (await isReadOnlyDisk(directory, true))
       ? 'read-only'

@@ -1,12 +1,14 @@
 import { pause } from '../../model/async/pause.js';
+import { getOrAdd } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
-import type { DiskReserve, DiskUsage } from '../../model/node/disks.js';
+import { type DiskReserve, type DiskUsage, isReserveOff } from '../../model/node/disks.js';
 import { findMount, parseMounts } from '../../model/node/mount-table.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { Task } from '../../model/types.js';
 import { hostPathOf } from '../../model/volume/directories.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import { findDiskShortage } from '../../worker/disk-watch.js';
+import { resolveOnHost } from '../host-paths/inspect-path.js';
 
 interface Options extends Pick<Runtime, 'clock' | 'log' | 'limitations'> {
   reserve: DiskReserve;
@@ -30,7 +32,7 @@ export class DataDiskWatch {
 
   constructor(options: Options) {
     this.#options = options;
-    if (options.reserve.bytes > 0 && options.reserve.share > 0) void this.#watch();
+    if (!isReserveOff(options.reserve)) void this.#watch();
   }
 
   add(task: Task): void {
@@ -76,14 +78,25 @@ export class DataDiskWatch {
     const engineDirectory = this.#engineDirectory ?? '';
     const mounts = parseMounts(await this.#options.readMountinfo());
     const engineDevice = findMount(mounts, engineDirectory)?.device;
+    const types = new Map(mounts.map(({ target, type }) => [target, type])); // a later mount hides an earlier one
+    const unchecked = new Set([...types.keys()].filter((point) => !localTypes.test(types.get(point)!)));
     for (const task of this.#tasks.values()) {
       for (const path of dataPathsOf(task, engineDirectory)) {
-        const mount = findMount(mounts, path);
+        const mount = findMount(mounts, followLinks(path, unchecked));
         if (!mount || mount.device === engineDevice || !localTypes.test(mount.type)) continue;
-        services.set(mount.target, [...(services.get(mount.target) ?? []), task.ServiceID]);
+        getOrAdd(services, mount.target, () => []).push(task.ServiceID);
       }
     }
     return services;
+  }
+}
+
+/** The path stays as it is if it is missing or hidden, or leads through one of the `unchecked` mount points. */
+function followLinks(path: string, unchecked: ReadonlySet<string>): string {
+  try {
+    return resolveOnHost('', path, unchecked) ?? path;
+  } catch {
+    return path;
   }
 }
 

@@ -10,6 +10,9 @@ export interface DiskReserve {
 /** A large disk may be 99 % full and still have room for many tasks, and a small one never has 512 MiB. */
 export const defaultDiskReserve: DiskReserve = { bytes: 512 * 1024 ** 2, share: 0.05 };
 
+/** Whether --min-free-disk is 0, which turns off the checks of disks. */
+export const isReserveOff = ({ bytes, share }: DiskReserve): boolean => bytes === 0 || share === 0;
+
 /** Parses a size such as `2g`, or a percentage such as `10%`. */
 export function parseDiskReserve(text: string): DiskReserve {
   if (!text.endsWith('%')) return { bytes: parseBytes(text), share: 1 };

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import winston from 'winston';
 import { DataDiskWatch } from '../../../src/features/disk-usage/data-disk-watch.js';
 import { complete } from '../../../src/model/encoding/codec.js';
@@ -13,7 +15,7 @@ const mountinfo = `1 0 8:1 / / rw - ext4 /dev/sda1 rw
 `;
 
 /** A service for each source. All disks have the same free space. */
-function watching(sources: Record<string, string>, reserve = defaultDiskReserve) {
+function watching(sources: Record<string, string>, reserve = defaultDiskReserve, moreMounts = '') {
   const clock = new ManualClock();
   const limitations = new NodeLimitations(clock);
   let bavail = 0;
@@ -23,7 +25,7 @@ function watching(sources: Record<string, string>, reserve = defaultDiskReserve)
     reserve,
     log: winston.createLogger({ silent: true }),
     engineDirectory: async () => '/engine',
-    readMountinfo: async () => mountinfo,
+    readMountinfo: async () => mountinfo + moreMounts,
     statfs: async () => ({ bsize: 2 ** 20, blocks: 100_000, bavail, files: 0, ffree: 0 }),
   });
   for (const [ID, text] of Object.entries(sources)) {
@@ -54,6 +56,19 @@ describe('a separate disk with the data of tasks', () => {
     assert.equal(await reportAt(0), '/mnt/photos is low on space: a');
     watch.remove('a');
     assert.equal(await reportAt(0), undefined);
+  });
+
+  it('is found behind a symbolic link, unless reading that link could hang', async () => {
+    const top = realpathSync(mkdtempSync(`${tmpdir()}/data-disk-`));
+    try {
+      for (const name of ['disk', 'nas']) mkdirSync(`${top}/${name}`);
+      for (const name of ['link', 'nas/link']) symlinkSync(`${top}/disk`, `${top}/${name}`);
+      const mounts = `5 1 8:4 / ${top}/disk rw - ext4 /dev/sdd rw\n6 1 0:8 / ${top}/nas rw - nfs4 nas:/ rw`;
+      const { reportAt } = watching({ a: `${top}/link`, b: `${top}/nas/link` }, defaultDiskReserve, mounts);
+      assert.equal(await reportAt(0), `${top}/disk is low on space: a`);
+    } finally {
+      rmSync(top, { recursive: true });
+    }
   });
 
   it('is not reported with --min-free-disk 0', async () => {
