@@ -49,7 +49,22 @@ class FullDiskScenario extends WithoutManagersScenario {
     );
     assert.deepEqual([this.starts('leased'), this.running('leased').length], [1, 1]);
     this.assertNobodyAsks();
+    await this.#crashLeasedTask();
     return { trace: this.cluster.trace.digest(), crashes };
+  }
+
+  /** On a disk that is full again. */
+  async #crashLeasedTask(): Promise<void> {
+    const { disk } = this.#host;
+    disk.faults.capacity = disk.used();
+    await this.#spendReserve('later');
+    await this.pass(15_000);
+    this.crash(this.running('leased')[0]!);
+    await this.pass(60_000);
+    assert.equal(this.starts('leased'), 1, 'a task has started without a new lease');
+    disk.faults.capacity = Number.POSITIVE_INFINITY;
+    await this.pass(90_000);
+    assert.deepEqual([this.starts('leased'), this.running('leased').length], [2, 1]);
   }
 
   async #addReceiver(): Promise<void> {
@@ -71,10 +86,10 @@ class FullDiskScenario extends WithoutManagersScenario {
     }).start();
   }
 
-  async #spendReserve(): Promise<void> {
+  async #spendReserve(prefix = 'config'): Promise<void> {
     for (let count = 0; this.#host.manager!.diskProblem === undefined; count++) {
       assert.ok(count < 1_000, 'the reserve never ends');
-      const Config = { ID: `config${count}`, Spec: { Name: `config${count}`, Labels: { pad: 'x'.repeat(30_000) } } };
+      const Config = { ID: prefix + count, Spec: { Name: prefix + count, Labels: { pad: 'x'.repeat(30_000) } } };
       this.#host.propose({ Operations: [{ Action: 'create', Config }] }).catch(() => {}); // the last one times out
       await this.pass(500);
     }

@@ -247,7 +247,7 @@ describe('what is up, and what needs attention', () => {
     assert.equal(code, 1);
   });
 
-  it("lets the owner's removals use the reserve of a full disk, but no dry run and no stack's token", async () => {
+  it("lets the owner's removals and scaling use the reserve of a full disk, but no dry run and no stack's token", async () => {
     await start();
     let openings = 0;
     fixture.backend.manager()!.openReserve = async () => void openings++;
@@ -256,9 +256,10 @@ describe('what is up, and what needs attention', () => {
     await fixture.call('DELETE', '/services/s_web', undefined, { Authorization: `Bearer ${body.Token}` });
     await fixture.call('DELETE', '/services/s_web?dryRun=true');
     assert.equal(openings, 0);
+    assert.equal((await shoal(['service', 'scale', '--detach', 's_web=0'])).code, 0);
     assert.equal((await shoal(['stack', 'stop', '--detach', 's'])).code, 0);
     await fixture.call('DELETE', '/services/s_web');
-    assert.equal(openings, 2);
+    assert.equal(openings, 3);
   });
 
   it('tells administrators two weeks ahead that a token expires, until they have replaced it', async () => {
