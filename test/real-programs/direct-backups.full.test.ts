@@ -162,6 +162,39 @@ describe('a server whose volumes fill most of its disk', function () {
     });
   });
 
+  describe('with a task that replaces a directory with a symbolic link during a direct backup', () => {
+    after(() => type('service rm uploads'));
+
+    it('saves nothing from outside the volume, and then saves and restores the link as a link', async () => {
+      await create('--name uploads --mount source=files,target=/data --volume-backup-direct /data');
+      // restic lists the directory, and reaches `config` only after the large files. The repository has a file of that name.
+      await inside('mkdir /data/d; cd /data/d; truncate -s 500G a1 a2 a3 a4 a5; touch config', 'uploads');
+      await eventually(async () => (await type('volume ls')).includes('files'), 'the volume');
+      const backup = type('volume backup -q uploads');
+      const inHelper = async (script: string) => {
+        const helper = (await docker(host, 'engine', 'ps', '-qf', 'name=restic-')).stdout.trim();
+        const pid = (await docker(host, 'engine', 'inspect', '-f', '{{.State.Pid}}', helper)).stdout.trim();
+        return (await host.exec(['sh', '-c', `cd /proc/${pid}/root && ${script}; true`])).stdout;
+      };
+      await eventually(
+        async () => ((await inHelper('ls -l proc/*/fd')).includes('/d/a1') ? undefined : 'restic reads nothing'),
+        120_000,
+        1_000,
+      );
+      const capabilities = await inHelper('grep -h CapPrm proc/*/task/*/status | sort -u');
+      await inside('cd /data; mv d old; ln -s /shoal-repository d; truncate -s 0 old/*', 'uploads');
+      const files = restic(`ls ${(await backup).trim()}`);
+      assert.match(files, /d\/a1/);
+      assert.doesNotMatch(files, /d\/config/);
+      assert.match(capabilities, /^CapPrm:\s0+2\n$/, 'every thread has only DAC_OVERRIDE');
+
+      const id = (await type('volume backup -q uploads')).trim();
+      await inside('ln -sfn old /data/d', 'uploads');
+      await type(`volume restore -f --snapshot ${id} --path /d files`);
+      assert.equal(await inside('readlink /data/d', 'uploads'), '/shoal-repository');
+    });
+  });
+
   describe('with a global service', () => {
     it('restores its volume while the service exists', async () => {
       await create('--name agent --mode global --mount source=metrics,target=/data');

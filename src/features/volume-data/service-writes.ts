@@ -10,7 +10,6 @@ import { volumeNamesOf } from '../../model/volume/copies.js';
 import type { View } from '../../store/view.js';
 import { messageOfChange } from './api/describe-move.js';
 import { backupLabels, hasBackups, untrackedRefusal } from './backups/labels.js';
-import { directAccessWarnings } from './backups/selection.js';
 import { backupLabelsOf } from './backups/settings.js';
 import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
@@ -22,13 +21,12 @@ export const volumeDataRules: ServiceRules = {
   created: (service, { view }) => checkService(view, service),
   updated: (service, { view }) => checkService(view, service),
   specWarnings(spec, view) {
-    if (backupLabelsOf(view, spec) === undefined) return directAccessWarnings(view, spec);
+    if (backupLabelsOf(view, spec) === undefined) return [];
     const command = spec.Labels[backupLabels.command.name];
     return [
       ...leftOutOfSpec(view, 'the backup', spec),
       ...(command ? dumpWarnings(view, spec) : []),
       ...shellWarnings(command),
-      ...directAccessWarnings(view, spec),
     ];
   },
   shownTask(task, view) {

@@ -216,7 +216,7 @@ export const labelRules: Readonly<Record<string, TokenRule<string>>> = {
   ...labels('own', 'replicas share duration tolerance min-requests promote', 'canary.'),
   ...labels('own', 'min max cpu memory requests connections down-delay warmup', 'scale.'),
   ...labels('own', 'follow action window timezone min-age interval backup', 'image.'),
-  ...labels('role', 'priority volume.directories volume.backup.direct'),
+  ...labels('role', 'priority volume.directories'),
   ...labels(['role', 'host'], 'lb.busy-port'),
   ...labels('host', 'project.paths project.files docker-socket'),
   ...labels('admin', 'takeover takeover.placeholder import.helper'),
@@ -233,7 +233,7 @@ export const labelRules: Readonly<Record<string, TokenRule<string>>> = {
   ...labels('feature', 'copies interval max-pause failover max-loss', 'volume.'),
   ...labels(['feature', 'role'], 'repository', 'volume.backup.'),
   ...labels(['feature', 'credentials'], 'password credentials', 'volume.backup.'),
-  ...labels('own', 'keep command covers exclude timezone timeout verify.timeout', 'volume.backup.'),
+  ...labels('own', 'keep command covers direct exclude timezone timeout verify.timeout', 'volume.backup.'),
 
   ...labels('role', 'privileged devices device-cgroup-rules uts userns-mode cgroup annotations security-opt'),
   ...labels('role', 'volumes.selinux post-start pre-stop'),

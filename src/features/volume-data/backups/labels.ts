@@ -128,8 +128,6 @@ export const backupLabels = {
     guide: 'backup.md#back-up-large-volumes-directly',
     conflict: (_, spec) => whyNoFiles(spec),
     level: 6,
-    // restic opens files by path, so a hostile task could race it with symbolic links to the credentials in its environment.
-    role: 'admin',
     isJoined: true,
   }),
   exclude: labelRow(`${main}.exclude`, parsePaths, {

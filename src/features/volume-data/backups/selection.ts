@@ -1,8 +1,7 @@
 import { replicaOf } from '../../../manager/volumes/changes.js';
 import { mountsByNode } from '../../../manager/volumes/task-volumes.js';
-import { matchesStack } from '../../../model/access/roles.js';
 import { groupBy } from '../../../model/collections.js';
-import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
+import { stackOf } from '../../../model/service/stack-label.js';
 import { quotePath } from '../../../model/shell-words.js';
 import { joinedNames } from '../../../model/text.js';
 import type { BackupOrder, ServiceSpec } from '../../../model/types.js';
@@ -59,18 +58,6 @@ export function selectionWarnings(view: View, subject: BackupSubject): string[] 
       .map(
         (path) => `${path} in the label ${exclude} has no effect: in ${spec.Name} it lies in no volume of the backup`,
       ),
-  ];
-}
-
-/** restic's environment is a file in /proc, to which a task can redirect it. */
-export function directAccessWarnings(view: View, { Name, Labels }: ServiceSpec): string[] {
-  if (!(backupLabels.direct.name in Labels)) return [];
-  const isOperated = [...view.list('AccessToken')].some(
-    ({ Spec }) => Spec?.Role === 'operate' && (Spec.Stack === '' || matchesStack(Spec.Stack, Labels[stackLabel] ?? '')),
-  );
-  if (!isOperated) return [];
-  return [
-    `an access token can change what ${Name} runs, and a hostile task could get the S3 or proxy credentials of a direct backup into its snapshot; unless you trust the token, give the service a repository and credentials of its own`,
   ];
 }
 

@@ -245,13 +245,21 @@ export class ResticMachine implements BackupMachine {
       ...this.parts.volumes.mountOf(one, folderInSnapshot(one)),
       ReadOnly,
     }));
+    // restic enters no volume that is excluded as a whole.
+    const guarded = Object.keys(live).filter((one) => live[one]!.included?.length !== 0);
     return containers.start({
       name,
       program: 'volume-restic',
       args: [],
       variables: [exclusionVariable(Object.values(live), Object.keys(live).map(folderInSnapshot))],
       mountsHostPaths: liveMounts.some(({ Type }) => Type === 'bind'),
-      capabilities: [...new Set([...capabilities, ...(isLocal ? ['DAC_OVERRIDE'] : [])])],
+      capabilities: [
+        ...new Set([
+          ...capabilities,
+          ...(isLocal ? ['DAC_OVERRIDE'] : []),
+          ...(guarded.length > 0 ? ['SYS_ADMIN'] : []),
+        ]),
+      ],
       mounts: [
         { Type: 'tmpfs', Target: places.secrets, TmpfsOptions: { Mode: 0o700 } },
         { Type: 'volume', Target: places.scratch },
@@ -264,7 +272,7 @@ export class ResticMachine implements BackupMachine {
         config: {
           Image: image.name,
           Entrypoint: image.command,
-          Cmd: [],
+          Cmd: guarded.map(folderInSnapshot), // see program/link-guard.ts, which also drops SYS_ADMIN
           User: '0:0',
           Hostname: `shoal-${name}`,
           Healthcheck: { Test: ['NONE'] },

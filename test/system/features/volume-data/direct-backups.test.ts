@@ -76,15 +76,13 @@ describe('backups of large volumes', () => {
       assert.match((await post(action, { Replace: true })).text, /node2 needs Shoal 0.5.0/);
   });
 
-  it("are made direct by an admin, and then used by their stack's operators alone", async () => {
+  it("are made direct and used by their stack's operators alone", async () => {
     const [shop, blog, viewer] = [
       await api.tokenOf('shop', 'operate', 'shop'),
       await api.tokenOf('blog', 'operate', 'blog'),
       await api.tokenOf('viewer', 'view'),
     ];
-    const label = async (token: object, exclude: string) =>
-      (await api.label(backupLabelsOf({ direct: '/data', exclude }), 'shop_db', token)).status;
-    assert.deepEqual([await label(shop, '/a'), await label({}, '/a'), await label(shop, '/b')], [403, 200, 200]);
+    assert.equal((await api.label(backupLabelsOf({ direct: '/data', exclude: '/b' }), 'shop_db', shop)).status, 200);
     for (const action of ['snapshot-files', 'restore-in-place?dryRun=true']) {
       const status = async (token: object, Path = '/a') => (await post(action, { Path }, token)).status;
       assert.deepEqual(
@@ -206,14 +204,6 @@ describe('backups of large volumes', () => {
       [await excluded(''), await excluded('/a'), await excluded('/a/b/c')],
       [['shop_data/a/b'], ['shop_data/a/b'], []],
     );
-  });
-
-  it('warn the admin who makes them direct for a stack that a token operates', async () => {
-    const response = async () => (await api.label(backupLabelsOf({ direct: '/data' }))).text;
-    await api.tokenOf('blog', 'operate', 'blog');
-    assert.doesNotMatch(await response(), /access token/);
-    await api.tokenOf('shop', 'operate', 'sh*');
-    assert.match(await response(), /an access token can change what shop_db runs/);
   });
 
   it('refuse a backup command, which would replace their files', async () => {

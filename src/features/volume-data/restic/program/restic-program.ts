@@ -1,5 +1,5 @@
-// volume-restic: does one job (../job.ts) with restic, as the first process of its container. It ends when its standard input does, and so with
-// the daemon, and the kernel then ends restic.
+// volume-restic [MOUNT...]: does one job (../job.ts) with restic, as the first process of its container. It ends when its standard input does, and so with
+// the daemon, and the kernel then ends restic. No symbolic link is followed in the given mounts.
 
 import { LogFrameDecoder } from '../../../../model/encoding/log-frames.js';
 import { codeOf, messageOf } from '../../../../model/errors.js';
@@ -9,6 +9,7 @@ import { checkOrRepair, dropLostPacks } from './check-job.js';
 import { listSnapshotFiles } from './files-job.js';
 import { restoreInPlace } from './in-place-job.js';
 import { changeKeys } from './keys-job.js';
+import { guardMounts } from './link-guard.js';
 import { forget, list, prepare, readDump } from './repository-jobs.js';
 import { Restic } from './restic.js';
 import { restore } from './restore-job.js';
@@ -19,6 +20,7 @@ const frame_bytes_max = 32 * 1024 * 1024;
 const farewell_ms = 10_000;
 
 const report = (one: JobReport) => void process.stdout.write(`${JSON.stringify(one)}\n`);
+const reportFailure = (error: unknown) => report({ is: 'failed', code: codeOf(error), message: messageOf(error) });
 
 async function* readFrames() {
   const decoder = new LogFrameDecoder(frame_bytes_max, () => new Error('the daemon sent an unknown format'));
@@ -39,6 +41,11 @@ async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<v
 }
 
 async function main(): Promise<void> {
+  try {
+    if (process.argv.length > 2) guardMounts(process.argv.slice(2));
+  } catch (error) {
+    return reportFailure(error);
+  }
   const stopping = new AbortController();
   let working: Promise<void> | undefined;
   let takeDump: (data: Buffer | string) => void = () => {};
@@ -58,11 +65,7 @@ async function main(): Promise<void> {
   };
   for await (const { stream, payload } of readFrames()) {
     if (stream !== jobFrames.job) takeDump(stream === jobFrames.data ? payload : payload.toString());
-    else
-      working = begin(JSON.parse(payload.toString())).then(
-        () => report({ is: 'done' }),
-        (error) => report({ is: 'failed', code: codeOf(error), message: messageOf(error) }),
-      );
+    else working = begin(JSON.parse(payload.toString())).then(() => report({ is: 'done' }), reportFailure);
   }
   await stop();
 }
