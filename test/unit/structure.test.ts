@@ -322,6 +322,7 @@ describe('the structure of the sources', () => {
       'features/project-files/installer/program',
       'features/stacks/pasted/reader-program',
       'features/host-paths/program',
+      'features/releases/data-check/program',
       'features/https/process/entrance-program',
       'features/https/acme/lego/lego-program',
       'features/leases/watchdog/watchdog-program',

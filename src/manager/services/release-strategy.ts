@@ -56,7 +56,7 @@ export function describeStrategy(service: Service): string[] {
     : `stop-first, because ${StopFirstCause || asked}`;
   const isAsked = failureAction === 'rollback' || service.Spec!.UpdateConfig !== null;
   const action = RollsBack
-    ? `rollback${Data && `; pause once the new version has served, because it may have migrated ${Data}`}`
+    ? `rollback${Data && `; pause if the new version may have migrated ${Data}`}`
     : `${failureAction}, because ${isAsked ? asked : 'no earlier version is known to work'}`;
   return [`update order: ${order}`, `on failure: ${action}`];
 }

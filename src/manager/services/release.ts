@@ -4,7 +4,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { normaliseServiceSpec } from '../../model/service/comparable-spec.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
-import { hasServedOnData, isReleaseTask, isReleaseUndecided } from '../../model/service/release.js';
+import { isReleaseTask, isReleaseUndecided, mayHaveMigrated } from '../../model/service/release.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { isTaskReady } from '../../model/task/readiness.js';
 import type { Release, Service, ServiceSpec } from '../../model/types.js';
@@ -83,7 +83,7 @@ export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: b
     FormerSpecVersion: before.SpecVersion - Number(skipsLast && !replacesTasks(before, spec)),
     RollsBack: !FailureAction && !isAutomatic && (earlier?.RollsBack || hasWorked(view, before, now)),
     Data,
-    HasServed: skipsLast && hasServedOnData(before, view.tasksOfService(before.ID), now),
+    MayHaveMigrated: skipsLast && mayHaveMigrated(before, view.tasksOfService(before.ID)),
   };
 }
 

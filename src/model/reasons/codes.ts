@@ -200,7 +200,7 @@ export interface ReasonFacts {
   'release-requests-failed': never;
   /** This service, which the same deployment gave the same image, was rolled back. */
   'same-build': 'service';
-  /** The failed release was not rolled back, because it has served on the data at this path and may have migrated it. */
+  /** The failed release was not rolled back, because it has run on the data at this path and may have migrated it. */
   'data-may-be-migrated': 'path';
   /** A user paused the update or rollback. */
   'by-user': never;

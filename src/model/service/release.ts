@@ -1,7 +1,6 @@
 import { isOneOf } from '../collections.js';
-import type { Explanation } from '../reasons/reasons.js';
-import { awaitsPorts } from '../task/readiness.js';
-import { isFinal } from '../task/task-states.js';
+import { type Explanation, hasReason } from '../reasons/reasons.js';
+import { isLaterState } from '../task/task-states.js';
 import type { Release, ReleaseDefaults, Service, Task } from '../types.js';
 import { monitor_ms_default } from './policy-defaults.js';
 import { isJob } from './service-mode.js';
@@ -56,18 +55,18 @@ export function releaseDefaultsOf({ Release, Spec }: Service): ReleaseDefaults |
 export const defaultMonitor_ms = ({ Release }: Pick<Service, 'Release'>): number =>
   Release?.StartsFirst ? routedMonitor_ms : monitor_ms_default;
 
-/** Whether the release has worked with the service's data, which an older program may no longer be able to read. */
-export function hasServedOnData(service: Service, tasks: Iterable<Task>, now_ms: number): boolean {
+/** Whether the release may have changed the service's data, which an older program may no longer be able to read. */
+export function mayHaveMigrated(service: Service, tasks: Iterable<Task>): boolean {
   if (!service.Release?.Data) return false;
   return (
-    service.Release.HasServed || [...tasks].some((task) => isReleaseTask(service, task) && hasServed(task, now_ms))
+    service.Release.MayHaveMigrated || [...tasks].some((task) => isReleaseTask(service, task) && mayHaveWritten(task))
   );
 }
 
-/** A program that refuses its data ends at once, without having listened. */
-function hasServed(task: Task, now_ms: number): boolean {
-  const { RunningAt, AppliedAt = '', State = '', Listening } = task.Status ?? {};
-  if (!RunningAt || awaitsPorts(task)) return false;
-  const ran_ms = (isFinal(State) ? Date.parse(AppliedAt) : now_ms) - Date.parse(RunningAt);
-  return Boolean(Listening?.Ports.length) || ran_ms > monitor_ms_default;
+/** A task that was told to start may be running before its node says so. */
+function mayHaveWritten({ NodeID, DesiredState, Status }: Task): boolean {
+  if (NodeID === '' || Status?.IsDataUnchanged) return false;
+  if (Status?.RunningAt || Status?.LocalRestarts) return true;
+  if (Status?.State === 'rejected' || hasReason(Status, 'start-failed')) return false;
+  return DesiredState === 'running' || isLaterState(Status?.State ?? '', 'ready');
 }

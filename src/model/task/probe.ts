@@ -14,7 +14,7 @@ export const mayBeStarting = (result: string): boolean => ['502', '503', '504', 
 /** 501 and 505 are how a working server declines a GET request. */
 export const isServerError = (result: string): boolean => /^5(?!0[1-5])/.test(result);
 
-const isFailure = (result: string): boolean => isServerError(result) || mayBeStarting(result);
+export const isFailure = (result: string): boolean => isServerError(result) || mayBeStarting(result);
 
 /** Whether the result is worth another attempt and a notice, whatever other tasks give. */
 export const isSuspect = (result: string): boolean =>

@@ -20,6 +20,7 @@ const programs = [
   'acme-lego',
   'port-relay',
   'host-paths',
+  'data-check',
   'project-files',
 ] as const;
 const importTimeout_ms = 300_000;

@@ -52,13 +52,14 @@ export class RouteProbes {
 
   /** Returns whether `send` has to be called. */
   update(task: Task): boolean {
-    const before = [this.#requests, this.#isReference];
+    const [requests, wasReference] = [this.#requests, this.#isReference];
     this.#requests = task.Probe?.IsSent && !task.Readiness?.IsOff ? probeRequestsOf(task) : new Map();
     this.#isReference = task.Probe?.IsReference === true;
-    if (isDeepStrictEqual(before, [this.#requests, this.#isReference])) return false;
+    if (isDeepStrictEqual(requests, this.#requests) && wasReference === this.#isReference) return false;
     for (const [port, probed] of this.#ports) {
       probed.cancelPause?.();
       probed.cancelPause = undefined;
+      if (wasReference) probed.began_ms = this.clock.monotonic(); // so that the end of an error is soon noticed
       const request = this.#requests.get(port);
       if (request && isDeepStrictEqual(request, { ...probed.request, FormerResult: request.FormerResult }))
         probed.request = request;

@@ -324,6 +324,7 @@ export class TaskController {
     const { signal } = this.startAborted;
     if (await this.isAdmitted('admits', signal)) {
       this.outside.recordStart();
+      for (const feature of this.context.features) feature.recordStart?.(this.task);
       await this.taskContainer.start(container, signal);
     }
     this.known = 'unknown';
@@ -481,7 +482,7 @@ export class TaskController {
   private async reportEnd({ state, why }: TaskEnd): Promise<void> {
     if (!this.evidence.isUnexpected(state)) return this.reportState(state, why);
     this.reporter.clearAddresses(); // the engine may take its time
-    const status = await this.evidence.explain(this.statusAt(state, why));
+    const status = await this.evidence.explain(this.statusAt(state, why), this.current);
     if (!this.ended && !isFinal(this.status.State)) this.report(status);
   }
 

@@ -41,8 +41,9 @@ export class TaskEvidence {
     return !this.task.JobIteration && (this.task.Spec?.RestartPolicy?.Condition || 'any') === 'any';
   }
 
-  /** The final status with its cause and the task's last output. */
-  async explain(status: TaskStatus): Promise<TaskStatus> {
+  /** The final status with its cause and the task's last output. `before`: the task with its last reported status. */
+  async explain(status: TaskStatus, before: Task): Promise<TaskStatus> {
+    const isDataUnchanged = this.context.features.find((one) => one.isDataUnchanged)?.isDataUnchanged?.(before);
     const evidence = await this.collect();
     const cause =
       status.State === 'complete' ? undefined : findCause(status, evidence, this.context.description().Platform);
@@ -56,6 +57,7 @@ export class TaskEvidence {
       Err: cause?.text ? `${error}: ${cause.text}` : error,
       Reasons: [...status.Reasons, ...(cause?.reasons ?? [])],
       ...(Output && { Output }),
+      ...((await isDataUnchanged) && { IsDataUnchanged: true }),
     };
   }
 

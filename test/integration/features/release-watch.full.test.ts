@@ -22,6 +22,17 @@ setInterval(() => {
     require('http').get({ host, path: '/cart', headers: { host: stack + '.test' } }, (one) => one.resume()).on('error', () => {});
 }, 50);`;
 
+/** Runs `SQL`, prints the columns, and then serves or exits. */
+const sqliteServer = `import http.server, os, socketserver, sqlite3
+open('/mnt/app.pid', 'w').write('1')
+db = sqlite3.connect('/mnt/app.db')
+db.executescript('pragma journal_mode=wal; create table if not exists orders (total);' + os.getenv('SQL', ''))
+print('columns:', db.execute('select * from orders').description[0][0], flush=True)
+db.close()
+if os.getenv('EXITS'): exit(1)
+os.chdir('/mnt')
+socketserver.TCPServer(('', 80), http.server.SimpleHTTPRequestHandler).serve_forever()`;
+
 describe('the watch of releases behind a real proxy', function () {
   this.timeout(400_000);
   const lab = useSharedLab(1);
@@ -36,19 +47,33 @@ describe('the watch of releases behind a real proxy', function () {
       3_000,
     );
 
-  async function deploy(stack: string, environment: object): Promise<void> {
+  async function deploy(stack: string, environment: object, more = {}): Promise<void> {
     const directory = mkdtempSync(join(tmpdir(), 'release-watch-'));
     const labels = { 'shoal.http.host': `${stack}.test`, 'shoal.http.port': '80', 'shoal.http.plain': 'serve' };
     const command = ['chroot', '/host', process.execPath, '-e', server];
-    const web = { image: 'shoal/web:1', command, environment, volumes: ['/:/host:ro'], deploy: { labels } };
-    writeFileSync(join(directory, 'compose.yml'), JSON.stringify({ services: { web } }));
+    const web = { image: 'shoal/web:1', command, environment, volumes: ['/:/host:ro'], deploy: { labels }, ...more };
+    writeFileSync(join(directory, 'compose.yml'), JSON.stringify({ services: { web }, volumes: { data: {} } }));
     await run(`stack deploy --resolve-image never -c ${directory}/compose.yml ${stack}`).finally(() =>
       rmSync(directory, { recursive: true }),
     );
   }
 
+  before(() => formCluster(lab(), 1));
+
+  it('rolls back a release that has only read its SQLite database, but not one that has migrated it', async () => {
+    const command = ['chroot', '/host', '/usr/bin/python3', '-c', sqliteServer];
+    const release = (environment: object) =>
+      deploy('orders', environment, { command, init: true, volumes: ['/:/host:ro', 'data:/host/mnt'] });
+    await release({});
+    await assert.rejects(release({ EXITS: 1 }), /orders_web now runs 1 task of the previous version/);
+    await assert.rejects(
+      release({ EXITS: 1, SQL: 'alter table orders rename total to cents' }),
+      /columns: cents.*orders_web: paused.*shoal service rollback orders_web/s,
+    );
+    await run('service rm orders_web');
+  });
+
   it('rolls back crashes and new errors, and keeps a release that fails as often as the old one', async () => {
-    await formCluster(lab(), 1);
     const client = startClient(lab(), [process.execPath, '-e', visitors, lab().hosts[0]!.address, 'flaky', 'half']);
     try {
       await deploy('flaky', { VERSION: 1, ERRORS: 0.4 });

@@ -1,9 +1,11 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import type { LoadSource } from '../../../manager/usage/service-load.js';
+import { asBackgroundWrite } from '../../../model/service/background-writes.js';
 import { openReleaseOf } from '../../../model/service/release.js';
 import type { Service, Task } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
+import { withProbedBackends } from './frontends.js';
 import { isDormant, ReleaseObservation } from './observation.js';
 import { sample_ms } from './request-samples.js';
 
@@ -37,19 +39,26 @@ class WatchController implements Controller {
     if (isDue) this.#nextRound_ms = now + sample_ms;
     this.#observations = new Map();
     const changed: Service[] = [];
+    const backends = new Map<string, Service[]>();
     for (const service of view.list('Service')) {
       if (!openReleaseOf(service) || isDormant(view, service)) continue;
       const [of, last] = [{ view, service, now_ms: now }, known.get(service.ID)];
       const observation = last?.isOf(service) ? last : new ReleaseObservation(of, this.#load);
       this.#observations.set(service.ID, observation);
+      for (const id of observation.frontendIDs) backends.set(id, [...(backends.get(id) ?? []), service]);
       const next = isDue || observation !== last ? observation.advance(of) : undefined;
       if (next?.Release?.State === 'failing') changed.unshift(next);
       else if (next) changed.push(next);
     }
+    for (const service of view.list('Service')) {
+      const next = withProbedBackends(view, service, backends.get(service.ID) ?? []);
+      if (next && !changed.some(({ ID }) => ID === next.ID))
+        changed.push(asBackgroundWrite(next, new Date(now).toISOString()));
+    }
     const Operations = changed.slice(0, writes_max).map((service) => updateIfUnchanged('Service', service));
     return {
       transactions: changed.length > 0 ? [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }] : [],
-      wakeAt: this.#observations.size > 0 ? this.#nextRound_ms : undefined,
+      wakeAt: this.#observations.size + changed.length > 0 ? this.#nextRound_ms : undefined,
     };
   }
 }

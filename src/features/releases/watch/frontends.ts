@@ -1,20 +1,34 @@
 import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
+import { failedProbeOf } from '../../../manager/reconcile/updates/frontend-probes.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
+import { listenLabels } from '../../../model/service/listen-labels.js';
 import { hasNewTaskSpec, isReleaseUndecided } from '../../../model/service/release.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { canReach } from './outages.js';
 
-/**
- * The routed services whose requests show how a server without a route does, such as nginx in front of Django. None for a server with data: a database
- * fails requests for as long as it recovers.
- */
+/** The routed services whose responses show how a server without a route does, such as nginx in front of Django. */
 export function frontendsOf({ view, service }: JudgedService): Service[] {
-  if (service.Release!.Data || !isBackend(view, service)) return [];
+  if (!isBackend(view, service)) return [];
   return [...view.list('Service')].filter((one) => isFrontendOf(view, one, service));
+}
+
+/** The frontend with its new Release.BackendIDs, if they change. A probe that already fails says nothing about a release, unless that is to fix a failed one. */
+export function withProbedBackends(view: View, frontend: Service, backends: readonly Service[]): Service | undefined {
+  const { Release } = frontend;
+  if (!Release) return undefined;
+  const BackendIDs = backends
+    .filter((one) => hasNewTaskSpec(one) && !one.Release!.Watch && listenLabels.mode.read(one.Spec!.Labels) !== 'off')
+    .filter(
+      (one) => Release.BackendIDs.includes(one.ID) || one.Release!.MayHaveMigrated || !failedProbeOf(view, frontend),
+    )
+    .map(({ ID }) => ID);
+  return BackendIDs.join() === Release.BackendIDs.join()
+    ? undefined
+    : { ...frontend, Release: { ...Release, BackendIDs } };
 }
 
 /** Of a frontend and its backend, the later release is blamed first; within one deployment, the frontend's. */

@@ -2,6 +2,7 @@ import { isPaused, isUpdating } from '../../../manager/reconcile/policy.js';
 import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import { isInTheFuture, parseTime } from '../../../manager/reconcile/time.js';
 import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
+import { failedFrontendProbeOf } from '../../../manager/reconcile/updates/frontend-probes.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { isTaskWanted } from '../../../manager/status/service-slots.js';
 import type { LoadSource, ServiceLoad } from '../../../manager/usage/service-load.js';
@@ -11,10 +12,13 @@ import { asBackgroundWrite } from '../../../model/service/background-writes.js';
 import { canaryPolicyOf } from '../../../model/service/canary-policy.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isSuspended } from '../../../model/service/downtime.js';
-import { hasNewTaskSpec, hasServedOnData, isReleaseTask, withFailedRelease } from '../../../model/service/release.js';
+import { listenLabels } from '../../../model/service/listen-labels.js';
+import { hasNewTaskSpec, isReleaseTask, mayHaveMigrated, withFailedRelease } from '../../../model/service/release.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
+import { explainProbe, mayBeStarting } from '../../../model/task/probe.js';
 import { isTaskReady, usualStart_ms } from '../../../model/task/readiness.js';
 import { slotKey } from '../../../model/task/task-names.js';
+import { isFinal } from '../../../model/task/task-states.js';
 import type { Release, ReleaseBaseline, Service, Task, TaskTraffic } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { CrashRecord, usualCrashes } from './crashes.js';
@@ -29,6 +33,8 @@ const tolerance_min = 0.05;
 const firstFigures_ms = 7_000;
 /** A task that has run this long has enough requests of its own. */
 const ownFigures_ms = 20_000;
+/** A frontend reconnects to a restarted server within this time. */
+const probeErrors_ms_max = 30_000;
 
 /** Whether nothing can be learnt about an open release until its update is resumed, or it gets its first task. */
 export function isDormant(view: View, service: Service): boolean {
@@ -46,12 +52,13 @@ export class ReleaseObservation {
   readonly #load: LoadSource;
   readonly #since_ms: number;
   readonly #formerTaskIDs: ReadonlySet<string>;
-  readonly #frontendIDs: readonly string[];
+  readonly frontendIDs: readonly string[];
   readonly #requests = new RequestSamples();
   readonly #crashes: CrashRecord;
   readonly #outages: Outages;
   #baseline: ReleaseBaseline;
-  #hasServed = false;
+  #mayHaveMigrated = false;
+  #probeFailsSince_ms: number | undefined;
 
   constructor(of: JudgedService, load: LoadSource) {
     const { service, now_ms } = of;
@@ -60,7 +67,7 @@ export class ReleaseObservation {
     this.#load = load;
     this.#since_ms = now_ms;
     this.#formerTaskIDs = new Set(withoutLongReplaced(former, now_ms).map(({ ID }) => ID));
-    this.#frontendIDs = frontendsOf(of).map(({ ID }) => ID);
+    this.frontendIDs = frontendsOf(of).map(({ ID }) => ID);
     this.#outages = new Outages(parseTime(service.UpdateStatus?.StartedAt) ?? now_ms);
     // A leader that takes over a watch needs a few samples before it can tell whether a burst of errors led to a crash.
     const informedAt_ms = now_ms + (service.Release!.Watch ? 3 * sample_ms : 0);
@@ -81,14 +88,19 @@ export class ReleaseObservation {
     const { view, service, now_ms } = of;
     const isJudged = !scheduleOf(service) && !service.UpdateStatus?.State.startsWith('rollback');
     const tasks = isJudged ? [...view.tasksOfService(service.ID)].filter((task) => isReleaseTask(service, task)) : [];
-    this.#hasServed ||= hasServedOnData(service, tasks, now_ms);
+    // The task history may forget them. During the update, one that runs may yet end with its data unchanged.
+    const decided = tasks.filter(({ Status }) => isFinal(Status?.State ?? '') || !isUpdating(service.UpdateStatus));
+    this.#mayHaveMigrated ||= mayHaveMigrated(service, decided);
     const withRelease = (fields: Partial<Release>) => ({
       ...service,
-      Release: { ...service.Release!, HasServed: this.#hasServed, ...fields },
+      Release: { ...service.Release!, MayHaveMigrated: this.#mayHaveMigrated, ...fields },
     });
     const progress = this.#progress(of, tasks);
     const hasNewTasks = isJudged && hasNewTaskSpec(service);
-    const cause = hasNewTasks && progress?.State !== 'settled' ? this.#judge(of, tasks) : undefined;
+    const cause =
+      hasNewTasks && progress?.State !== 'settled'
+        ? (this.#judge(of, tasks) ?? this.#judgeProbes(of, tasks))
+        : undefined;
     if (cause) return withFailedRelease(withRelease({}), cause);
     return progress && asBackgroundWrite(withRelease(progress), new Date(now_ms).toISOString());
   }
@@ -97,7 +109,8 @@ export class ReleaseObservation {
     const { view, service } = of;
     const { Monitor, MaxFailureRatio = 0 } = service.Spec!.UpdateConfig ?? {};
     if (openCanariesOf(service)) return undefined; // they have their own verdict
-    const frontends = this.#frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
+    // A database fails requests for as long as it recovers.
+    const frontends = service.Release!.Data ? [] : this.frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
     if (frontends.length > 0) this.#countAtFrontends(of, tasks, frontends);
     else if (isRouted(view, service) || this.#crashes.isUndecided)
       this.#count(of, tasks, this.#load.of(service.ID, ['traffic']));
@@ -113,6 +126,22 @@ export class ReleaseObservation {
     if (hasSuspectBackend(of)) this.#requests.forgetUntil(of.now_ms);
     this.#requests.forgetUntil(this.#outages.find(of).reduce((last, { to_ms }) => Math.max(last, to_ms), 0));
     return this.#requests.judge(this.#baseline, tolerance);
+  }
+
+  #judgeProbes(of: JudgedService, tasks: readonly Task[]): Explanation | undefined {
+    const { view, service, now_ms } = of;
+    const failure = tasks.some(isTaskReady) ? failedFrontendProbeOf(view, service) : undefined;
+    this.#probeFailsSince_ms = failure && (this.#probeFailsSince_ms ?? now_ms);
+    if (!failure) return undefined;
+    this.#load.of(service.ID, ['outages']);
+    const { task, result } = failure;
+    const since_ms = Math.max(this.#probeFailsSince_ms!, ...this.#outages.find(of).map(({ to_ms }) => to_ms));
+    const limit_ms = mayBeStarting(result.Result)
+      ? listenLabels.timeout.read(service.Spec!.Labels)
+      : probeErrors_ms_max;
+    if (now_ms - since_ms < limit_ms) return undefined;
+    const { text, reasons } = explainProbe(task, result);
+    return { text: `errors of the service in front of it: ${task.ServiceName} ${text}`, reasons };
   }
 
   #count({ view, now_ms }: JudgedService, tasks: readonly Task[], load: ServiceLoad): void {

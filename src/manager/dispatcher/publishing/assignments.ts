@@ -7,6 +7,9 @@ import { diskLabels } from '../../../model/node/disk-labels.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { holdTime_ms } from '../../../model/service/connection-hold.js';
 import { registryOf } from '../../../model/service/image-name.js';
+import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
+import { isReleaseTask, isReleaseUndecided } from '../../../model/service/release.js';
+import { monitorPeriod_ms } from '../../../model/status/rollout.js';
 import { restartsLocally } from '../../../model/task/local-restarts.js';
 import { isSpared } from '../../../model/task/spared-tasks.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
@@ -182,12 +185,20 @@ export class AssignmentLedger {
 /** Adds the fields that are sent, but never stored. */
 function withNodeFields(view: View, stored: Task): Task {
   const reportsUse = stored.NetworksAttachments.length > 0 && ignoresUnusedPorts(view.cluster());
-  const task = withPortsForNode(view, reportsUse ? { ...stored, ReportsUse: true } : stored);
+  const asked = needsDataCheck(view, stored) ? { ...stored, ChecksData: true } : stored;
+  const task = withPortsForNode(view, reportsUse ? { ...asked, ReportsUse: true } : asked);
   const RegistryAuth = registryAuthOf(view, task);
   const withAuth = RegistryAuth === '' ? task : { ...task, RegistryAuth };
   const sent = mayUseRegistryOfTeam(view, task) ? { ...withAuth, VerifiesPulls: true } : withAuth;
   const mayBeAwaited = task.ReplacesTaskID !== '' && holdTime_ms(task.ServiceLabels, view.cluster()) > 0;
   return mayBeAwaited ? { ...sent, ChecksHealthEarly: true } : sent;
+}
+
+/** The check delays the report of a failure, which a shorter monitoring period would then miss. */
+function needsDataCheck(view: View, task: Task): boolean {
+  const service = view.get('Service', task.ServiceID);
+  if (!service?.Release?.Data || !isReleaseUndecided(service)) return false;
+  return isReleaseTask(service, task) && monitorPeriod_ms(service) >= monitor_ms_default;
 }
 
 /** A node that does not look up the ports of images would bind the 0 that stands for one. */

@@ -1,10 +1,11 @@
 import * as features from '../../../features/planning.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
-import { hasServedOnData, isReleaseUndecided } from '../../../model/service/release.js';
+import { isReleaseUndecided } from '../../../model/service/release.js';
 import type { UpdateStatus } from '../../../model/types.js';
 import type { FeaturePlanning } from '../feature-planning.js';
 import { updateInProgress } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
+import { awaitsDataChecks, mayBuildHaveMigrated } from './migrated-data.js';
 import { forceUpdateOf, withForceUpdate } from './own-changes.js';
 
 /** Rolls the update back if its failure action says so, and pauses it otherwise. Returns what `checkFailureRatio` does. */
@@ -26,7 +27,7 @@ export function stopUpdate(reconciler: ServiceReconciler, cause: Explanation): b
 
 /** Acts on a controller's verdict, also after the update has completed. */
 export function stopFailedRelease(reconciler: ServiceReconciler): boolean {
-  if (!reconciler.plan.mayWriteService()) return true;
+  if (awaitsDataChecks(reconciler) || !reconciler.plan.mayWriteService()) return true;
   const { Release, UpdateStatus } = reconciler.service;
   reconciler.writeService({
     UpdateStatus: updateInProgress(UpdateStatus?.StartedAt ?? new Date(reconciler.now).toISOString()),
@@ -34,16 +35,13 @@ export function stopFailedRelease(reconciler: ServiceReconciler): boolean {
   return stopUpdate(reconciler, { text: Release!.Message, reasons: Release!.Reasons as Explanation['reasons'] });
 }
 
-const hasServed = ({ service, context, now }: ServiceReconciler) =>
-  hasServedOnData(service, context.view.tasksOfService(service.ID), now);
-
 /** Why a rollback that the owner has not asked for is left to the owner. A spec asks only for that of a failure during the update. */
 function riskToData(reconciler: ServiceReconciler): Explanation | undefined {
   const { Release, UpdateStatus } = reconciler.service;
   const isUnasked = Release?.State === 'failing' || (Release?.State === 'open' && Release.RollsBack);
-  if (!isUnasked || UpdateStatus?.Restart || !hasServed(reconciler)) return undefined;
+  if (!isUnasked || UpdateStatus?.Restart || !mayBuildHaveMigrated(reconciler)) return undefined;
   return explained(
-    `it was not rolled back, because the new version has served on the data in ${Release.Data} and may have migrated it`,
+    `it was not rolled back, because the new version has run on the data in ${Release.Data} and may have migrated it`,
     reason('data-may-be-migrated', { path: Release.Data }),
   );
 }
@@ -53,7 +51,13 @@ function recordFailure(reconciler: ServiceReconciler, { text, reasons }: Explana
   if (!isReleaseUndecided(service) || service.UpdateStatus?.Restart) return;
   const State = isRolledBack ? 'rolled-back' : 'failed';
   reconciler.writeService({
-    Release: { ...service.Release!, State, Message: text, Reasons: [...reasons], HasServed: hasServed(reconciler) },
+    Release: {
+      ...service.Release!,
+      State,
+      Message: text,
+      Reasons: [...reasons],
+      MayHaveMigrated: mayBuildHaveMigrated(reconciler),
+    },
   });
 }
 

@@ -18,8 +18,10 @@ import type { Slot } from '../slots/slot.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
 import { pauseFailedUpdate, stopFailedRelease, stopUpdate, writeUpdateStatus } from './failure-action.js';
+import { awaitsFrontendProbes } from './frontend-probes.js';
 import { explainListenTimeout, hasListenTimedOut, updatesByClosedPort } from './listen-timeout.js';
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
+import { awaitsDataChecks } from './migrated-data.js';
 import { mixedImages } from './mixed-images.js';
 import { hasUntriedUpdate } from './own-changes.js';
 import { updatesByRestart } from './update-by-restart.js';
@@ -70,6 +72,7 @@ export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   if (policy.failureAction === 'continue') return false;
   const { failed, attempted } = countFailures(reconciler, policy);
   if (failed.length === 0 || failed.length / attempted <= policy.maxFailureRatio) return false;
+  if (awaitsDataChecks(reconciler)) return true;
   if (hasListenTimedOut(reconciler, failed[0]!)) return stopUpdate(reconciler, explainListenTimeout(failed[0]!));
   if (!hasExited(failed[0]!) && !firstLocalExit(failed[0]!)) return stopUpdate(reconciler, explainLoss(failed[0]!));
   return stopUpdate(reconciler, taskFailure(failed[0]!, `failure or early termination of task ${failed[0]!.ID}`));
@@ -163,6 +166,7 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
   }
   if (outdated.length > 0 || inProgress > 0 || awaitsCanaries) return;
   if (monitoredUntil > reconciler.now) reconciler.wakeAt(monitoredUntil);
+  else if (awaitsFrontendProbes(reconciler)) reconciler.wakeAt(reconciler.now + 500);
   else if (reconciler.plan.mayWriteService()) completeUpdate(reconciler);
 }
 

@@ -36,7 +36,7 @@ export function planProbes(reconciler: ServiceReconciler): void {
       })),
       IsSent: !!service.Release,
       IsRequired: isRequired(task),
-      IsReference: task === reference && isUpdating,
+      IsReference: (task === reference && isUpdating) || (!!service.Release?.BackendIDs.length && isTaskReady(task)),
       IsFirst: reconciler.isNew(task) ? isFirstVersion && !task.Readiness?.ExpectedPorts.length : !!task.Probe?.IsFirst,
     };
     if (own.length === 0 && !task.Probe) continue;

@@ -1,6 +1,7 @@
 import type { Logger } from 'winston';
 import { PathReporter } from '../../../../src/features/host-paths/path-reporter.js';
 import { LeaseKeeper } from '../../../../src/features/leases/node.js';
+import { DataCheck } from '../../../../src/features/releases/data-check/node.js';
 import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { VolumeProtection } from '../../../../src/features/volume-data/protection/volume-protection.js';
 import { type LeveledStateMachine, ManagerRuntime } from '../../../../src/manager/runtime/manager-runtime.js';
@@ -277,6 +278,7 @@ export class Host {
       limitations: this.server || this.reportsLimitations ? new NodeLimitations(clock) : undefined,
       portProbe: this.server && simulatedPortProbe(this.engine, this.server),
       features: {
+        startDataCheck: (node) => new DataCheck(node, async ({ command }) => !command.includes('migrate')),
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
         startPathReporter: (node) =>
           new PathReporter(node, async (paths) =>

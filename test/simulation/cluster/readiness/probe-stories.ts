@@ -5,7 +5,7 @@ import type { SimulatedServer } from '../hosts/port-probe.js';
 import type { Story } from '../stories.js';
 import { Owner, variablesOf } from './owner.js';
 
-/** The stack `shop`. Its tasks respond with `STATUS` for their first `FOR` seconds, and with 500 while the database is down. */
+/** The stack `shop`. Its tasks respond with `STATUS` for their first `FOR` seconds, and with 500 while the database is down. A `PROXY` responds as the task does that has run for its `REACHED` seconds. */
 class ShopOwner extends Owner {
   isDatabaseDown = false;
   /** The statuses with which tasks in rotation have responded, apart from outages of the database. */
@@ -14,7 +14,11 @@ class ShopOwner extends Owner {
   settings = { deploy: '', labels: '', web: '', others: '' };
 
   protected override readonly server: SimulatedServer = (container, age_ms) => {
-    const { STATUS = '200', FOR = 'Infinity', START = '0' } = variablesOf(container);
+    const reached = this.hosts.flatMap(({ engine }) =>
+      engine.running().filter((one) => engine.age_ms(one.id) >= Number(variablesOf(one).REACHED) * 1000),
+    );
+    const backend = variablesOf(container).PROXY && reached[0];
+    const { STATUS = '200', FOR = 'Infinity', START = '0' } = variablesOf(backend || container);
     const status = age_ms < Number(FOR) * 1000 ? Number(STATUS) : 200;
     const listening = age_ms < Number(START) * 1000 ? [] : [{ address: '0.0.0.0', port: 80 }];
     if (this.hosts.some(({ process }) => process?.entrance.routesTo(taskOf(container)))) this.served.add(status);
@@ -43,6 +47,7 @@ class ShopOwner extends Owner {
 }
 
 const common = 'image: "web:1", stop_grace_period: 1s';
+const data = 'volumes: ["/srv/data:/data"]';
 const stopFirst = { deploy: 'update_config: {order: stop-first}' };
 const cause = /GET http:\/\/shop.test\/ with status 500 \(previous version: status 200\)/;
 
@@ -66,7 +71,7 @@ for (const settings of [
   stopFirst,
   { deploy: 'replicas: 3' },
   { labels: 'shoal.canary.replicas: "1"' },
-  { web: 'volumes: ["/srv/data:/data"]' },
+  { web: data, deploy: 'update_config: {failure_action: rollback}' },
 ]) {
   story(
     `that gives only 500 gets no visitor, and is rolled back within 25 s of its start: ${Object.values(settings)}`,
@@ -171,4 +176,46 @@ for (const [seconds, code] of [
   story(`that is the first and gives 502 for ${seconds} s exits with ${code}: ${labels}`, { labels }, async (owner) => {
     await owner.deploy(`STATUS=502, FOR=${seconds}`, code);
   });
+}
+
+const exitsAfter = (work: string) => `${data}, command: [sh, -c, "echo ${work}; sleep 1; exit 1"]`;
+const rollbackAdvice = /If the previous version can read the data in \/data, roll back: shoal (.*)/;
+
+for (const [what, variables, web, worker, state] of [
+  ['exits with its data unchanged', 'START=99', exitsAfter('hello'), '', 'rollback_completed'],
+  ['exits, as does its worker', 'START=99', exitsAfter('hello'), exitsAfter('hello'), 'rollback_completed'],
+  ['exits after a migration', 'START=99', exitsAfter('migrate'), '', 'paused'],
+  ["exits after its worker's migration", 'START=99', exitsAfter('hello'), exitsAfter('migrate'), 'paused'],
+  ['never listens', 'START=9999', data, '', 'paused'],
+  ['gives only 500', 'STATUS=500', data, '', 'paused'],
+] as const) {
+  const others = (settings: string) => worker && `worker: {${common}, ${settings}}`;
+  const settings = { web: data, labels: 'shoal.listen.timeout: 40s', others: others(data) };
+  story(`and data that ${what} ends as ${state}`, settings, async (owner) => {
+    await owner.deploy('');
+    Object.assign(owner.settings, { web, others: others(worker) });
+    const output = await owner.deploy(variables, 1);
+    await owner.wait(20);
+    assert.deepEqual([owner.state, rollbackAdvice.test(output)], [state, state === 'paused'], output);
+  });
+}
+
+for (const volumes of ['', data]) {
+  story(
+    `in front of it fails its command if it gives only 500, also without visitors: ${volumes}`,
+    {},
+    async (owner) => {
+      const deploy = (variables: string, code: 0 | 1) => {
+        owner.settings.others = `app: {${common}, ports: ["8000:80"], environment: [${variables}], ${volumes}}`;
+        return owner.deploy('PROXY=1', code);
+      };
+      for (const variables of ['REACHED=0', 'REACHED=1']) await deploy(variables, 0);
+      const output = await deploy('STATUS=500, START=8, REACHED=15', 1); // when a held connection is retried
+      assert.match(output, /shop_web fails the request GET http:\/\/shop.test\/ with status 500/);
+      assert.match(output, volumes ? /shop_app: paused/ : /shop_app: rolled back/);
+      if (volumes) await owner.shoal(rollbackAdvice.exec(output)![1]!);
+      await owner.wait(10);
+      assert.deepEqual([owner.problems, owner.tasks[0]!.Probe!.IsReference], ['', false]);
+    },
+  );
 }

@@ -41,7 +41,7 @@ describe('a release of a stack', () => {
   const plans: [string, RegExp][] = [
     [routed(), /start-first, because it has an HTTP route and no writable data\n *on failure: rollback\n/],
     ['', /stop-first, because it has no HTTP route\n *on failure: rollback\n/],
-    [withData, /stop-first, because it writes data to \/data\n.*pause once the new version has served/],
+    [withData, /stop-first, because it writes data to \/data\n.*pause if the new version may have migrated/],
     [
       routed('update_config: {order: stop-first, failure_action: pause}'),
       /stop-first, because update_config.*\n.*pause/,
@@ -165,9 +165,22 @@ describe('a release of a stack', () => {
     );
   });
 
-  it('with data is rolled back if it never served', async () => {
+  for (const [what, report, expected] of [
+    ['rolled back if its node finds the data unchanged', { IsDataUnchanged: true }, '1 rollback_completed'],
+    ['paused if its node says nothing about the data, like one of 0.4.0', {}, '2 paused'],
+  ] as const)
+    it(`that exits at once is ${what}`, async () => {
+      await cluster.deploy('1', withData);
+      await cluster.deploy('2', withData, 2);
+      cluster.report({ State: 'failed', ...report });
+      cluster.pass(30);
+      assert.equal(state(), expected);
+    });
+
+  it('with data is rolled back if its image cannot be pulled', async () => {
     await cluster.deploy('1', withData);
-    await cluster.deploy('bad', withData);
+    cluster.isUnavailable = (image) => image.includes(':2@');
+    await cluster.deploy('2', withData);
     assert.equal(state(), '1 rollback_completed');
   });
 

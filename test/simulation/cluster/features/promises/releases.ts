@@ -11,13 +11,16 @@ export const isFailing = ({ Release }: Service) => Release?.State === 'failing';
 export const rollsBackByDefault = (service: Service) =>
   service.Release?.RollsBack === true && (service.Release.State === 'open' || isFailing(service));
 
-/** The failed release has run on a volume, and its spec does not ask for this rollback. */
+/** The failed release may have written to a volume, and its spec does not ask for this rollback. */
 export function mayHaveMigrated({ service, tasks }: Moment, before: Service): boolean {
   const isUnasked = isFailing(before) || (rollsBackByDefault(before) && failureActionOf(before) !== 'rollback');
   if (!isUnasked || !before.Spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return false;
-  const { HasServed, FormerSpecVersion } = before.Release!;
-  const hasRun = tasks.some(({ SpecVersion, Status }) => SpecVersion > FormerSpecVersion && Status?.RunningAt);
-  return service.Release?.HasServed === true && (HasServed || hasRun);
+  const { MayHaveMigrated, FormerSpecVersion } = before.Release!;
+  const hasRun = tasks.some(
+    ({ SpecVersion, NodeID, Status }) =>
+      SpecVersion > FormerSpecVersion && NodeID !== '' && Status?.State !== 'rejected' && !Status?.IsDataUnchanged,
+  );
+  return service.Release?.MayHaveMigrated === true && (MayHaveMigrated || hasRun);
 }
 
 /** The release has failed for want of a node or of a job, and that is true. */

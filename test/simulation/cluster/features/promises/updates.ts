@@ -41,7 +41,7 @@ export const updatePromises: readonly GuidePromise[] = [
     },
   },
   {
-    says: 'services: a failed update pauses, rolls back or goes on, as its failure action says; a release rolls back by default, unless it has served on data',
+    says: 'services: a failed update pauses, rolls back or goes on, as its failure action says; a release rolls back by default, unless it may have migrated data',
     onOwnWrite(moment, before) {
       const { service, past } = moment;
       const byDefault = past.isImageByLeader || rollsBackByDefault(before) ? 'rollback' : 'pause';

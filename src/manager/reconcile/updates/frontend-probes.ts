@@ -1,0 +1,37 @@
+import { openReleaseOf } from '../../../model/service/release.js';
+import { isFailure } from '../../../model/task/probe.js';
+import { isTaskReady } from '../../../model/task/readiness.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
+import type { Service } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import type { ServiceReconciler } from '../service-reconciler.js';
+import { heldClientsDueBy } from './held-clients.js';
+
+/** Only if all tasks that serve fail their probe. */
+export function failedProbeOf(view: View, { ID }: Service) {
+  const serving = [...view.tasksOfService(ID)].filter((task) => isDesiredUp(task) && isTaskReady(task));
+  const failures = serving.map((task) => {
+    const result = task.Status?.Listening?.Probe?.Results.find(({ Result }) => isFailure(Result));
+    return result && { task, result };
+  });
+  return failures.includes(undefined) ? undefined : failures[0];
+}
+
+/** A server without a route is probed through the routed services in front of it. */
+function probedFrontendsOf(view: View, backend: Service): Service[] {
+  if (!openReleaseOf(backend) || backend.UpdateStatus?.State !== 'updating') return [];
+  return [...view.list('Service')].filter(({ Release }) => Release?.BackendIDs.includes(backend.ID));
+}
+
+export const failedFrontendProbeOf = (view: View, backend: Service) =>
+  probedFrontendsOf(view, backend)
+    .map((one) => failedProbeOf(view, one))
+    .find(Boolean);
+
+/** An update does not complete while such a probe fails, or may still be held because of the gap between two tasks. */
+export function awaitsFrontendProbes(reconciler: ServiceReconciler): boolean {
+  const { service, slots, context } = reconciler;
+  const mayBeHeld = () =>
+    [...slots.values()].some(({ live }) => live.some((task) => heldClientsDueBy(reconciler, task)));
+  return probedFrontendsOf(context.view, service).some((one) => failedProbeOf(context.view, one) || mayBeHeld());
+}
