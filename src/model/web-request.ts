@@ -10,6 +10,9 @@ export interface WebRequest {
   timeout_ms: number;
   /** A longer answer is a failure. */
   answer_bytes_max: number;
+  /** Streams a response with status 200, of any length. Its result takes the place of the body. */
+  read?: ((body: AsyncIterable<Buffer>) => Promise<string>) | undefined;
+  signal?: AbortSignal;
 }
 
 export interface WebAnswer {

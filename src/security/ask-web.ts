@@ -11,9 +11,12 @@ import {
   type WebConnectionOptions,
 } from './outbound-connection.js';
 
+/** A streamed response may take hours, so its timeout does not notice a dead connection. */
+const streamIdle_ms_max = 120_000;
+
 /** The HTTP client for all servers outside the cluster: see `AskWeb`. `options.path` is sent instead of the URL's, and is not normalized. */
 export async function askWeb(
-  { method, url, headers, body, rootsPEM = [], timeout_ms, answer_bytes_max }: WebRequest,
+  { method, url, headers, body, rootsPEM = [], timeout_ms, answer_bytes_max, read, signal: cancelled }: WebRequest,
   options: WebConnectionOptions & { path?: string } = {},
 ): Promise<WebAnswer> {
   const target = new URL(url);
@@ -22,7 +25,8 @@ export async function askWeb(
   const proxy = proxyOf(target, options);
   const forwarder = isPlain ? proxy : null;
   const tls = { ...(rootsPEM.length > 0 && { ca: [...rootsPEM] }), ...options.tls };
-  const signal = AbortSignal.timeout(timeout_ms);
+  const timeout = AbortSignal.timeout(timeout_ms);
+  const signal = cancelled ? AbortSignal.any([timeout, cancelled]) : timeout;
   let socket: Socket | undefined;
   try {
     socket = await connectOutbound(target, { ...options, proxy, tls }, signal);
@@ -38,14 +42,16 @@ export async function askWeb(
         ...(forwarder && proxyAuthorization(forwarder)),
       },
     });
+    if (read) request.setTimeout(streamIdle_ms_max, () => request.destroy(new Error('the download has stalled')));
     const response = await responseTo(request.end(body));
     const status = response.statusCode ?? 0;
     if (forwarder && status === 407) throw proxyRefusal(forwarder, status);
     const texts = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
-    return { status, headers: Object.fromEntries(texts), body: await limitedText(response, answer_bytes_max) };
+    const text = await (read && status === 200 ? read(response) : limitedText(response, answer_bytes_max));
+    return { status, headers: Object.fromEntries(texts), body: text };
   } catch (cause) {
     const timedOut = `no response within ${timeout_ms / 1000} s${proxy ? ` through the proxy ${proxy.host}` : ''}`;
-    throw new Error(signal.aborted ? timedOut : messageOf(cause), { cause });
+    throw new Error(timeout.aborted ? timedOut : messageOf(cause), { cause });
   } finally {
     socket?.destroy();
   }

@@ -46,6 +46,48 @@ describe('a registry that the holder of a stack’s token controls', () => {
     });
   });
 
+  it('cannot claim the layer of another image, for a service or a one-off task', async () => {
+    const [image, file] = [`${registry.address}/layer:1`, registry.at('secret')];
+    writeFileSync(file, 'of the bank');
+    const container = (await registry.docker('create', 'shoal/web:1')).trim();
+    await registry.docker('cp', file, `${container}:/secret`);
+    await registry.docker('commit', container, image);
+    await registry.docker('rm', container);
+    const [digest] = /(?<=digest: sha256:)\w+/.exec(await registry.docker('push', image))!;
+    await registry.docker('tag', image, 'bank-layer');
+    await registry.docker('rmi', image);
+    const storage = registry.at('images/docker/registry/v2');
+    const { layers } = JSON.parse(readFileSync(`${storage}/blobs/sha256/${digest.slice(0, 2)}/${digest}/data`, 'utf8'));
+    rmSync(`${storage}/repositories/layer/_layers/${layers.at(-1).digest.replace(':', '/')}`, { recursive: true });
+    // The engine does not miss the layer.
+    await registry.docker('pull', image);
+    await registry.docker('rmi', image);
+
+    const refusal = /the layer sha256:\w+ of layer was not found/;
+    await deploy('layer', image, 'never');
+    await eventually(async () => {
+      const errors = (await tasksOf(host(), 'shop_layer')).map(({ Status }) => Status.Err).join();
+      return refusal.test(errors) ? undefined : errors;
+    });
+    await assert.rejects(registry.shoal('run', 'shop_layer', 'true'), refusal);
+    assert.equal(await registry.docker('ps', '-aq', '--filter=name=shop_layer'), '');
+  });
+
+  it('is not needed to restart a task', async () => {
+    await registry.publish('shop/restart', '1', 'ENV OWN=restart');
+    await deploy('restart', `${registry.address}/shop/restart:1`, 'always');
+    await converged(host(), 'shop_restart', 1);
+    const running = async () => (await registry.docker('ps', '-q', '--filter=name=shop_restart')).trim();
+    const first = await running();
+    await registry.stop();
+    try {
+      await registry.docker('kill', first);
+      await eventually(async () => !['', first].includes(await running()), 'another container runs');
+    } finally {
+      await registry.start();
+    }
+  });
+
   for (const resolve of ['always', 'never']) {
     it(`provides the team’s own image, with --resolve-image ${resolve}`, async () => {
       await registry.publish(`shop/${resolve}`, '1', `ENV OWN=${resolve}`);

@@ -34,6 +34,7 @@ import { ImageSource } from './image-source.js';
 import type { ImageStore } from './image-store.js';
 import type { FetchOptions } from './image-transfer.js';
 import { PinnedImages } from './pinned-images.js';
+import { RecordFile } from './record-file.js';
 
 export interface LocatedImage {
   id: string;
@@ -63,6 +64,8 @@ export interface ClusterImages {
   readonly flushed?: FlushedImages;
   readonly repairs?: ImageRepairs;
   readonly unused?: UnusedImages;
+  /** For `NodeFeature.verifyPull`. */
+  readonly verifiedLayers?: RecordFile<string>;
   /** See ImageReceiver. */
   fetch(image: string, options: FetchOptions): Promise<string | undefined>;
   /** The node's own name of an image that is named by a digest which its engine does not know. */
@@ -83,6 +86,7 @@ export class NodeImages implements ClusterImages {
   readonly repairs: ImageRepairs;
   readonly reporter: ImageReporter;
   readonly unused: UnusedImages;
+  readonly verifiedLayers: RecordFile<string>;
   private readonly archives: ImageArchives;
   private readonly receiver: ImageReceiver;
   private readonly source: ImageSource;
@@ -93,6 +97,7 @@ export class NodeImages implements ClusterImages {
     const { directory, log, clock } = options;
     this.archives = new ImageArchives(join(directory, 'archives'), clock);
     const copies = new ImageCopies(join(directory, 'copies.json'), log);
+    this.verifiedLayers = new RecordFile(join(directory, 'verified-layers.json'), log, (key) => key);
     this.names = new ImageNames(join(directory, 'names.json'), options);
     this.pinned = new PinnedImages({ store: options.store, copies, names: this.names });
     const flushed = new FlushedImages(join(directory, 'flushed.json'), options);

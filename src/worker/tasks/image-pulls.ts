@@ -2,10 +2,12 @@ import type { Clock } from '../../model/async/clock.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import { isMovableName, repositoryOf } from '../../model/service/image-name.js';
+import type { Task } from '../../model/types.js';
 import type { Engine } from '../engine/engine.js';
 import type { ImageIdentity } from '../images/image-store.js';
 import type { FetchOptions } from '../images/image-transfer.js';
 import type { ClusterImages } from '../images/node-images.js';
+import type { NodeFeature } from './node-feature.js';
 
 interface Pull {
   /** Resolves with the name of the image on this node. */
@@ -17,8 +19,13 @@ interface Pull {
 
 export type OnImageWait = (why: Explanation) => void;
 
-/** Resolves with the digest to pull for an image, or throws. */
-export type VerifyPull = ((image: string, auth: string) => Promise<string>) | undefined;
+/** Resolves with the digest to pull for an image, or undefined if it needs no check. Throws why it must not be pulled. */
+export type VerifyPull =
+  | ((image: string, auth: string, signal: AbortSignal) => Promise<string | undefined>)
+  | undefined;
+
+export const pullVerifierOf = (task: Task, features: readonly NodeFeature[]): VerifyPull =>
+  task.VerifiesPulls ? features.find((one) => one.verifyPull)?.verifyPull?.bind(undefined, task) : undefined;
 
 type Work = (signal: AbortSignal, onProgress: FetchOptions['onProgress']) => Promise<string>;
 
@@ -156,11 +163,12 @@ export class ImagePulls {
   }
 
   private async pullNow(image: string, auth: string, signal: AbortSignal, verify: VerifyPull): Promise<string> {
+    const digest = await verify?.(image, auth, signal);
     // By digest, because the registry could give the engine another manifest for the tag.
-    const source = verify ? `${repositoryOf(image)}@${await verify(image, auth)}` : image;
+    const source = digest ? `${repositoryOf(image)}@${digest}` : image;
     const pull = async () => {
       await this.engine.pull(source, { ...(auth === '' ? {} : { auth }), signal });
-      if (verify && isMovableName(image)) await this.cluster?.tag?.(source, image);
+      if (digest && isMovableName(image)) await this.cluster?.tag?.(source, image);
     };
     await (this.cluster?.flushed?.whileArriving(image, pull) ?? pull());
     this.failedPulls.delete(image);

@@ -1,7 +1,7 @@
 import { registryOf } from '../../model/service/image-name.js';
 import type { Task } from '../../model/types.js';
 import type { MountConfig } from '../engine/container.js';
-import type { OnImageWait } from './image-pulls.js';
+import { type OnImageWait, pullVerifierOf } from './image-pulls.js';
 import type { TaskContext } from './task-context.js';
 
 /**
@@ -9,12 +9,14 @@ import type { TaskContext } from './task-context.js';
  * the registry that it is for. Throws what `ImagePulls.obtain` throws.
  */
 export async function withMountedImages(
-  { Spec, RegistryAuth }: Task,
+  task: Task,
   mounts: readonly MountConfig[],
-  { engine, images }: Pick<TaskContext, 'engine' | 'images'>,
+  { engine, images, features }: Pick<TaskContext, 'engine' | 'images' | 'features'>,
   signal: AbortSignal,
   onProgress: OnImageWait,
 ): Promise<MountConfig[]> {
+  const { Spec, RegistryAuth, VerifiesPulls } = task;
+  const verify = pullVerifierOf(task, features);
   const found: MountConfig[] = [];
   for (const mount of mounts) {
     const { Type, Source: image = '' } = mount;
@@ -23,9 +25,10 @@ export async function withMountedImages(
       continue;
     }
     const auth = registryOf(image) === registryOf(Spec?.ContainerSpec?.Image ?? '') ? RegistryAuth : '';
-    const present = (await engine.imageTaggedAt(image)) === undefined ? await images.findCopy(image) : image;
-    const name = present ?? (await images.obtain(image, auth, signal, onProgress));
-    const Source = await images.prepare({ name, reference: image, auth }, signal, onProgress);
+    const present =
+      (await engine.imageTaggedAt(image)) === undefined ? await images.findCopy(image, VerifiesPulls) : image;
+    const name = present ?? (await images.obtain(image, auth, signal, onProgress, verify));
+    const Source = await images.prepare({ name, reference: image, auth }, signal, onProgress, verify);
     found.push({ ...mount, Source });
   }
   return found;

@@ -55,8 +55,8 @@ export interface NodeFeature {
   admits?(task: Task, signal: AbortSignal, onWait: (why: Explanation | undefined) => void): Promise<boolean>;
   /** The same for the creation of the container. */
   admitsCreation?: NodeFeature['admits'];
-  /** For a task with `VerifiesPulls`: resolves with the digest to pull, or throws why the image must not be pulled. At most one feature has it. */
-  verifyPull?(image: string, auth: string): Promise<string>;
+  /** For a task with `VerifiesPulls`: see `VerifyPull`. At most one feature has it. */
+  verifyPull?(task: Task, image: string, auth: string, signal: AbortSignal): Promise<string | undefined>;
   /** Further mounts of the container that is about to be created. Throws to reject the task. */
   mountsOf?(task: Task): MountConfig[];
   /** Sees the container before each step. Returns why the task cannot go on, if so. */

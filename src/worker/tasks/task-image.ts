@@ -6,7 +6,7 @@ import { digestReference, keyReference, pullPolicyOf } from '../../model/service
 import type { PinnedImage, Task } from '../../model/types.js';
 import { foundImageLabel } from '../container/labels.js';
 import type { Container } from '../engine/container.js';
-import { imageUnavailable, type OnImageWait, type VerifyPull } from './image-pulls.js';
+import { imageUnavailable, type OnImageWait, pullVerifierOf, type VerifyPull } from './image-pulls.js';
 import type { TaskContext } from './task-context.js';
 import { explainError } from './task-end.js';
 
@@ -38,7 +38,7 @@ export class TaskImage {
   }
 
   private get verify(): VerifyPull {
-    return this.task.VerifiesPulls ? this.context.features.find((one) => one.verifyPull)?.verifyPull : undefined;
+    return pullVerifierOf(this.task, this.context.features);
   }
 
   /** That of this node's platform. Without one it is the newest, which may be for several platforms, or run in an emulator. */

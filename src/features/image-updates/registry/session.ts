@@ -52,10 +52,12 @@ export interface SessionInputs {
   login: RegistryLogin | undefined;
   way: RegistryWay;
   memory: SessionMemory;
+  /** For all requests, if they are more than a check. */
+  timeout_ms?: number;
   now(): number;
 }
 
-type Request = Pick<WebRequest, 'method' | 'url' | 'headers' | 'body'>;
+type Request = Pick<WebRequest, 'method' | 'url' | 'headers' | 'body' | 'read'>;
 /** `elsewhere`: where the response is from, if redirects have left the server that was asked. */
 type Followed = { answer: WebAnswer; elsewhere: URL | undefined };
 type RegistryResponse = WebAnswer & Pick<Followed, 'elsewhere'> & { challenge: LoginChallenge | undefined };
@@ -65,10 +67,12 @@ type RegistryResponse = WebAnswer & Pick<Followed, 'elsewhere'> & { challenge: L
  * leads, and without TLS only if the engine takes the registry for insecure. No message has anything of an answer's body.
  */
 export class RegistrySession {
+  readonly #timeout_ms: number;
   readonly #end_ms: number;
 
   constructor(private readonly inputs: SessionInputs) {
-    this.#end_ms = inputs.now() + check_ms_max;
+    this.#timeout_ms = inputs.timeout_ms ?? check_ms_max;
+    this.#end_ms = inputs.now() + this.#timeout_ms;
   }
 
   get address(): RepositoryAddress {
@@ -76,10 +80,10 @@ export class RegistrySession {
   }
 
   /** `resource`: below the repository, such as `tags/list`. Throws `RegistryPause`, `unauthorized` or `unavailable`. */
-  async ask(method: 'GET' | 'HEAD', resource: string, accept: string): Promise<WebAnswer> {
+  async ask(method: 'GET' | 'HEAD', resource: string, accept: string, read?: Request['read']): Promise<WebAnswer> {
     const { address, login, memory } = this.inputs;
     const path = `/v2/${address.path}/${resource}`;
-    const attempt = async () => this.#askRegistry(method, path, { accept, ...(await this.#authorization()) });
+    const attempt = async () => this.#askRegistry(method, path, { accept, ...(await this.#authorization()) }, read);
     let answer = await attempt();
     // Some hide what is private from those who have not logged in, and say only at their root how to.
     const mayBeHidden = login !== undefined && memory.challenge === undefined && [403, 404].includes(answer.status);
@@ -142,11 +146,12 @@ export class RegistrySession {
     method: Request['method'],
     path: string,
     headers: Record<string, string>,
+    read?: Request['read'],
   ): Promise<RegistryResponse> {
     const { address, way, memory } = this.inputs;
     const send = async (isPlain: boolean) => {
       const url = `${isPlain ? 'http' : 'https'}://${address.host}${path}`;
-      const { answer, elsewhere } = await this.#followToRegistry({ method, url, headers });
+      const { answer, elsewhere } = await this.#followToRegistry({ method, url, headers, read });
       // What a server with TLS says to a request without.
       if (isPlain && answer.status === 400) throw new RegistryUnreachable(address.host, 'it responds with status 400');
       memory.isPlain = isPlain;
@@ -203,8 +208,9 @@ export class RegistrySession {
     if (protocol !== 'https:' && !(protocol === 'http:' && way.isInsecure))
       throw new ShoalError('unavailable', `${registry} refers to ${protocol}//${host.slice(0, 100)}, which has no TLS`);
     if (now() > this.#end_ms)
-      throw new ShoalError('unavailable', `${registry} takes more than ${check_ms_max / 1000} s to respond`);
-    const answer = await way.ask({ ...request, timeout_ms: request_ms_max, answer_bytes_max }).catch((error) => {
+      throw new ShoalError('unavailable', `${registry} takes more than ${this.#timeout_ms / 1000} s to respond`);
+    const timeout_ms = request.read ? this.#timeout_ms : request_ms_max;
+    const answer = await way.ask({ ...request, timeout_ms, answer_bytes_max }).catch((error) => {
       throw new RegistryUnreachable(host, messageOf(error));
     });
     const wait_ms = retryAfter_ms(answer.headers);
