@@ -14,6 +14,7 @@ import { targetPortOfRoute } from './routes/own-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 import { failsRequests } from './status/failing-routes.js';
 import { isTraefik } from './traefik/record.js';
+import { clearTextWarnings } from './upstreams/clear-text.js';
 
 export const httpRules: ServiceRules = {
   created: (service, { view }) =>
@@ -27,6 +28,7 @@ export const httpRules: ServiceRules = {
   shown: (service, view) => (failsRequests(view, service) ? { ...service, RequestsFail: true } : service),
   specWarnings: (spec, view) => [
     ...passwordWarnings(spec, view),
+    ...clearTextWarnings(spec, view),
     ...mixedLabelWarnings(spec, view),
     ...missingSecretWarnings(spec, view),
     ...unusableSecretWarnings(spec, view),

@@ -3,8 +3,9 @@ import { overrideOf } from '../../model/defaults/settings.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { dataPathAddressOf } from '../../model/network/data-path.js';
-import { contains, looksLikeIPv6, parseBlocks, parseIP } from '../../model/network/ip.js';
+import { looksLikeIPv6 } from '../../model/network/ip.js';
 import {
+  isPublicAddress,
   nodeEncryptionLabel,
   sendsEncrypted,
   wireGuardKeyOf,
@@ -19,15 +20,7 @@ type Phase = Cluster['NodeEncryption'];
 /** Nodes in neighbouring phases understand each other. */
 const phases: readonly Phase[] = [undefined, 'checking', 'sending', 'on'];
 
-const nonPublicBlocks = parseBlocks([
-  ...['0.0.0.0/8', '10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12'],
-  ...['192.168.0.0/16', '198.18.0.0/15', '224.0.0.0/3', '::/127', 'fc00::/7', 'fe80::/10'],
-]);
-
-export function hasPublicAddress(node: Node): boolean {
-  const address = parseIP(dataPathAddressOf(node));
-  return address !== undefined && !nonPublicBlocks.some((block) => contains(block, address));
-}
+export const hasPublicAddress = (node: Node): boolean => isPublicAddress(dataPathAddressOf(node));
 
 /** A node that is down is not waited for: it gets the phase before it works again. */
 export const isUp = ({ Status }: Node) => Status?.State !== 'down';

@@ -2,6 +2,7 @@ import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 import type { NetworkPeer, Node } from '../types.js';
+import { contains, parseBlocks, parseIP } from './ip.js';
 
 export const nodeEncryptionLabel = labelRow('shoal.node-encryption', oneOf('on', 'off', 'auto'), {
   on: 'cluster',
@@ -10,6 +11,16 @@ export const nodeEncryptionLabel = labelRow('shoal.node-encryption', oneOf('on',
   guide: 'networking.md#encrypt-traffic-between-nodes',
   level: 6,
 });
+
+const nonPublicBlocks = parseBlocks([
+  ...['0.0.0.0/8', '10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12'],
+  ...['192.168.0.0/16', '198.18.0.0/15', '224.0.0.0/3', '::/127', 'fc00::/7', 'fe80::/10'],
+]);
+
+export function isPublicAddress(text: string): boolean {
+  const address = parseIP(text);
+  return address !== undefined && !nonPublicBlocks.some((block) => contains(block, address));
+}
 
 /** Of a cluster or one of its peers: whether nodes send nothing in clear text. */
 export const sendsEncrypted = (of: Pick<NetworkPeer, 'NodeEncryption'> | undefined): boolean =>

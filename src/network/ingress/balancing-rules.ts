@@ -99,7 +99,7 @@ function groupChains(chain: string, counter: string, group: readonly BalancedPor
 }
 
 const destinationOf = ({ address, port }: DnatTarget) => `${address} . ${port}`;
-const isEverywhere = ({ HostIPs }: Route) => HostIPs.length === 0 || HostIPs.includes('0.0.0.0');
+export const isEverywhere = ({ HostIPs }: Route) => HostIPs.length === 0 || HostIPs.includes('0.0.0.0');
 
 /** The route's own addresses except loopback ones, whose clients go through user space. */
 function outerAddresses({ HostIPs }: Route): string[] {

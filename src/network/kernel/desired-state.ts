@@ -12,6 +12,7 @@ import { tunnelDeviceMTU, underlayMTU } from '../overlay/mtu.js';
 import { withTunnelFilter } from '../overlay/tunnel-filter.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import type { Rulesets } from '../tools/nft-tables.js';
+import { withPeerPortRules } from '../wireguard/peer-ports.js';
 import { withWireGuardRules } from '../wireguard/rules.js';
 import { isEngineBridge, plainTunnel, tunnelAddresses } from './identifiers.js';
 import { ipv4Ruleset, ipv6Ruleset } from './nft-rules.js';
@@ -93,6 +94,7 @@ export function computeDesiredState(
     ipv4 = withInternalHostRules(ipv4, httpProxy, { hosts, externalAddresses, localNetworks });
     ipv4 = withForwardedClientRules(ipv4, httpProxy, topology.peers.get(nodeID));
   }
+  if (config !== undefined) ipv4 = withPeerPortRules(ipv4, { topology, nodeID, ingress: config, httpProxy });
   ipv4 = withDnsRules(ipv4, localNetworks, known.diversions ?? []);
   const ipv6 = supportsIPv6 ? ipv6Ruleset(topology, nodeID, localNetworks, config) : undefined;
   return {

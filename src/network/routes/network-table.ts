@@ -247,6 +247,7 @@ export function peerOf(
     (address) => address !== Address && parseIPv4(address) !== undefined,
   );
   const ProxySubnet = clusterSetting(proxySubnetLabel, cluster);
+  const unpublished = Description?.Limitations.find(({ Code }) => Code === 'published-port-unavailable');
   return {
     ID,
     Number: number,
@@ -262,6 +263,7 @@ export function peerOf(
     ...(cluster?.NodeEncryption && {
       NodeEncryption: cluster.NodeEncryption,
       WireGuardKey: wireGuardKeyOf({ Description }) ?? '',
+      ...(unpublished && { UnpublishedServices: { IDs: unpublished.Subjects } }),
     }),
     ...(ProxySubnet !== 'off' && { ProxySubnet }),
     ...(Status?.ClusterAddr && { ClusterAddress: Status.ClusterAddr }),

@@ -80,7 +80,13 @@ function withTransport(rules: Ruleset, topology: NetworkTopology, self: NetworkP
 function leakChains(self: NetworkPeer): Record<string, RuleChain> {
   const toTunnel = `ip daddr ${oneOrSet(peerTunnelSubnets(self))}`;
   return {
-    wireguard_admit: filterChain('prerouting', -89, `ip daddr @tunnel_sources ${admitPacket}`),
+    wireguard_admit: filterChain(
+      'prerouting',
+      -89,
+      `ip daddr @tunnel_sources ${admitPacket}`,
+      // Policies see the address from before the DNAT of peer-ports.ts.
+      `ct direction original ct original ip daddr @tunnel_sources ${admitPacket}`,
+    ),
     wireguard_leaks: filterChain(
       'postrouting',
       80,

@@ -86,6 +86,22 @@ describe('node encryption', () => {
     join()();
   });
 
+  it("warns about a URL without TLS at a node's public address", async () => {
+    await start('203.0.113.');
+    setNode('n3', 'n3', '10.0.0.3');
+    const urls = ['http://203.0.113.2:9000', 'https://203.0.113.2', 'http://203.0.113.9', 'http://10.0.0.3'];
+    for (const [at, url] of urls.entries()) {
+      const flags = `--name web${at} -l shoal.http.host=web${at}.test --http-forward-auth ${url}`;
+      const { code, err } = await cluster.shoal(`service create -d --no-resolve-image ${flags} nginx`);
+      assert.equal(code, 0, err);
+      assert.equal(
+        /the public address of n\d, so other nodes may send its requests in clear text/.test(err),
+        at === 0,
+        url,
+      );
+    }
+  });
+
   for (const prefix of ['10.0.0.', '100.64.0.', 'fd00::']) {
     it(`stays off without a warning at ${prefix}x`, async () => {
       await start(prefix);

@@ -59,14 +59,14 @@ function startNode(count?: number) {
       ...(await observeKernel(tools)),
       ...(count && { wireGuard: { mtu: 1440, isUp: true, addresses: ['246.194.0.1/16'] } }),
     };
-    const unused = {
-      routes: [],
-      ingress: undefined,
+    const published = {
+      routes: [route(80, [2])],
+      ingress: { publishAddress: '', localDnat: new Map(), starting: new Set<string>(), ending: new Set<string>() },
       hasPublishedPorts: true,
       usesEncryption: false,
       supportsIPv6: false,
     };
-    const { tunnel, rules } = computeDesiredState({ topology, nodeID: 'node1', ...unused }, observed);
+    const { tunnel, rules } = computeDesiredState({ topology, nodeID: 'node1', ...published }, observed);
     await wireGuard.apply({ topology, observed, tunnel });
     wireGuard.reportApplied(topology);
     return { rules: rules.ipv4, tunnel: wireGuard.carry({ topology, tunnel }) };
@@ -84,7 +84,7 @@ describe('WireGuard on a node', () => {
     const { ip, bridge } = diffCommands(after.tunnel, stateAfter(before.tunnel, noTunnel));
     for (const line of [...ip, ...bridge]) assert.match(line, /\.3\.233\b|0x530003e9/);
     for (const line of renderChange(before.rules, after.rules).trim().split('\n'))
-      assert.match(line, /^add element .*\{ ([\d.]+\.3\.233[ ,:]+)+\}$/);
+      assert.match(line, /^add element .*\{ (([\d.]+\.3\.233|[\w:]+:03:e9 : (0x530003e9|1001))[ ,:]+)+\}$/);
   });
 
   it("adopts a former daemon's key, and reports only the public one", async () => {

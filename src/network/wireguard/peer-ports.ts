@@ -1,0 +1,98 @@
+import { requiresEncryption } from '../../model/network/node-encryption.js';
+import type { NetworkPeer, Route } from '../../model/types.js';
+import type { LocalProxy } from '../http-proxy/source-rules.js';
+import { isEverywhere } from '../ingress/balancing-rules.js';
+import { canBalance } from '../ingress/dnat-targets.js';
+import type { IngressConfig } from '../ingress/ingress-rules.js';
+import {
+  acceptMark,
+  peerTunnelSubnets,
+  snatFlag,
+  tunnelAddress,
+  tunnelAddresses,
+  tunnelDevice,
+} from '../kernel/identifiers.js';
+import { anyTunnel, oneOrSet } from '../kernel/nft-expressions.js';
+import type { NetworkTopology } from '../routes/network-table.js';
+import { formatMark, type RuleChain, type Ruleset, setOf } from '../tools/nft-ruleset.js';
+
+// Containers and the HTTP proxy reach a published port at another node's address through the tunnel. That node still chooses the task: balancing here
+// would give a service the clients of a program that has the same port there.
+
+interface PeerPortInputs {
+  topology: NetworkTopology;
+  nodeID: string;
+  ingress: IngressConfig;
+  httpProxy: LocalProxy | undefined;
+}
+
+const port = 'meta l4proto . th dport';
+const portType = 'inet_proto . inet_service';
+const portOf = ({ Protocol, PublishedPort }: Route) => `${Protocol} . ${PublishedPort}`;
+const publishedRoutes = ({ routes, otherRoutes = [] }: IngressConfig) => [...routes, ...otherRoutes].filter(canBalance);
+
+/** After the chains of published ports, and before the engine's. */
+const natChain = (hook: string, ...rules: string[]): RuleChain => ({
+  hook: `type nat hook ${hook} priority -103; policy accept`,
+  rules,
+});
+
+/** Nodes receive such connections in every phase of node encryption, so all are ready when the first one sends. */
+export function withPeerPortRules(rules: Ruleset, inputs: PeerPortInputs): Ruleset {
+  const self = inputs.topology.peers.get(inputs.nodeID);
+  if (!self?.NodeEncryption) return rules;
+  const receiving = withReceiving(rules, self, inputs);
+  return requiresEncryption(self) ? withSending(receiving, self, inputs) : receiving;
+}
+
+/** What the kernel does not balance reaches the daemon's listener, which may be bound to the node's address. */
+function withReceiving(rules: Ruleset, self: NetworkPeer, { topology, ingress }: PeerPortInputs): Ruleset {
+  const address = topology.localAddress ?? self.Address;
+  const bound = publishedRoutes(ingress).filter(({ HostIPs }) =>
+    [ingress.publishAddress, ...HostIPs].includes(address),
+  );
+  const fromPeer = `iifname "${tunnelDevice}" ip saddr ${oneOrSet(peerTunnelSubnets(self))} ip daddr ${oneOrSet(tunnelAddresses(self))}`;
+  const chain = natChain(
+    'prerouting',
+    `${fromPeer} ${port} vmap @ports`,
+    `${fromPeer} ${port} @bound_ports dnat to ${address}`,
+  );
+  return {
+    ...rules,
+    sets: new Map(rules.sets).set('bound_ports', setOf(portType, bound.map(portOf))),
+    chains: new Map(rules.chains).set('peer_ports_arriving', chain),
+  };
+}
+
+function withSending(rules: Ruleset, self: NetworkPeer, { topology, ingress, httpProxy }: PeerPortInputs): Ruleset {
+  const routes = publishedRoutes(ingress).filter(
+    (one) => isEverywhere(one) || one.HostIPs.includes(ingress.publishAddress),
+  );
+  // A machine that has joined again shares its address with its former entry, which has the lower number.
+  const peers = [...(ingress.reachablePeers ?? topology.peers).values()]
+    .filter(({ Address }) => Address !== self.Address && !self.OtherAddresses.includes(Address))
+    .sort((one, other) => one.Number - other.Number);
+  const elements = new Map(peers.map((peer) => [peer.Address, tunnelAddress(peer)]));
+  const busy = peers.flatMap(({ Address, UnpublishedServices }) =>
+    (UnpublishedServices?.IDs ?? [])
+      .flatMap((id) => routes.filter(({ ServiceID }) => ServiceID === id))
+      .map((route) => `${Address} . ${portOf(route)}`),
+  );
+  const sets = new Map(rules.sets)
+    .set('peer_addresses', setOf('ipv4_addr', [...elements.keys()]))
+    .set('peer_tunnels', { kind: 'map', type: 'type ipv4_addr : ipv4_addr', elements })
+    .set('peer_ports', setOf(portType, routes.map(portOf)))
+    .set('peer_busy_ports', setOf(`ipv4_addr . ${portType}`, busy));
+  // This node's own number says that another node chooses the task.
+  const mark = formatMark(acceptMark + snatFlag + self.Number);
+  const redirect = `ip daddr @peer_addresses ${port} @peer_ports ip daddr . ${port} != @peer_busy_ports ct mark set ${mark} dnat to ip daddr map @peer_tunnels`;
+  const fromContainers = natChain(
+    'prerouting',
+    `iifname ${anyTunnel} accept`,
+    'iifname @internal iifname . ip saddr != @ways_out accept',
+    `iifname @containers ${redirect}`,
+  );
+  const chains = new Map(rules.chains).set('peer_ports_prerouting', fromContainers);
+  if (httpProxy) chains.set('peer_ports_output', natChain('output', `meta skuid ${httpProxy.userID} ${redirect}`));
+  return { ...rules, sets, chains };
+}
