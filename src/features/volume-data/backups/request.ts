@@ -16,8 +16,9 @@ import { whyTooOld } from './old-nodes.js';
 import { clearPartlyRestored } from './partial-restores.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
-import { backupLabelsOf, type RunSettings, settingsOf } from './settings.js';
+import { backupLabelsOf, type RunSettings, settingsOf, usesClusterSettings } from './settings.js';
 import { isDumpOnly, Subjects } from './subjects.js';
+import { isRetentionSuspended } from './verification/checks.js';
 
 /** What is undefined comes from the labels of the volume's service. */
 export interface BackupRequest {
@@ -27,6 +28,8 @@ export interface BackupRequest {
   command?: string[] | undefined;
   keep?: Record<string, number> | undefined;
   isAccepted?: boolean;
+  /** Such a caller has no other way to remove snapshots from the cluster's repository, so its retention applies to what such callers have saved. */
+  isByStackToken?: boolean;
 }
 
 /**
@@ -53,7 +56,15 @@ export function requestBackup(
     );
   const isUsual =
     labelled !== undefined && request.repository === undefined && isDeepStrictEqual(Command, usualCommand);
-  const settings = { Repository, Command, Keep: request.keep ?? (isUsual ? backupLabels.keep.read(labels) : {}) ?? {} };
+  const isInClusterRepository = labelled && !request.repository && usesClusterSettings(labelled.service.Spec);
+  const IsByStackToken =
+    !isUsual && request.isByStackToken && isInClusterRepository && isEnabled('direct-backups', view.cluster());
+  const hasRetention = isUsual || (IsByStackToken && !isRetentionSuspended(view, recordOf(view, labelled.subject)));
+  const settings = {
+    Repository,
+    Command,
+    Keep: request.keep ?? (hasRetention ? backupLabels.keep.read(labels) : {}) ?? {},
+  };
   const known = isUsual ? withLabels(recordOf(view, labelled.subject), labels, now_ms) : recordOf(view, subject);
   const IsAccepted = request.isAccepted ?? false;
   if (known.Run?.IsAccepted === IsAccepted && isSame(known.Run, settings)) return { record: known, operations: [] };
@@ -69,7 +80,7 @@ export function requestBackup(
   if (IsAccepted && (whyTooOld(view, known.NodeID) || !isEnabled('volume-recovery', view.cluster())))
     throw new ShoalError('not-supported', "--accept needs shoal 0.4.0 or newer on all managers and the volume's node");
   const Run = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now_ms).toISOString(), ...settings });
-  const record = { ...known, Run: { ...Run, IsAccepted } };
+  const record = { ...known, Run: { ...Run, IsAccepted, ...(IsByStackToken && { IsByStackToken }) } };
   const accepted = IsAccepted ? clearPartlyRestored(view, known.NodeID, known.Volumes) : [];
   return { record, operations: [...writeRecord(record), ...accepted] };
 }

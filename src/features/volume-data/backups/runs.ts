@@ -102,7 +102,7 @@ export function startRun(
     return fail(`${damagedRepositoryText}; to back up meanwhile, ${tooOld}`);
   if (awaitsVolumeBackups(view, record, isDue)) return awaiting('the backups of volumes');
   const { NodeID, Stack } = record;
-  const { Repository, Command, IsAccepted } = run;
+  const { Repository, Command, IsAccepted, IsByStackToken } = run;
   const isDump = Command.length > 0;
   const Series = seriesOf(view, record, isDump);
   const onNode = others.filter((work) => work.NodeID === NodeID);
@@ -133,13 +133,16 @@ export function startRun(
     Mountpoint: '',
   }));
   const keepWithin_ms = clusterSetting(backupLabels.keepWithin, view.cluster());
-  const Keep = (tooOld && keepWithin_ms > 0) || isRetentionSuspended(view, record) ? {} : run.Keep;
+  const wouldRemoveMore =
+    (tooOld && keepWithin_ms > 0) || (IsByStackToken && whyTooOld(view, NodeID, 'direct-backups'));
+  const Keep = wouldRemoveMore || isRetentionSuspended(view, record) ? {} : run.Keep;
   const work = complete('VolumeWork', {
     ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: needsCopy ? ID : '', Repository },
     Backup: {
       ...{ Series, Command, TaskID, Keep, ExpectsRepository, IsAccepted, IsRepositoryDamaged, Direct, Excluded },
       HasExceededPause: MaxPauseMilliseconds <= record.ExceededPauseMilliseconds,
       Suspicion: partialRestoreSuspicion(view, NodeID, record.Volumes),
+      ...(IsByStackToken && { IsByStackToken }),
       StopsCommand: hasLimit,
       Images: imagesToSave(view, record),
       RestoredSnapshotID: record.RestoredSnapshotID,

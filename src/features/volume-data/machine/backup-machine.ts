@@ -88,6 +88,7 @@ export interface SaveRequest {
   volumes: readonly string[];
   /** As in BackupOrder. */
   histories?: Readonly<Record<string, string>>;
+  isByStackToken?: boolean;
   direct?: readonly string[];
   excluded?: readonly string[];
   /** As in BackupSnapshot. */

@@ -52,6 +52,7 @@ export async function backUp(context: WorkContext): Promise<void> {
     volumes: volumeNamesOf(work),
     source,
     histories: order.Histories,
+    ...(order.IsByStackToken && { isByStackToken: true }),
     direct: order.Direct,
     excluded: order.Excluded,
     images: order.Images.map(({ Reference }) => imageSnapshotName(Reference)),
@@ -66,7 +67,8 @@ export async function backUp(context: WorkContext): Promise<void> {
   // After damage, retention could keep incomplete snapshots in the place of sound ones. The warning is for managers of 0.3.0.
   const doubt = use.isDamaged ? 'the repository is damaged' : snapshot.Suspicion;
   if (doubt) return report({ Warning: `older backups were not removed: ${doubt}` });
-  await applyRetention(context, earlier, snapshot).catch((error) => {
+  const removable = earlier.filter((one) => one.IsByStackToken || !order.IsByStackToken);
+  await applyRetention(context, removable, snapshot).catch((error) => {
     report({ Warning: `older backups were not removed: ${messageOf(error)}` });
   });
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { testRestoreID } from '../../../../src/features/volume-data/backups/verification/checks.js';
 import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { cli } from '../../../helpers/cli.js';
@@ -109,11 +110,21 @@ describe("the cluster's backup setting", () => {
     assert.equal((await api.label(verified, 'shop_db', token)).status, 200);
   });
 
-  it("removes no snapshots after a manual dump of a stack's token, since an administrator's may be in the same series", async () => {
+  it("applies its retention to the manual dumps of a stack's token, unless a test restore has failed", async () => {
     const token = await api.tokenOf('ci', 'operate', 'shop');
-    await api.call('POST', '/shoal/volumes/shop_data/backup', { Command: 'dump' }, token);
-    api.lead();
-    assert.deepEqual({ ...api.works[0]!.Backup!.Keep }, {});
+    const ID = testRestoreID(api.records.find(({ ServiceName }) => ServiceName)!);
+    async function retentionOf(caller = {}, fields = {}) {
+      await api.call('POST', '/shoal/volumes/shop_data/backup', { Command: 'dump', ...fields }, caller);
+      api.lead();
+      const { Keep, IsByStackToken = false } = api.works[0]!.Backup!;
+      assert.equal(IsByStackToken, caller === token && !('Repository' in fields));
+      api.reportBackup();
+      return { ...Keep };
+    }
+    assert.deepEqual([await retentionOf(token), await retentionOf()], [{ daily: 7 }, {}]);
+    assert.deepEqual(await retentionOf(token, { Repository: bucket, PasswordSecret: 'shop_key' }), {});
+    api.commit({ Action: 'create', BackupCheck: { ID, Failure: 'no rows' } });
+    assert.deepEqual(await retentionOf(token), {});
   });
 
   it("gives a stack's token no copy of a host directory of which it mounts only a subpath", async () => {

@@ -4,6 +4,7 @@ import { stateName } from '../../../../src/features/volume-data/backups/state-sn
 import { findSuspicion } from '../../../../src/features/volume-data/backups/suspect-snapshots.js';
 import type { BackupMachine } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { listedSnapshots_max } from '../../../../src/features/volume-data/restic/actions.js';
+import { describeSnapshot, tagsOf } from '../../../../src/features/volume-data/restic/program/snapshot-tags.js';
 import { workActions } from '../../../../src/features/volume-data/work/actions.js';
 import type { WorkContext } from '../../../../src/features/volume-data/work/work-context.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
@@ -70,6 +71,23 @@ describe('work with backups on a node', () => {
       ['2f true', '3f false'],
     );
     assert.deepEqual([Snapshots, Warning], [[snapshots[4]], 'older backups were not removed: append only']);
+  });
+
+  it("removes only the manual dumps of stack tokens after such a dump, and none of an administrator's", async () => {
+    const saved: BackupSnapshot[] = [];
+    const removed: string[] = [];
+    const backups: Partial<BackupMachine> = {
+      prepare: async () => [...saved],
+      async save(_, request) {
+        const tags = tagsOf({ ...request, is: 'save', isDump: true, live: {} }, [], '');
+        saved.push(describeSnapshot({ id: `${saved.length}`, time: snapshots[0]!.Time, paths: [], tags }));
+        return saved.at(-1)!;
+      },
+      forget: async (_use, _series, ids) => void removed.push(...ids),
+    };
+    for (const IsByStackToken of [false, true, true])
+      await statusAfter({ ...dump, Backup: { ...dump.Backup, IsByStackToken } }, backups);
+    assert.deepEqual(removed, ['1']);
   });
 
   it('pauses no task again after a pause that was too long, until a pass is short enough', async () => {

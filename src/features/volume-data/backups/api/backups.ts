@@ -59,7 +59,7 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
     }
     const { record, operations } = requestBackup(
       all,
-      { volume, repository, command, keep, isAccepted: body.boolean('Accept') },
+      { volume, repository, command, keep, isAccepted: body.boolean('Accept'), isByStackToken: caller.stack !== '' },
       api.clock.now(),
       api.random,
     );

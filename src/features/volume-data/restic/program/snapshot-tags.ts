@@ -1,4 +1,4 @@
-// What Shoal notes in the tags of a snapshot: `shoal`, `dump`, `stack=NAME`, `suspect=REASON`, `errors=MESSAGES`, and for each volume `volume=NAME`,
+// What Shoal notes in the tags of a snapshot: `shoal`, `dump`, `token`, `stack=NAME`, `suspect=REASON`, `errors=MESSAGES`, and for each volume `volume=NAME`,
 // `room=NAME:BYTES`, `size=NAME:BYTES` and `history=NAME:TIME`. A cluster state has `image=NAME` for each image that it needs,
 // and an image has `image=ID`. `direct=NAME` and `exclude=NAME/PATH` say how files were saved; replaced data has `path=PATH` and `restore=ID`.
 
@@ -30,6 +30,7 @@ export function tagsOf(task: TaskOf<'save'>, sizes: readonly VolumeSize[], error
   return [
     ownTag,
     ...(isDump ? ['dump'] : volumes.map((volume, at) => `size=${volume}:${sizes[at]!.length_bytes}`)),
+    ...(task.isByStackToken ? ['token'] : []),
     ...textTag('stack', stack),
     ...textTag('errors', errors),
     ...direct.map((name) => `direct=${name}`),
@@ -74,6 +75,7 @@ export function describeSnapshot(snapshot: ResticSnapshot): BackupSnapshot {
     Volumes,
     Size: snapshot.summary?.total_bytes_processed ?? 0,
     IsDump: snapshot.tags?.includes('dump') ?? false,
+    ...(snapshot.tags?.includes('token') && { IsByStackToken: true }),
     Stack: textOf('stack'),
     Histories: byVolume('history', String),
     Sizes: byVolume('size', (text) => (/^\d{1,15}$/.test(text) ? Number(text) : 0)),
