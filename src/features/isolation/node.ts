@@ -1,6 +1,6 @@
 import type { StartNodeFeature } from '../../worker/tasks/node-feature.js';
 import { machineRegistryReach } from '../image-updates/registry/machine/engine-reach.js';
-import { type EngineInfo, pullVerifier } from './pull-verifier.js';
+import { type PullSettings, pullVerifier } from './pull-verifier.js';
 
 export const startPullVerifier: StartNodeFeature = ({ host, images, clock }) => {
   const engine = host?.engineAccess;
@@ -8,7 +8,7 @@ export const startPullVerifier: StartNodeFeature = ({ host, images, clock }) => 
   return {
     verifyPull: pullVerifier({
       reach: machineRegistryReach(engine),
-      engineInfo: () => engine.request<EngineInfo>('info', 'GET', '/info'),
+      engineInfo: () => engine.request<PullSettings>('info', 'GET', '/info'),
       records: images?.verifiedLayers,
       now: () => clock.monotonic(),
     }),

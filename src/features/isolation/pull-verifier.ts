@@ -16,14 +16,15 @@ import type { Layer } from './verify-layer.js';
 const verification_ms_max = 4 * 3_600_000;
 const records_max = 4_096;
 
-export interface EngineInfo {
+/** Of the engine's `/info`. */
+export interface PullSettings {
   DriverStatus?: string[][] | null;
   RegistryConfig?: { Mirrors?: string[] | null } | null;
 }
 
 interface VerifierInputs {
   reach(registry: string): Promise<RegistryWay>;
-  engineInfo(): Promise<EngineInfo>;
+  engineInfo(): Promise<PullSettings>;
   records: RecordFile<string> | undefined;
   now(): number;
 }

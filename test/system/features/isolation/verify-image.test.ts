@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import zlib, { gzipSync } from 'node:zlib';
 import { createLogger } from 'winston';
-import { type EngineInfo, pullVerifier } from '../../../../src/features/isolation/pull-verifier.js';
+import { type PullSettings, pullVerifier } from '../../../../src/features/isolation/pull-verifier.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { stackLabel } from '../../../../src/model/service/stack-label.js';
 import type { AskWeb } from '../../../../src/model/web-request.js';
@@ -52,7 +52,7 @@ describe("the check of an image in a team's registry", () => {
     return { digest: digestOf(bytes), size: bytes.length };
   }
   /** Each call is that of a restarted daemon. */
-  function verify(manifest: object, { stack = 'shop', name = 'registry.test/app', info = {} as EngineInfo } = {}) {
+  function verify(manifest: object, { stack = 'shop', name = 'registry.test/app', info = {} as PullSettings } = {}) {
     contents.set('1', Buffer.from(JSON.stringify(manifest)));
     [asked, cancel] = [[], new AbortController()];
     return pullVerifier({
