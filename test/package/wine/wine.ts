@@ -17,6 +17,7 @@ export class Wine {
   readonly #prefix = fs.mkdtempSync(join(tmpdir(), 'shoal-wine-'));
   readonly env: NodeJS.ProcessEnv = {
     WINEPREFIX: this.#prefix,
+    TMPDIR: this.#prefix, // wineserver never removes the directory of its socket
     WINEDEBUG: '-all',
     WINEDLLOVERRIDES: 'winemenubuilder.exe,mscoree,mshtml=',
     WINEPATH: 'C:\\node;C:\\npm global',
