@@ -14,12 +14,18 @@ export interface IndexEntry {
 /** A line of `git ls-files --stage --eol`: mode, line endings in the index and on disk, attributes, and path. */
 const indexLine = /^(?:(\d+) \w+ \d\t)?i\/(\S*) +w\/(\S*) +attr\/([^\t]*)\t(.*)$/s;
 
+/** Under sudo, git must not leave an index that belongs to root, nor start the repository's file monitor. */
+export const gitOptions = ['--no-optional-locks', '-c', 'core.fsmonitor=false'];
+
+/** Without the variables that name another repository in a hook. */
+export const gitEnvironment = ({ GIT_DIR, GIT_WORK_TREE, GIT_INDEX_FILE, ...env }: CommandContext['env']) => env;
+
 /** What git says about the files of a checkout. */
 export class GitFiles {
   readonly #env: CommandContext['env'];
 
-  constructor({ GIT_DIR, GIT_WORK_TREE, GIT_INDEX_FILE, ...env }: CommandContext['env']) {
-    this.#env = env; // in a hook, those name another repository
+  constructor(env: CommandContext['env']) {
+    this.#env = gitEnvironment(env);
   }
 
   /** The file with the user's rules for all repositories. */
@@ -89,7 +95,7 @@ export class GitFiles {
   }
 
   #run(directory: string, args: readonly string[]) {
-    const options = ['--no-optional-locks', '-c', 'core.fsmonitor=false', '-C', directory];
+    const options = [...gitOptions, '-C', directory];
     return spawnSync('git', [...options, ...args], { env: this.#env, encoding: 'utf8', maxBuffer: 2 ** 28 });
   }
 }

@@ -3,11 +3,10 @@ import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import type { CommandContext } from '../../../cli/base/context.js';
+import { gitEnvironment, gitOptions } from '../../../cli/base/files/git-files.js';
 import { sha256Hex } from '../../../model/sha256.js';
 
 const git_ms_max = 5_000;
-/** Under sudo, git must not leave an index that belongs to root, nor start the repository's file monitor. */
-const gitOptions = ['--no-optional-locks', '--literal-pathspecs', '-c', 'core.fsmonitor=false'];
 
 /**
  * The commit of the first compose file's repository. It ends in `-dirty` unless git confirms that all tracked files are unchanged and all compose files
@@ -21,7 +20,7 @@ export async function gitCommitOf(files: readonly string[], env: CommandContext[
   if (!/^[0-9a-f]{40,64}$/.test(commit)) return '';
   const [changes, tracked] = await Promise.all([
     git('status', '--porcelain', '--untracked-files=no'),
-    git('ls-files', '--error-unmatch', '--', ...paths),
+    git('--literal-pathspecs', 'ls-files', '--error-unmatch', '--', ...paths),
   ]);
   return changes === '' && tracked ? commit : `${commit}-dirty`;
 }
@@ -41,7 +40,7 @@ export async function gitRepositoryOf(directory: string, env: CommandContext['en
 
 /** Returns a function that resolves with git's output; with undefined if git fails. */
 function gitIn(directory: string, given: CommandContext['env']) {
-  const { GIT_DIR, GIT_WORK_TREE, GIT_INDEX_FILE, ...env } = given; // in a hook, they name another repository
+  const env = gitEnvironment(given);
   return async (...args: string[]) => {
     if (!(env.PATH || env.Path)) return undefined;
     return promisify(execFile)('git', [...gitOptions, '-C', directory, ...args], { env, timeout: git_ms_max }).then(
