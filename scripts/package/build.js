@@ -24,8 +24,8 @@ const formats = {
   },
   deb: {
     fileName: debFileName,
-    write: (path, program, identity, compression) =>
-      writeDeb(path, debEntries(program, readPackageSources(), identity), identity.time_s, debCompressors[compression]),
+    write: (path, program, identity, compression, sources) =>
+      writeDeb(path, debEntries(program, sources, identity), identity.time_s, debCompressors[compression]),
   },
 };
 
@@ -93,13 +93,14 @@ async function main() {
   const { names, chosen, compression, version, output, isHelp } = parseOptions();
   if (isHelp) return process.stdout.write(help);
   const time_s = sourceTime();
+  const sources = readPackageSources();
   mkdirSync(output, { recursive: true });
   for (const architecture of names) {
     const identity = { architecture, version, time_s };
-    const program = await programEntries(readPackageSources(), identity);
+    const program = await programEntries(sources, identity);
     for (const { fileName, write } of chosen.map((name) => formats[name])) {
       const path = join(output, fileName(identity));
-      await write(path, program, identity, compression).catch((error) => {
+      await write(path, program, identity, compression, sources).catch((error) => {
         rmSync(path, { force: true });
         throw error;
       });

@@ -1,6 +1,12 @@
 /** Quotes a word for a POSIX shell. */
 export const quoteShellWord = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`;
 
+/** For a command to type on the client: double quotes where they suffice, since cmd.exe knows no others. */
+export function quoteArgument(word: string): string {
+  if (/^[\w@:./=+-]+$/.test(word)) return word;
+  return /["$`!]|\\(?:[\\\n]|$)/.test(word) ? quoteShellWord(word) : `"${word}"`;
+}
+
 export const quoteShellCommand = (words: readonly string[]) => words.map(quoteShellWord).join(' ');
 
 /** Splits a command line like a POSIX shell: quotes and backslashes apply, variables and globs do not. Throws for an open quote. */

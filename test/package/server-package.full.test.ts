@@ -62,6 +62,32 @@ describe('the package that a client makes for a server', function () {
     await run('cmp', [made.path, await buildWith(join(directory, 'root/usr/lib/shoal'), { PATH: directory })]);
   });
 
+  it('is cached for later commands, unless it is damaged or the client has changed', async () => {
+    await sh(
+      'mkdir client tmp; cd "$1"; cp -R --parents dist/{src,bundle} proto LICENSE package.json "$0/client"; ln -s "$1/node_modules" "$0/client"',
+      packageRoot(),
+    );
+    const program = `import('${directory}/client/dist/src/features/cluster-upgrade/cli/package-cache.js').then(async (m) => {
+      const packages = new m.PackageCache();
+      console.log((await packages.get('${architecture}')).Package.SHA256);
+      await packages.remove();
+    })`;
+    const get = (PATH = process.env.PATH) =>
+      run(process.execPath, ['-e', program], {
+        env: { XDG_CACHE_HOME: directory, TMPDIR: join(directory, 'tmp'), PATH },
+      });
+    const getWithoutNpm = () => get(directory);
+    const checksum = await get();
+    assert.equal(await getWithoutNpm(), checksum);
+    assert.equal(await sh('ls tmp | grep shoal || true'), '');
+    for (const file of [`shoal/${architecture}.deb`, 'client/package.json', 'client/dist/bundle/shoal.js']) {
+      await sh('echo >>"$1"', file);
+      await assert.rejects(getWithoutNpm(), /npm is not installed/);
+      await sh('truncate --size=-1 "$1"', file);
+      assert.equal(await getWithoutNpm(), checksum);
+    }
+  });
+
   it('takes no binary whose hash is not the pinned one', async () => {
     const name = `@koromix/koffi-linux-${process.arch}`;
     const pinned = { ...readPackageSources().locked[name]!, integrity: 'sha512-other' };

@@ -130,6 +130,11 @@ describe('setup over SSH, from a laptop to HTTPS on empty servers', function () 
     assert.equal(await servers[3]!.shell('id -Gn admin'), 'admin\n'); // a worker needs no access
   });
 
+  it('tells a sudo user how to get access to the socket', async () => {
+    const [grant] = await user.fail('shoal -H ssh://inner info', /permission denied/);
+    await user.type(`${grant} </dev/null && shoal -H ssh://inner info`);
+  });
+
   it("upgrades all nodes to the client's version, and keeps the database running", async () => {
     const database = () => servers[0]!.shell('docker ps -qf name=shop_db');
     const before = await database();
@@ -144,7 +149,7 @@ describe('setup over SSH, from a laptop to HTTPS on empty servers', function () 
     await assertServed();
   });
 
-  it('leaves no package and no ssh on the laptop', async () => {
+  it('leaves no temporary package and no ssh on the laptop', async () => {
     await eventually(async () => (await lab.laptop.shell("find /tmp -name '*.deb'; pgrep -ax ssh; true")) || undefined);
   });
 });

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { constants, gzipSync } from 'node:zlib';
@@ -72,6 +73,13 @@ function portableFiles(): string[] {
   ];
 }
 
+/** Of all that a package is made from. The binaries are pinned in these files. */
+export function installationDigest(): string {
+  const hash = createHash('sha256');
+  for (const path of [...portableFiles(), 'package.json']) hash.update(`${path}\0`).update(readOwn(path));
+  return hash.digest('hex');
+}
+
 async function binariesFor(architecture: ServerArchitecture, { locked }: PackageSources) {
   const { processor } = serverArchitectures[architecture];
   // A machine with the Debian package or the tarball may have no npm.
@@ -82,8 +90,11 @@ async function binariesFor(architecture: ServerArchitecture, { locked }: Package
       koffi: readOwn('dist/bundle/koffi.node'),
     };
   const name = `@koromix/koffi-linux-${processor}`;
-  const [koffi] = await fetchNpmFiles(name, locked[name]!, [`linux_${processor}/koffi.node`]);
-  return { ...(await fetchRuntime(architecture)), koffi: koffi! };
+  const [[koffi], runtime] = await Promise.all([
+    fetchNpmFiles(name, locked[name]!, [`linux_${processor}/koffi.node`]),
+    fetchRuntime(architecture),
+  ]);
+  return { ...runtime, koffi: koffi! };
 }
 
 /** For small files: without zlib's search for repeated strings, whose results depend on the processor. */

@@ -1,5 +1,6 @@
 import { createClient } from '../../cli/base/client/client.js';
 import { saveContext } from '../../cli/base/client/docker-contexts.js';
+import { grantAccessScript } from '../../cli/base/client/ssh/ssh-dialer.js';
 import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import type { FlagValues } from '../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../cli/base/context.js';
@@ -10,7 +11,6 @@ import { messageOf } from '../../model/errors.js';
 import { shoalVersion } from '../../model/version.js';
 import { checkNewNodes } from './install/doctor-checks.js';
 import { prepareServer } from './install/prepare-server.js';
-import { grantAccessScript } from './install/scripts.js';
 import { chooseFirstAddress, refuseMember } from './plan/membership.js';
 import { describeServerPlan, planServer } from './plan/plan-server.js';
 import type { ServerFacts } from './plan/server-facts.js';

@@ -1,10 +1,10 @@
 import type { Client } from '../../cli/base/client/client.js';
 import { splitHostPort } from '../../daemon/addresses/node-addresses.js';
 import { dataPathPort_default } from '../../model/network/data-path.js';
-import { quoteShellCommand } from '../../model/shell-words.js';
+import { quoteArgument, quoteShellCommand } from '../../model/shell-words.js';
 import { openFirewallFix } from '../doctor/judge-machine.js';
 import { requestDiagnosis } from './install/doctor-checks.js';
-import { quoteArgument, SetupError } from './setup-error.js';
+import { SetupError } from './setup-error.js';
 import type { RemoteServer } from './ssh/remote-server.js';
 import type { TargetCluster } from './target-cluster.js';
 

@@ -1,6 +1,6 @@
-import type { SSHAddress } from '../../cli/base/client/ssh/ssh-address.js';
+import { type SSHAddress, sshCommand } from '../../cli/base/client/ssh/ssh-address.js';
 import { CliError } from '../../cli/base/errors.js';
-import { quoteShellWord } from '../../model/shell-words.js';
+import { quoteArgument, quoteShellWord } from '../../model/shell-words.js';
 
 /** Why a server cannot be set up, in the form of doctor's findings. `commands` run on the client, in this order. */
 export class SetupError extends CliError {
@@ -16,16 +16,6 @@ export interface ServerIdentity {
   name: string;
   address: SSHAddress;
   user: string;
-}
-
-/** Double quotes where they suffice, since cmd.exe knows no others. */
-export function quoteArgument(word: string): string {
-  if (/^[\w@:./=+-]+$/.test(word)) return word;
-  return /["$`\\!]/.test(word) ? quoteShellWord(word) : `"${word}"`;
-}
-
-export function sshCommand({ user, hostname, port }: SSHAddress, program = 'ssh'): string {
-  return `${program} ${port ? `-p ${port} ` : ''}${user ? `${user}@` : ''}${hostname}`;
 }
 
 /** What to type on the client to run a command as root on the server. */

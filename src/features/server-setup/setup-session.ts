@@ -5,9 +5,9 @@ import { CliError } from '../../cli/base/errors.js';
 import { createProgressLines, type ProgressLines } from '../../cli/base/output/progress-lines.js';
 import { dataPathPort_default } from '../../model/network/data-path.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
+import { quoteArgument } from '../../model/shell-words.js';
 import { PackageCache } from '../cluster-upgrade/cli/package-cache.js';
 import { factsScript, parseServerFacts, type ServerFacts } from './plan/server-facts.js';
-import { quoteArgument } from './setup-error.js';
 import { RemoteServer } from './ssh/remote-server.js';
 
 export const allowExistingFlag = booleanFlag(

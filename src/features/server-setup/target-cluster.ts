@@ -1,15 +1,12 @@
 import { lookup } from 'node:dns/promises';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { sshSetting } from '../../cli/base/client/ssh/shared-login.js';
-import { destinationArguments } from '../../cli/base/client/ssh/ssh-address.js';
+import { writeFile } from 'node:fs/promises';
+import { resolveSSHAlias } from '../../cli/base/client/ssh/shared-login.js';
 import type { Info } from '../../cli/system/info.js';
 import type { ServerVersion } from '../../cli/system/version.js';
 import type { Node, Swarm } from '../../model/api-types.js';
 import { type Build, installedBuild } from '../../model/build.js';
 import { isRoutable } from '../../model/network/routable.js';
-import { measureDeb } from '../cluster-upgrade/cli/package-cache.js';
+import { writeTemporaryDeb } from '../cluster-upgrade/cli/package-cache.js';
 import type { PackedInstallation } from '../cluster-upgrade/package/pack.js';
 import { isSameBuild } from '../cluster-upgrade/run/plan.js';
 import { isOlderRelease } from '../cluster-upgrade/transfer/refusal.js';
@@ -77,8 +74,7 @@ export class TargetCluster {
   async findManagerHosts(): Promise<string[]> {
     const manager = await this.#logInToManager();
     if (manager === undefined) return [];
-    const { address } = manager.server;
-    const hostname = sshSetting(destinationArguments(address), 'hostname') ?? address.hostname;
+    const hostname = resolveSSHAlias(manager.server.address);
     // Behind a jump host, the name may not resolve here.
     const resolved = await lookup(hostname, { family: 4, all: true }).catch(() => []);
     return [...new Set([...manager.facts.addresses, ...resolved.map((one) => one.address)])].filter(isRoutable);
@@ -102,9 +98,6 @@ export class TargetCluster {
 
   async #download(manager: RemoteServer, architecture: string): Promise<PackedInstallation> {
     const content = await manager.run('copy the installed package', repackScript(this.build.Version));
-    const directory = await mkdtemp(join(tmpdir(), 'shoal-package-'));
-    const path = join(directory, 'shoal.deb');
-    await writeFile(path, content);
-    return measureDeb({ path, remove: () => rm(directory, { recursive: true }) }, architecture, this.build);
+    return writeTemporaryDeb((path) => writeFile(path, content), architecture, this.build);
   }
 }

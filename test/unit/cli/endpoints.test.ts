@@ -62,7 +62,7 @@ describe('the daemon of a command', () => {
 
   it('comes with advice on a laptop that has no context, or that of Docker Desktop', () => {
     const advice = (isNode: boolean) =>
-      chooseEndpoint(undefined, new FlagValues(), { DOCKER_CONFIG: folder }, () => isNode).advice;
+      chooseEndpoint(undefined, new FlagValues(), { DOCKER_CONFIG: folder }, () => isNode).advice?.();
     assert.equal(advice(true), undefined);
     assert.match(advice(false)!, /shoal swarm init ssh:/);
     useContext('unix:///Users/me/.docker/run/docker.sock');

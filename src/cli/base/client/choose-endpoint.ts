@@ -30,7 +30,7 @@ export const savedContextsAdvice =
 
 export interface ChosenEndpoint extends Endpoint {
   /** Added to the errors that show that no Shoal daemon is there. */
-  advice?: string | undefined;
+  advice?: (() => string) | undefined;
 }
 
 const hasOwnSocket = () => existsSync(defaultHost.slice('unix://'.length));
@@ -77,11 +77,11 @@ export function chooseEndpoint(
   if (endpoint === undefined) throw contextNotFound(folder, name);
   const isRequested = flagged || host !== undefined || overridingVariable(env) !== undefined;
   if (isRequested || !(endpoint.host === defaultHost || isLocalEngine(endpoint)) || isNode()) return endpoint;
-  const hasSavedCluster = listContexts(folder).some((saved) => !isLocalEngine(saved));
-  const advice = hasSavedCluster ? `${savedContextsAdvice}\n${noClusterAdvice}` : noClusterAdvice;
+  const advice = () =>
+    listContexts(folder).every(isLocalEngine) ? noClusterAdvice : `${savedContextsAdvice}\n${noClusterAdvice}`;
   if (endpoint.host.startsWith('npipe://'))
     throw new CliError(
-      `context ${JSON.stringify(name)} is this machine's Docker Engine, not a Shoal cluster.\n${advice}`,
+      `context ${JSON.stringify(name)} is this machine's Docker Engine, not a Shoal cluster.\n${advice()}`,
     );
   return { ...endpoint, advice };
 }

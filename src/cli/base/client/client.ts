@@ -61,7 +61,7 @@ interface ClientOptions {
   /** What an ssh:// address leads to; Shoal by default. */
   remoteProgram?: RemoteProgram;
   /** Added to the errors that show that no Shoal daemon is there. */
-  advice?: string | undefined;
+  advice?: (() => string) | undefined;
   /** Opens the connections to an ssh:// address, in place of a login of the client's own. */
   dialer?: StreamDialer;
 }
@@ -89,7 +89,7 @@ export function createClient(
   function advised(error: CliError): CliError {
     // A Docker Engine knows none of Shoal's endpoints, and outside a swarm it refuses those of Swarm.
     const isOfEngine = error instanceof DaemonError && error.code === undefined && [404, 503].includes(error.status);
-    if (advice && (isOfEngine || error instanceof DaemonUnreachableError)) error.message += `\n${advice}`;
+    if (advice && (isOfEngine || error instanceof DaemonUnreachableError)) error.message += `\n${advice()}`;
     return error;
   }
 

@@ -1,4 +1,4 @@
-import { quoteShellWord } from '../../../model/shell-words.js';
+import { quoteArgument } from '../../../model/shell-words.js';
 import type { Flag, FlagValues } from './flag.js';
 
 /** The given ones of these flags for a suggested command, each after a space. */
@@ -7,7 +7,7 @@ export function repeatFlags(values: FlagValues, flags: readonly Flag<unknown>[])
     .flatMap((flag) =>
       [values.get(flag) || []]
         .flat()
-        .map((value) => ` --${flag.name}${value === true ? '' : ` ${quoteShellWord(String(value))}`}`),
+        .map((value) => ` --${flag.name}${value === true ? '' : ` ${quoteArgument(String(value))}`}`),
     )
     .join('');
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, statSync } from 'node:fs';
-import { mkdtemp, open, rm, stat } from 'node:fs/promises';
+import { type FileHandle, mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CliError } from '../../../cli/base/errors.js';
@@ -42,19 +42,22 @@ export async function packInstallation(root = packageRoot()): Promise<PackedInst
     throw new CliError(`${root} was installed from neither the Debian package nor the tarball, so it cannot be sent`);
   }
   const folder = await mkdtemp(join(tmpdir(), 'shoal-upgrade-'));
+  let file: FileHandle | undefined;
+  const remove = async () => file?.close();
   try {
-    const path = join(folder, 'package');
+    file = await open(join(folder, 'package'), 'w').finally(() => rm(folder, { recursive: true }));
+    const path = `/proc/${process.pid}/fd/${file.fd}`;
     const { Kind, Architecture, Version, Time } = contents;
     await (Kind === 'deb' ? writeDeb : writeTarball)(path, installedEntries(root, contents), Time, fastGzip);
-    const measured = { SHA256: await checksumOfFile(path), Size: (await stat(path)).size };
-    const Package = { Kind, Architecture, Version, Build: bundleID(root), ...measured };
-    const file = await open(path);
-    return { path: `/proc/${process.pid}/fd/${file.fd}`, Package, remove: () => file.close() };
+    return {
+      path,
+      remove,
+      Package: { Kind, Architecture, Version, Build: bundleID(root), ...(await measureFile(path)) },
+    };
   } catch (error) {
+    await remove();
     if (error instanceof CliError) throw error;
     throw new CliError(`cannot assemble the package in ${folder}: ${messageOf(error)}`, { cause: error });
-  } finally {
-    await rm(folder, { recursive: true, force: true });
   }
 }
 
@@ -91,8 +94,8 @@ function damage(installed: string, how: string): CliError {
   );
 }
 
-async function checksumOfFile(path: string): Promise<string> {
+export async function measureFile(path: string): Promise<Pick<UpgradePackage, 'SHA256' | 'Size'>> {
   const hash = createHash('sha256');
   for await (const piece of createReadStream(path, { highWaterMark: 1024 * 1024 })) hash.update(piece);
-  return hash.digest('hex');
+  return { SHA256: hash.digest('hex'), Size: (await stat(path)).size };
 }

@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
+import { grantAccessScript } from '../../../cli/base/client/ssh/ssh-dialer.js';
 import { formatBytes } from '../../../cli/base/output/units.js';
 import type { PackedInstallation } from '../../cluster-upgrade/package/pack.js';
 import type { ServerPlan } from '../plan/plan-server.js';
@@ -7,7 +8,7 @@ import type { ServerFacts } from '../plan/server-facts.js';
 import type { SetupSession } from '../setup-session.js';
 import type { RemoteServer } from '../ssh/remote-server.js';
 import { requestDiagnosis, requireFitServer } from './doctor-checks.js';
-import { aptScript, grantAccessScript, unpackedDoctorScript, uploadScript } from './scripts.js';
+import { aptScript, unpackedDoctorScript, uploadScript } from './scripts.js';
 
 export interface PlannedServer {
   server: RemoteServer;

@@ -83,8 +83,6 @@ apt_install ${needsEngine ? '--install-recommends docker.io $(if_available docke
 systemctl start shoal
 rm -rf ${directory}`;
 
-export const grantAccessScript = (user: string) => `usermod --append --groups docker ${quoteShellWord(user)}`;
-
 /** Prints the Debian package that is installed. It needs no root, and no command that earlier releases lack. */
 export const repackScript = (version: string) => `set -e
 grep -qF ${quoteShellWord(`"version": "${version}"`)} /usr/lib/shoal/package.json ||

@@ -1,4 +1,5 @@
-import { type ServerIdentity, SetupError, sshCommand } from '../setup-error.js';
+import { sshCommand } from '../../../cli/base/client/ssh/ssh-address.js';
+import { type ServerIdentity, SetupError } from '../setup-error.js';
 
 /** ssh has one exit code for all of its failures, so only its words tell them apart. */
 export function explainLoginFailure({ name, address }: ServerIdentity, errors: string): SetupError {

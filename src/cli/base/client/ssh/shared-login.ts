@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { destinationArguments, type SSHAddress } from './ssh-address.js';
 
 /** How long the login outlives its last connection, and so a command that was killed. */
 const persist_s = 30;
@@ -42,6 +43,10 @@ export function sshSetting(destination: readonly string[], keyword: string): str
   });
   return new RegExp(`^${keyword} (.*)`, 'm').exec(stdout ?? '')?.[1];
 }
+
+/** The hostname behind an alias of the user's configuration. */
+export const resolveSSHAlias = (address: SSHAddress) =>
+  sshSetting(destinationArguments(address), 'hostname') ?? address.hostname;
 
 /** In a folder that only this user can enter: whoever owns the socket reads all that is sent. ssh removes the socket when it ends. */
 function newControlPath(): string | undefined {

@@ -26,3 +26,8 @@ export function parseSSHAddress(url: string): SSHAddress {
 export function destinationArguments({ user, hostname, port }: SSHAddress): string[] {
   return [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', port]), '--', hostname];
 }
+
+/** The login as a message suggests it. */
+export function sshCommand({ user, hostname, port }: SSHAddress, program = 'ssh'): string {
+  return `${program} ${port ? `-p ${port} ` : ''}${user ? `${user}@` : ''}${hostname}`;
+}

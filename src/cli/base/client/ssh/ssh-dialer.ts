@@ -1,8 +1,9 @@
 import { Limiter } from '../../../../model/async/limiter.js';
+import { quoteArgument, quoteShellWord } from '../../../../model/shell-words.js';
 import { DaemonUnreachableError } from '../../errors.js';
 import { defaultHost } from '../host-address.js';
-import { type SharedLogin, shareLogin } from './shared-login.js';
-import { destinationArguments, parseSSHAddress, type SSHAddress } from './ssh-address.js';
+import { type SharedLogin, shareLogin, sshSetting } from './shared-login.js';
+import { destinationArguments, parseSSHAddress, type SSHAddress, sshCommand } from './ssh-address.js';
 import { SSHFailure, SSHStream } from './ssh-stream.js';
 
 /** Whose API is wanted on the other machine. */
@@ -13,6 +14,8 @@ const concurrentDials_max = 4;
 export const sshFailed = 255;
 const attendedOptions = ['-o', 'ConnectTimeout=30']; // as Docker's client
 const unattendedOptions = ['-o', 'ConnectTimeout=1', '-o', 'BatchMode=yes'];
+
+export const grantAccessScript = (user: string) => `usermod --append --groups docker ${quoteShellWord(user)}`;
 
 /** Opens connections to the API of another machine. Each is an `ssh` that runs `system dial-stdio` there (decision 56). */
 export class SSHDialer {
@@ -72,8 +75,16 @@ export class SSHDialer {
         reasons.push(`  ${command}: ${thrown.message.split('\n').find(isReason) ?? thrown.message}`);
       }
     }
+    if (reasons.some((reason) => /permission denied while trying to connect/i.test(reason)))
+      reasons.push(this.#accessAdvice());
     const advice = `Is it installed and running there, and may this user open its socket?`;
     throw this.#unreachable(`the ssh login works, but the daemon does not respond. ${advice}\n${reasons.join('\n')}`);
+  }
+
+  #accessAdvice(): string {
+    const user = sshSetting(destinationArguments(this.#address), 'user') ?? 'USER';
+    const command = `${sshCommand(this.#address, 'ssh -t')} ${quoteArgument(`sudo ${grantAccessScript(user)}`)}`;
+    return `To add ${user} to the group docker, which is equivalent to root access:\n  $ ${command}`;
   }
 
   async #dial(command: string, isUnattended: boolean): Promise<SSHStream> {

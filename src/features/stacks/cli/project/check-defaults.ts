@@ -9,7 +9,7 @@ import type { FoundProject } from '../../../../cli/project/find-project.js';
 import type { Project } from '../../../../compose/project.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import { stackServiceName } from '../../../../model/service/stack-service-name.js';
-import { quotePath } from '../../../../model/shell-words.js';
+import { quoteArgument } from '../../../../model/shell-words.js';
 import type { DeploymentSource } from '../../../../model/types.js';
 import { getHistory } from '../apply/send.js';
 import { getStackServices } from '../apply/stack-objects.js';
@@ -114,4 +114,4 @@ function servicesExposedBy({ documents, services }: Project, path: string): stri
 }
 
 const pathFlags = (flag: string, paths: readonly string[]) =>
-  paths.map((path) => ` --${flag} ${quotePath(relativePath(path))}`).join('');
+  paths.map((path) => ` --${flag} ${quoteArgument(relativePath(path))}`).join('');
