@@ -115,6 +115,21 @@ describe('within a Compose project', () => {
         assert.doesNotMatch(await deploy(right), /no longer/);
       });
 
+    it('refuses to replace a served hostname with one that leads elsewhere, but renames in two steps', async () => {
+      enter({ 'compose.yml': web() });
+      const setHosts = (names: string) =>
+        writeFileSync('compose.yml', web(`deploy: {labels: {shoal.http.host: "${names}", shoal.http.port: "80"}}`));
+      setHosts('a.localhost');
+      await succeed('deploy', '-d');
+      setHosts('127.0.0.9'); // resolves without a DNS server
+      assert.match((await succeed('deploy', '--dry-run')).err, /Warning: .* would stop serving a.localhost/);
+      await refused(/would stop serving a.localhost, .* 127.0.0.9 to the cluster. Nothing was changed/);
+      for (const names of ['a.localhost,127.0.0.9', '127.0.0.9']) {
+        setHosts(names);
+        await succeed('deploy', '-d');
+      }
+    });
+
     it('says to stop publishing port 80, before and after a hostname is added', async () => {
       const advice = /remove port 80 from "ports:".*shoal.http.port: "3000"/;
       const labels = 'deploy: {labels: {shoal.http.host: shop.localhost, shoal.http.port: "3000"}}';
@@ -122,6 +137,7 @@ describe('within a Compose project', () => {
       assert.match((await succeed('deploy')).out, advice);
       writeFileSync('compose.yml', web(`ports: ["80:3000"], ${labels}`));
       assert.match((await succeed('deploy')).out, advice);
+      assert.match((await shoal('status')).out, /Remove port 80 from "ports:" in the Compose file of stack shop/);
       writeFileSync('compose.yml', web(labels));
       assert.doesNotMatch((await succeed('deploy')).out, /publishes/);
     });

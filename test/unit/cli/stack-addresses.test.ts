@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { CommandContext } from '../../../src/cli/base/context.js';
+import type { RouteRow } from '../../../src/features/https/api/answers.js';
 import { printAddresses } from '../../../src/features/stacks/cli/project/print-addresses.js';
 
 describe('the last lines of shoal deploy', () => {
@@ -21,9 +22,9 @@ describe('the last lines of shoal deploy', () => {
   ) => {
     const seen = { out: '', waited_ms: 0 };
     const responses: Record<string, object[]> = {
-      '/nodes': [{ Description, Status: { State: 'ready', Addr: '10.0.0.1' } }],
+      '/nodes': [{ ID: 'n1', Description, Status: { State: 'ready', Addr: '10.0.0.1' } }],
+      '/tasks': [{ ServiceID: 's1', NodeID: 'n1' }],
       '/services': services,
-      '/shoal/http-routes': routes,
       '/shoal/certificates': certificates,
     };
     const context = {
@@ -35,7 +36,7 @@ describe('the last lines of shoal deploy', () => {
       onInterrupt: () => () => {},
     } as unknown as CommandContext;
     const lookUp = async (name: string) => (name === 'server' ? ['2001:db8::1', '203.0.113.1'] : resolved);
-    await printAddresses(context, 'shop', { waits: true, lookUp, server: 'server' });
+    await printAddresses(context, 'shop', routes as RouteRow[], { waits: true, lookUp, server: 'server' });
     return seen;
   };
 
@@ -56,6 +57,17 @@ describe('the last lines of shoal deploy', () => {
     const wildcard = { ...certificate, Name: '*.example.com', State: 'valid' };
     const { out } = await print(['198.51.100.1'], [wildcard], [{ ...route, Schemes: ['http'] }, route]);
     assert.equal(out, '\nweb: https://a.example.com (certificate valid until 2030-04-01)\n');
+  });
+
+  it('say where a writable path of the project is on the server', async () => {
+    const Mounts = [
+      { Source: '/srv/shoal/shop/project/data', Target: '/data' },
+      { Source: '/srv/shoal/shop/project/conf', Target: '/conf', ReadOnly: true },
+    ];
+    const Labels = { 'shoal.project.paths': '{"/data":"./data","/conf":"./conf"}' };
+    const Spec = { Name: 'db', Labels, TaskTemplate: { ContainerSpec: { Mounts } } };
+    const { out } = await print([], [], [], { Hostname: 'node1' }, [{ ID: 's1', Spec }]);
+    assert.deepEqual(out.match(/.* keeps .*/g), ['db keeps ./data at /srv/shoal/shop/project/data on node1']);
   });
 
   it('name the firewall rule that a node lacks', async () => {

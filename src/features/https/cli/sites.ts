@@ -22,6 +22,9 @@ export const lookUpHost: HostLookup = (name) =>
     ({ code }: NodeJS.ErrnoException) => (code === 'ENOTFOUND' ? [] : undefined),
   );
 
+/** Not a wildcard, nor a name that browsers resolve themselves. */
+export const canLookUp = (host: string) => !/^\*|(^|\.)localhost$/.test(host);
+
 interface SiteOptions {
   /** For certificates that are being ordered. */
   waits: boolean;
@@ -43,12 +46,15 @@ export const getStackRoutes = ({ client }: CommandContext, stack: string) =>
   client.get<RouteRow[]>('/shoal/http-routes', { query: { filters: encodeFilters([['stack', stack]]) } });
 
 /** Each URL of a stack's routes with the state of its certificate, followed by lines on what is missing. */
-export async function describeSites(context: CommandContext, stack: string, options: SiteOptions): Promise<string[]> {
+export async function describeSites(
+  context: CommandContext,
+  routes: readonly RouteRow[],
+  options: SiteOptions,
+): Promise<string[]> {
   const { waits, lookUp, addresses } = options;
-  const routes = await getStackRoutes(context, stack);
   if (routes.length === 0) return [];
   const siteOf = async (route: RouteRow, host: string): Promise<Site> => {
-    const needsRecord = route.Hosts.length > 0 && !isIP(host) && !/^\*|(^|\.)localhost$/.test(host);
+    const needsRecord = route.Hosts.length > 0 && !isIP(host) && canLookUp(host);
     return { route, host, resolved: needsRecord ? await lookUp(host) : undefined };
   };
   const hostsOf = ({ Hosts }: RouteRow) => (Hosts.length > 0 ? Hosts : addresses.slice(0, 1));

@@ -1,5 +1,6 @@
 import { newProblem } from '../../../manager/status/judgement.js';
 import { abbreviatedNodeList, nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
+import { stackLabel } from '../../../model/service/stack-label.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Node } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
@@ -55,11 +56,20 @@ function takenPortProblems(view: View): Problem[] {
         ({ TargetPort, PublishMode }) =>
           `--publish-rm ${PublishMode === 'host' ? 'mode=host,target=' : ''}${TargetPort}`,
       );
+    const stack = Spec?.Labels[stackLabel];
+    // The next deployment of a stack would undo an update of its service.
+    const advice = stack
+      ? {
+          Remedy: `Remove ${which} from "ports:" in the Compose file of stack ${stack}, and deploy it again. The routes then take over.`,
+        }
+      : {
+          Remedy: 'The routes take over as soon as that service is removed, or no longer publishes the port:',
+          Command: `shoal service update ${[...new Set(flags)].join(' ')} ${Spec?.Name}`,
+        };
     return newProblem('http-port-taken', ID, {
       ...words,
       Details: `Service ${Spec?.Name} publishes ${which}.`,
-      Remedy: 'The routes take over as soon as that service is removed, or no longer publishes the port:',
-      Command: `shoal service update ${[...new Set(flags)].join(' ')} ${Spec?.Name}`,
+      ...advice,
       Facts: { service: Spec?.Name ?? '', serviceID: ID, ports: ports.join(',') },
     });
   });

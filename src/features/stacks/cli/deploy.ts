@@ -5,7 +5,7 @@ import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
 import { withoutBuildSecrets } from '../../../compose/convert/files.js';
-import { planStack } from '../../../compose/convert/plan.js';
+import { planStack, type StackPlan } from '../../../compose/convert/plan.js';
 import { checkStackName } from '../../../compose/names.js';
 import type { Project } from '../../../compose/project.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
@@ -97,6 +97,8 @@ interface DeployTarget extends ProjectFiles {
   commandWith(flag: string): string;
   /** Throws to refuse the deployment, before anything is built or sent. */
   check?(loaded: LoadedFiles): Promise<void>;
+  /** As `check`, for the converted services. `kept`: with pruning, the names of the services that stay. */
+  checkPlan?(plan: StackPlan, kept: readonly string[] | undefined): Promise<void>;
 }
 
 /** Resolves with whether the stack is meant to serve now: false after a dry run, or if it is stopped. */
@@ -124,6 +126,7 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
   const runsJobs = values.get(runJobsFlag);
   await checkCluster(context, stack, plan, runsJobs);
   const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
+  await target.checkPlan?.(plan, kept);
   const takeover =
     taken === undefined ? undefined : takeoverRequestOf(context, stack, project, taken, values.get(timeoutFlag));
   const runningMounts = takeover && (await getRunningMounts(context, stack, plan, takeover));

@@ -1,11 +1,13 @@
 import type { CommandSpec } from '../../../../cli/base/command-line/command.js';
 import { repeatFlags } from '../../../../cli/base/command-line/repeat-flags.js';
 import { CliError } from '../../../../cli/base/errors.js';
+import { dryRunFlag } from '../../../../cli/base/output/dry-run.js';
+import { getStackRoutes } from '../../../https/cli/sites.js';
 import { detachFlag } from '../apply/follow.js';
 import { deployFiles, lastingFlags, stackDeploy } from '../deploy.js';
 import { composeFileFlag } from '../project-flags.js';
 import { checkDefaults } from './check-defaults.js';
-import { getServedHosts, warnOfDroppedHosts } from './dropped-hosts.js';
+import { confirmDroppedHosts, servedHostsOf, warnOfDroppedHosts } from './dropped-hosts.js';
 import { announceTarget, fileFlag, projectNameFlag, requireProject } from './open-project.js';
 import { printAddresses } from './print-addresses.js';
 
@@ -15,7 +17,9 @@ export const projectDeploy: CommandSpec = {
   async run(context, values) {
     const found = await requireProject(context, values, '--file');
     await announceTarget(context, found);
-    const hosts = await getServedHosts(context, found.stack);
+    const getRoutes = () => getStackRoutes(context, found.stack);
+    const served = (await servedHostsOf(getRoutes())) ?? [];
+    let routes: ReturnType<typeof getRoutes> | undefined;
     try {
       const serves = await deployFiles(context, values, {
         ...found,
@@ -23,14 +27,25 @@ export const projectDeploy: CommandSpec = {
         commandWith: (flag) =>
           `shoal deploy ${flag}${repeatFlags(values, [fileFlag, projectNameFlag, ...lastingFlags])}`,
         check: (loaded) => checkDefaults(context, values, found, loaded),
+        checkPlan: ({ services }, kept) =>
+          confirmDroppedHosts(context, found.stack, {
+            served,
+            specs: services.map(([spec]) => spec),
+            kept,
+            isDryRun: values.has(dryRunFlag),
+          }),
       });
       if (!serves) return;
-      await printAddresses(context, found.stack, { waits: !values.get(detachFlag) }).catch((thrown: unknown) => {
-        if (!(thrown instanceof CliError)) throw thrown;
-        context.err.write(`Warning: the stack was deployed, but its URLs are unknown: ${thrown.message}\n`);
-      });
+      routes = getRoutes();
+      await routes
+        .then((rows) => printAddresses(context, found.stack, rows, { waits: !values.get(detachFlag) }))
+        .catch((thrown: unknown) => {
+          if (!(thrown instanceof CliError)) throw thrown;
+          context.err.write(`Warning: the stack was deployed, but its URLs are unknown: ${thrown.message}\n`);
+        });
     } finally {
-      await warnOfDroppedHosts(context, found.stack, hosts);
+      if (served.length > 0)
+        warnOfDroppedHosts(context, found.stack, served, await servedHostsOf(routes ?? getRoutes()));
     }
   },
 };

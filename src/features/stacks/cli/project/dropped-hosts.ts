@@ -1,11 +1,23 @@
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { CliError } from '../../../../cli/base/errors.js';
-import { getStackRoutes } from '../../../https/cli/sites.js';
+import { askYesOrNo, isTerminal } from '../../../../cli/base/prompt.js';
+import type { Node, ServiceSpec } from '../../../../model/api-types.js';
+import { wildcardOver } from '../../../../model/certificates/pem.js';
+import type { RouteRow } from '../../../https/api/answers.js';
+import { canLookUp, lookUpHost } from '../../../https/cli/sites.js';
+import { declaredRoutes } from '../../../https/routes/declared-routes.js';
+import { definitionsIn } from '../../../https/traefik/definitions.js';
+import { namedHostsOf } from '../../../https/traefik/hosts.js';
+import { getStackServices } from '../apply/stack-objects.js';
+import { findClusterAddresses, serverNameOf } from './print-addresses.js';
+
+const typoAdvice =
+  'If that is a mistake, fix shoal.http.host (or the Traefik rule) in deploy.labels, and deploy again.';
 
 /** Undefined if the daemon does not tell, which must neither stop a deployment nor hide its error. */
-export async function getServedHosts(context: CommandContext, stack: string): Promise<string[] | undefined> {
+export async function servedHostsOf(response: Promise<RouteRow[]>): Promise<string[] | undefined> {
   try {
-    const routes = await getStackRoutes(context, stack);
+    const routes = await response;
     return [...new Set(routes.flatMap(({ State, Hosts }) => (State === 'refused' ? [] : Hosts)))];
   } catch (thrown) {
     if (thrown instanceof CliError) return undefined;
@@ -13,14 +25,72 @@ export async function getServedHosts(context: CommandContext, stack: string): Pr
   }
 }
 
-/** A typo in a label takes a site offline, although its deployment succeeds. */
-export async function warnOfDroppedHosts(context: CommandContext, stack: string, before: string[] = []): Promise<void> {
-  if (before.length === 0) return;
-  const served = (await getServedHosts(context, stack)) ?? before;
+interface HostChange {
+  served: readonly string[];
+  specs: readonly ServiceSpec[];
+  /** With pruning, the names of the services that stay. */
+  kept: readonly string[] | undefined;
+  isDryRun: boolean;
+}
+
+/** Asks before a served hostname gives way to one that does not lead to the cluster. Throws `CliError` without a yes; a dry run only warns. */
+export async function confirmDroppedHosts(
+  context: CommandContext,
+  stack: string,
+  change: HostChange,
+  lookUp = lookUpHost,
+): Promise<void> {
+  const { client, input, err } = context;
+  if (change.served.length === 0) return;
+  const { dropped, added } = await compareHosts(context, stack, change);
+  if (dropped.length === 0 || added.length === 0) return;
+  const resolve = (hosts: string[]) => Promise.all(hosts.map((host) => (canLookUp(host) ? lookUp(host) : undefined)));
+  const [before, after] = await Promise.all([resolve(dropped), resolve(added)]);
+  const lost = dropped.filter((_, at) => before[at]?.length !== 0);
+  const addresses = await findClusterAddresses(serverNameOf(client.host), await client.get<Node[]>('/nodes'), lookUp);
+  // The former hostnames may lead here through a CDN or a load balancer.
+  const known = new Set([...addresses, ...before.flat()]);
+  const unreachable = added.filter((_, at) => !after[at]?.some((address) => known.has(address)));
+  if (lost.length === 0 || unreachable.length === 0) return;
+
+  const finding = `stack ${stack} would stop serving ${lost.join(', ')}, and this machine finds no DNS record that points ${unreachable.join(', ')} to the cluster`;
+  if (change.isDryRun) return void err.write(`Warning: ${finding}.\n`);
+  const asks = isTerminal(input);
+  if (asks && (await askYesOrNo(input, err, `Warning: ${finding}.\nDeploy anyway?`))) return;
+  throw new CliError(
+    `${asks ? '' : `${finding}. `}Nothing was changed.\n${typoAdvice}\n` +
+      'To rename the site, add the DNS record first. Or deploy with both hostnames, and then remove the old one.',
+  );
+}
+
+/** Goes by the labels, so a route from another source, such as a file of Traefik, never counts as dropped. */
+async function compareHosts(context: CommandContext, stack: string, { served, specs, kept }: HostChange) {
+  const deployed = (await getStackServices(context, stack)).flatMap(({ Spec }) => Spec ?? []);
+  const untouched = deployed.filter(
+    ({ Name = '' }) => !specs.some((spec) => spec.Name === Name) && (kept?.includes(Name) ?? true),
+  );
+  const [before, after] = [declaredHostsOf(deployed), declaredHostsOf([...specs, ...untouched])];
+  const stays = (host: string) => after.some((one) => one === host || one === wildcardOver(host));
+  return {
+    dropped: before.filter((host) => served.includes(host) && !stays(host)),
+    added: after.filter((host) => !before.includes(host) && canLookUp(host)),
+  };
+}
+
+function declaredHostsOf(specs: readonly ServiceSpec[]): string[] {
+  const hosts = specs.flatMap(({ Labels = {}, TaskTemplate }) => {
+    const routers = definitionsIn(Labels, TaskTemplate?.ContainerSpec?.Labels)?.routers.values() ?? [];
+    return [
+      ...declaredRoutes(Labels).flatMap((route) => route.hosts),
+      ...[...routers].flatMap((router) => namedHostsOf(router.get('rule') ?? '')),
+    ];
+  });
+  return [...new Set(hosts)];
+}
+
+/** For what looks like a deliberate removal, such as a typo in the name of a label. */
+export function warnOfDroppedHosts(context: CommandContext, stack: string, before: string[], served = before): void {
   const dropped = before.filter((host) => !served.includes(host));
   if (dropped.length === 0) return;
-  context.err.write(
-    `Warning: stack ${stack} no longer serves ${dropped.join(', ')}.\n` +
-      'If that is a mistake, fix shoal.http.host (or the Traefik rule) in deploy.labels, and deploy again.\n',
-  );
+  context.err.write(`Warning: stack ${stack} no longer serves ${dropped.join(', ')}.\n${typoAdvice}\n`);
 }

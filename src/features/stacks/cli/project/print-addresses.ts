@@ -1,13 +1,15 @@
 import { isIP, isIPv6 } from 'node:net';
 import { encodeFilters } from '../../../../cli/base/client/filter.js';
 import { parseHost } from '../../../../cli/base/client/host-address.js';
-import { sshSetting } from '../../../../cli/base/client/ssh/shared-login.js';
-import { destinationArguments } from '../../../../cli/base/client/ssh/ssh-address.js';
+import { resolveSSHAlias } from '../../../../cli/base/client/ssh/shared-login.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
 import { stackFilter } from '../../../../compose/names.js';
 import type { Node, Service, Task } from '../../../../model/api-types.js';
 import { isLoopback } from '../../../../model/network/ip.js';
+import { abbreviatedList } from '../../../../model/node/node-names.js';
+import { ownPlaceOf, projectPathOf } from '../../../../model/volume/project-mounts.js';
 import { isPrivate } from '../../../https/address-ranges.js';
+import type { RouteRow } from '../../../https/api/answers.js';
 import { describeSites, type HostLookup, lookUpHost } from '../../../https/cli/sites.js';
 import { getStackServices } from '../apply/stack-objects.js';
 
@@ -15,10 +17,11 @@ import { getStackServices } from '../apply/stack-objects.js';
 const webPorts = [80, 3000, 4000, 5000, 8000, 8080];
 const anyNode = 'NODE-ADDRESS';
 
-/** Prints where a stack is reached: its published ports, then its routes. `waits`: for certificates that are being ordered. */
+/** Prints where a stack keeps its project's data, and where it is reached: its published ports, then its routes. `waits`: for certificates that are being ordered. */
 export async function printAddresses(
   context: CommandContext,
   stack: string,
+  routes: readonly RouteRow[],
   {
     waits,
     lookUp = lookUpHost,
@@ -34,11 +37,12 @@ export async function printAddresses(
   const addressOfTask = ({ NodeID }: Task) =>
     nodes.length === 1 ? address : nodes.find(({ ID }) => ID === NodeID)?.Status?.Addr || anyNode;
   const services = await getStackServices(context, stack);
+  const tasksOf = ({ ID }: Service) => tasks.filter(({ ServiceID }) => ServiceID === ID);
+  const nodesOf = (service: Service) => nodes.filter(({ ID }) => tasksOf(service).some(({ NodeID }) => NodeID === ID));
+  const data = services.flatMap((service) => describeData(stack, service, nodesOf(service)));
   const conflicts = services.flatMap(describePortConflict);
-  const ports = services.flatMap((service) =>
-    describePorts(service, address, tasks.filter(({ ServiceID }) => ServiceID === service.ID).map(addressOfTask)),
-  );
-  const sites = await describeSites(context, stack, {
+  const ports = services.flatMap((service) => describePorts(service, address, tasksOf(service).map(addressOfTask)));
+  const sites = await describeSites(context, routes, {
     waits,
     lookUp,
     addresses: addresses.length > 0 ? addresses : [anyNode],
@@ -47,7 +51,17 @@ export async function printAddresses(
   const hint = 'To serve a service over HTTPS, add this to its deploy.labels: shoal.http.host: YOUR-DOMAIN';
   const published = new Set(ports.sort());
   const lines = sites.length === 0 ? [hint, ...conflicts, ...published] : [...published, ...sites, ...conflicts];
-  out.write(`\n${lines.join('\n')}\n`);
+  out.write(`\n${[...data.sort(), ...lines].join('\n')}\n`);
+}
+
+/** With Compose, what a service writes to `./data` appears beside the Compose file. */
+function describeData(stack: string, { Spec }: Service, nodes: readonly Node[]): string[] {
+  const where = abbreviatedList(nodes.flatMap(({ Description }) => Description?.Hostname ?? [])) || 'its node';
+  return (Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Source = '', Target = '', ReadOnly }) => {
+    const path = projectPathOf(Spec?.Labels ?? {}, Target);
+    const isData = path && !ReadOnly && ownPlaceOf(stack, Source) === 'checkout';
+    return isData ? `${Spec?.Name} keeps ${path} at ${Source} on ${where}` : [];
+  });
 }
 
 /** A service that publishes port 80 or 443 keeps the HTTP proxy from listening there. */
@@ -63,14 +77,18 @@ function describePortConflict({ Spec }: Service): string[] {
 }
 
 /** '' for a socket. An SSH host may be an alias. */
-function serverNameOf(host: string): string {
+export function serverNameOf(host: string): string {
   const target = parseHost(host);
-  if ('ssh' in target) return sshSetting(destinationArguments(target.ssh), 'hostname') ?? target.ssh.hostname;
+  if ('ssh' in target) return resolveSSHAlias(target.ssh);
   return 'host' in target ? target.host : '';
 }
 
 /** Public addresses come first, then IPv4. Nodes may advertise a private network, so the address that the client connects to counts too. */
-async function findClusterAddresses(server: string, nodes: readonly Node[], lookUp: HostLookup): Promise<string[]> {
+export async function findClusterAddresses(
+  server: string,
+  nodes: readonly Node[],
+  lookUp: HostLookup,
+): Promise<string[]> {
   const dialled = (server && (await lookUp(server))) || [];
   const advertised = nodes.flatMap(({ Status }) => (Status?.State === 'ready' && Status.Addr) || []);
   const rank = (address: string) => (isLoopback(address) ? 4 : isPrivate(address) ? 2 : 0) + Number(isIPv6(address));
