@@ -41,11 +41,11 @@ function filesIn(directory: string, pattern: RegExp): string[] {
 }
 
 /** Runs `npm pack`, and returns the tarball's path. */
-export async function packInto(root: string): Promise<string> {
+export async function packInto(root: string, checkout = packageRoot()): Promise<string> {
   // In the checkout, npm would rebuild dist/ while other tests use it. A copy without node_modules/ is packed as it is.
   const copy = join(root, 'checkout');
   const filter = (path: string) => !['.git', 'node_modules'].includes(basename(path));
-  cpSync(packageRoot(), copy, { recursive: true, filter });
+  cpSync(checkout, copy, { recursive: true, filter });
   await run('npm', ['pack', '--pack-destination', root, copy]);
   return join(root, readdirSync(root).find((name) => name.endsWith('.tgz'))!);
 }

@@ -3,11 +3,18 @@ import { dirname, join } from 'node:path';
 import { debianKeyring, findMirror } from '../../../src/lab/engines/install.js';
 import { run, tryRun } from '../../../src/lab/run.js';
 
-const suite = 'bookworm';
+const suite = process.env.TEST_DEBIAN_SUITE || 'bookworm';
 /** Installed: what every Debian server has, without its kernel. */
 const included = ['systemd-sysv', 'dbus', 'iproute2', 'procps', 'ca-certificates', 'curl', 'openssl'];
 /** Not installed. The tree has the files of their packages, so that apt can install them without a network. */
-const downloaded = ['docker.io', 'nftables', 'iptables', 'conntrack', 'libstdc++6'];
+const downloaded = [
+  'docker.io',
+  'nftables',
+  'iptables',
+  'conntrack',
+  'libstdc++6',
+  ...(suite === 'bookworm' ? [] : ['docker-cli']),
+];
 /** Downloaded too, but `withEngine` leaves them out: Shoal must install and upgrade without them. */
 const optional = ['wireguard-tools', 'wireguard-go'];
 /** Downloaded too, for `withSsh`. */

@@ -45,7 +45,7 @@ export class EmptyServers {
     this.#tree = tree;
     this.laptop = await this.#boot(hostsMax);
     copyTo(this.laptop, tarball);
-    await this.#installNode();
+    await installNode(this.laptop, this.folder);
     await this.laptop.shell(`hostname laptop && rm "$(which dpkg-deb)" "$(which tar)" &&
       ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519`);
   }
@@ -88,23 +88,23 @@ export class EmptyServers {
     await machine.start();
     return machine;
   }
+}
 
-  /** The laptop has no internet access, so npm's cache holds what it would download. */
-  async #installNode(): Promise<void> {
-    const { laptop } = this;
-    const npm = realpathSync((await run('which', ['npm'])).trim());
-    cpSync(process.execPath, laptop.path('/usr/local/bin/node'));
-    await run('cp', ['-RL', join(npm, '../..'), laptop.path('/opt/npm')]);
-    await laptop.run('ln', '-s', '/opt/npm/bin/npm-cli.js', '/usr/local/bin/npm');
-    const koffi = `@koromix/koffi-linux-${process.arch}`;
-    const { version } = JSON.parse(readFileSync(join(packageRoot(), 'node_modules', koffi, 'package.json'), 'utf8'));
-    const wanted = [`node-linux-${process.arch}@${runtimeVersion}`, `${koffi}@${version}`];
-    const cache = join(this.folder, 'npm-cache');
-    await run('npm', ['pack', '--dry-run', '--ignore-scripts', '--cache', cache, ...wanted]);
-    await run('cp', ['-R', cache, laptop.path('/root/.npm')]);
-    writeFileSync(
-      laptop.path('/root/.npmrc'),
-      `offline=true\nregistry=${await run('npm', ['config', 'get', 'registry'])}`,
-    );
-  }
+/** Node.js and npm in /usr/local. The machine has no internet access, so npm's cache holds what it would download. */
+export async function installNode(machine: Machine, folder: string): Promise<void> {
+  const npm = realpathSync((await run('which', ['npm'])).trim());
+  cpSync(process.execPath, machine.path('/usr/local/bin/node'));
+  await run('cp', ['-RL', join(npm, '../..'), machine.path('/opt/npm')]);
+  await machine.run('ln', '-s', '/opt/npm/bin/npm-cli.js', '/usr/local/bin/npm');
+  const koffi = `@koromix/koffi-linux-${process.arch}`;
+  const { version } = JSON.parse(readFileSync(join(packageRoot(), 'node_modules', koffi, 'package.json'), 'utf8'));
+  const wanted = [`node-linux-${process.arch}@${runtimeVersion}`, `${koffi}@${version}`];
+  const cache = join(folder, 'npm-cache');
+  await run('npm', ['pack', '--dry-run', '--ignore-scripts', '--cache', cache, ...wanted]);
+  await run('npm', ['view', '--cache', cache, koffi]); // `npm install` needs more metadata than `npm pack` fetches
+  await run('cp', ['-R', cache, machine.path('/root/.npm')]);
+  writeFileSync(
+    machine.path('/root/.npmrc'),
+    `offline=true\nregistry=${await run('npm', ['config', 'get', 'registry'])}`,
+  );
 }
