@@ -175,6 +175,14 @@ describe('a daemon behind OpenSSH', () => {
     assert.match(await failureAt('ssh://node', { PATH }), /the program ssh is not installed/);
   });
 
+  it('suggests the group docker to a user who may not open the socket', async () => {
+    const closed = join(api.folder, 'closed');
+    mkdirSync(closed, { mode: 0 });
+    const dial = `setpriv --bounding-set=-all ${program} -H unix://${closed}/shoal.sock system dial-stdio`;
+    await sshd().addHost('denied', `command="PATH=${process.env.PATH} ${dial}"`);
+    assert.match(await failureAt('ssh://denied'), /\$ ssh -t denied "sudo usermod --append --groups docker 'root'"\n$/);
+  });
+
   it('says so when the other machine has no Shoal, or its login prints text', async () => {
     await sshd().addHost('bare', `environment="PATH=${dirname(api.socket)}"`);
     assert.match(

@@ -130,6 +130,12 @@ describe('within a Compose project', () => {
       }
     });
 
+    it('quotes a suggested path in a way that cmd.exe understands too', async () => {
+      enter({ 'compose.yml': web(), 'my prod.yml': web() });
+      await succeed('deploy', '-d', '-f', 'my prod.yml');
+      await follow(await refused(/as before, add: --file "my prod.yml"\n/), 'as before');
+    });
+
     it('says to stop publishing port 80, before and after a hostname is added', async () => {
       const advice = /remove port 80 from "ports:".*shoal.http.port: "3000"/;
       const labels = 'deploy: {labels: {shoal.http.host: shop.localhost, shoal.http.port: "3000"}}';
