@@ -29,6 +29,12 @@ describe('the relative paths of a project', function () {
     appendFileSync(project.file, new RegExp(`x-shoal: \\{${key}.*`).exec(output)![0]);
   const spec = (key: string) => cluster.daemon.manager()!.view.byName('Service', `${stack}_${key}`)!.Spec!;
 
+  it('has shoal deploy say where a writable path is on the server', async () => {
+    const { file } = newProject(composeWith({ db: ['./data:/data/'] }));
+    const output = await cluster.run(`deploy -d --resolve-image=never -f ${file} -p located`);
+    assert.match(output, /^located_db keeps .\/data at \/srv\/shoal\/located\/project\/data on /m);
+  });
+
   it("lie in the stack's own place, however they are written", async () => {
     const project = newProject({
       'compose.yml': `include: [db/compose.yml]\n${composeWith({ web: ['./a:/a:ro', '$PWD/b:/b', '../no-such:/c', '/srv/x:/x'] })['compose.yml']}`,

@@ -7,6 +7,7 @@ import { stackFilter } from '../../../../compose/names.js';
 import type { Node, Service, Task } from '../../../../model/api-types.js';
 import { isLoopback } from '../../../../model/network/ip.js';
 import { abbreviatedList } from '../../../../model/node/node-names.js';
+import { cleanPath } from '../../../../model/volume/directories.js';
 import { ownPlaceOf, projectPathOf } from '../../../../model/volume/project-mounts.js';
 import { isPrivate } from '../../../https/address-ranges.js';
 import type { RouteRow } from '../../../https/api/answers.js';
@@ -58,7 +59,7 @@ export async function printAddresses(
 function describeData(stack: string, { Spec }: Service, nodes: readonly Node[]): string[] {
   const where = abbreviatedList(nodes.flatMap(({ Description }) => Description?.Hostname ?? [])) || 'its node';
   return (Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap(({ Source = '', Target = '', ReadOnly }) => {
-    const path = projectPathOf(Spec?.Labels ?? {}, Target);
+    const path = projectPathOf(Spec?.Labels ?? {}, cleanPath(Target));
     const isData = path && !ReadOnly && ownPlaceOf(stack, Source) === 'checkout';
     return isData ? `${Spec?.Name} keeps ${path} at ${Source} on ${where}` : [];
   });
