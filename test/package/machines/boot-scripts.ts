@@ -39,6 +39,7 @@ hostname ${host.name}
 printf '%s\\n' ${hosts.map(quoteShellWord).join(' ')} >etc/hosts
 rm -f etc/resolv.conf
 echo nameserver ${host.lab.gatewayAddress} >etc/resolv.conf
+ln -sf /dev/null etc/systemd/system/systemd-modules-load.service # the kernel is not the machine's own
 mkdir -p etc/systemd/system.conf.d
 printf '[Manager]\\nDefaultEnvironment=SHOAL_ACME_DIRECTORY=off SHOAL_ELECTION_TIMEOUT=${relaxedTimeout_s}s\\n' >etc/systemd/system.conf.d/tests.conf
 
