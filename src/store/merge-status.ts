@@ -54,6 +54,7 @@ function addsDetail(current: TaskStatus | null, reported: TaskStatus): boolean {
       status.Lacking,
       status.ImagePorts,
       status.Listening,
+      status.IsDataUnchanged,
       status.LocalRestarts?.Count,
       status.AppliedBy,
     ]);

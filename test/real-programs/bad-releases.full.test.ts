@@ -59,3 +59,28 @@ describe('a bad release of Django, Express and nginx with default settings', fun
       }));
   }
 });
+
+describe('a release of Express with an uploads volume, beside a worker or behind nginx,', function () {
+  this.timeout(600_000);
+  const { forEachSite } = useReleasedSites(['uploads', 'proxied']);
+
+  it('that responds only with 500 is rolled back', () =>
+    forEachSite(async (site) => {
+      await site.succeed('good');
+      const { code, output } = await site.deploy('only-500');
+      assert.equal(code, 1, output);
+      assert.match(output, /_web.* fails the request GET \S+ with status 500/);
+      assert.doesNotMatch(output, /paused/);
+      await site.serves('2-good');
+      if (site.name === 'uploads') assert.match(await site.shoal('exec uploads_worker printenv RELEASE'), /2-good/);
+    }));
+
+  it('that has also written a file is paused, and keeps running', () =>
+    forEachSite(async (site) => {
+      const { code, output } = await site.deploy('writes-only-500');
+      assert.equal(code, 1, output);
+      assert.match(output, /paused.*shoal service rollback/s);
+      const service = site.name === 'uploads' ? 'uploads_web' : 'proxied_app';
+      assert.match(await site.shoal(`exec ${service} printenv RELEASE`), /writes/);
+    }));
+});

@@ -175,7 +175,7 @@ export interface ReasonFacts {
   exited: 'exitCode';
   /** Another process has stopped, removed or replaced the container. */
   'outside-change': never;
-  /** The task was interrupted, which does not count as a failure. `cause` is `engine`, `removal`, `socket`, `address`, `lease`, `namespace`, `start` or `stop`. */
+  /** The task was interrupted, which does not count as a failure. `cause` is `engine`, `removal`, `socket`, `address`, `lease`, `namespace`, `rollback`, `start` or `stop`. */
   interrupted: 'cause';
   /** The node restarted the task while no manager was reachable. The task receives no traffic until it is healthy again. */
   restarting: never;

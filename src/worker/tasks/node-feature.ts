@@ -63,8 +63,8 @@ export interface NodeFeature {
   review?(task: Task, container: Container): Explanation | undefined;
   /** The task's container is about to be started. */
   recordStart?(task: Task): void;
-  /** For the report of an unexpected end; `task` has the status before it. Never rejects. At most one feature has it. */
-  isDataUnchanged?(task: Task): Promise<boolean>;
+  /** For the report of an unexpected end; `task` has the status before it. `mayRun`: for Task.DataCheckAt. Never rejects. At most one feature has it. */
+  isDataUnchanged?(task: Task, mayRun?: boolean): Promise<boolean>;
   /** The task is to end, whether or not the engine can be told. May be called again. */
   recordEnding?(taskID: string): void;
   /** The removal of a task's container waits for it, and so does the report that a removed task has stopped. Never rejects. */

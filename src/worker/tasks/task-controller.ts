@@ -132,6 +132,10 @@ export class TaskController {
     this.updateChecks();
     if (this.task.VolumesWithData && !task.VolumesWithData) this.task = task; // it may start empty
     this.setGoal(goalOf(task));
+    if (task.DataCheckAt)
+      void this.evidence.stopIfDataUnchanged(this.current, this.reporter, () =>
+        this.interrupt(interruption('rollback')),
+      );
   }
 
   /** The task is no longer assigned: its container must be removed. */
@@ -480,7 +484,7 @@ export class TaskController {
   }
 
   private async reportEnd({ state, why }: TaskEnd): Promise<void> {
-    if (!this.evidence.isUnexpected(state)) return this.reportState(state, why);
+    if (!this.evidence.isUnexpected(state) && !this.assigned.DataCheckAt) return this.reportState(state, why);
     this.reporter.clearAddresses(); // the engine may take its time
     const status = await this.evidence.explain(this.statusAt(state, why), this.current);
     if (!this.ended && !isFinal(this.status.State)) this.report(status);

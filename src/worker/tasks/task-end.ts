@@ -21,6 +21,7 @@ const interruptions = {
   address: 'its ports are bound to an address that this node no longer has',
   lease: 'its node could not renew its lease in time',
   namespace: 'the container whose namespaces it shares was restarted',
+  rollback: 'its release has failed',
   start: 'its node cannot tell whether the command has started, and does not try again',
   stop: 'its engine did not stop it in time, so its node has killed it',
 };

@@ -6,6 +6,7 @@ import { withTimeLimit } from '../../model/async/time-limit.js';
 import { messageOf } from '../../model/errors.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { lastLinesOf } from '../../model/task/task-output.js';
+import { isFinal } from '../../model/task/task-states.js';
 import type { Task, TaskOutput, TaskState, TaskStatus } from '../../model/types.js';
 import type { ContainerEvidence } from '../engine/container-evidence.js';
 import { findCause } from './failure-causes.js';
@@ -22,6 +23,7 @@ const healthPoll_ms_max = 30_000;
 export class TaskEvidence {
   #collected: Promise<ContainerEvidence | undefined> | undefined;
   #isWatching = false;
+  #hasCheckedData = false;
 
   constructor(
     private readonly task: Task,
@@ -43,7 +45,7 @@ export class TaskEvidence {
 
   /** The final status with its cause and the task's last output. `before`: the task with its last reported status. */
   async explain(status: TaskStatus, before: Task): Promise<TaskStatus> {
-    const isDataUnchanged = this.context.features.find((one) => one.isDataUnchanged)?.isDataUnchanged?.(before);
+    const isDataUnchanged = this.#isDataUnchanged(before);
     const evidence = await this.collect();
     const cause =
       status.State === 'complete' ? undefined : findCause(status, evidence, this.context.description().Platform);
@@ -59,6 +61,18 @@ export class TaskEvidence {
       ...(Output && { Output }),
       ...((await isDataUnchanged) && { IsDataUnchanged: true }),
     };
+  }
+
+  /** Responds once to Task.DataCheckAt. A task that has changed data runs on: it may be in the middle of a migration. */
+  async stopIfDataUnchanged(task: Task, reporter: StatusReporter, stop: () => void): Promise<void> {
+    if (this.#hasCheckedData || isFinal(reporter.status.State)) return;
+    this.#hasCheckedData = true;
+    if (await this.#isDataUnchanged(task, true)) stop();
+    else if (!isFinal(reporter.status.State)) reporter.report({ ...reporter.status, IsDataUnchanged: false });
+  }
+
+  #isDataUnchanged(task: Task, mayRun = false): Promise<boolean> | undefined {
+    return this.context.features.find((one) => one.isDataUnchanged)?.isDataUnchanged?.(task, mayRun);
   }
 
   /** Reports the output of failed health checks for as long as the task is starting. */

@@ -55,7 +55,7 @@ export class ReleasedSite {
   async deploy(behaviour: string): Promise<{ code: number; output: string }> {
     this.release = `${++this.#number}-${behaviour}`;
     const file = join(this.lab().layout.directory, `${this.name}.yml`);
-    writeFileSync(file, JSON.stringify({ services: this.#services(behaviour) }));
+    writeFileSync(file, JSON.stringify({ services: this.#services(behaviour), volumes: { uploads: {} } }));
     this.visits = [];
     const deploy = ['stack', 'deploy', '--build', '--resolve-image=never', '-c', file, this.name];
     const { code, stdout, stderr } = await shoal(this.lab().hosts[0]!, ...deploy);
@@ -88,6 +88,13 @@ export class ReleasedSite {
     };
     const size = behaviour === 'huge' && { mem_reservation: '5120G' };
     const web = { ...built, ...size, command: `sh start.sh ${this.name}`, deploy: { labels } };
+    const volumes = ['uploads:/uploads'];
+    if (this.name === 'uploads')
+      return { web: { ...web, volumes }, worker: { ...built, volumes, command: 'sleep infinity' } };
+    if (this.name === 'proxied') {
+      const frontend = { ...web, build: { context }, command: 'sh start.sh frontend', depends_on: ['app'] };
+      return { web: frontend, app: { ...built, volumes, command: web.command } };
+    }
     if (this.name !== 'django') return { web };
     const healthcheck = { test: 'pg_isready -h 127.0.0.1' };
     return {

@@ -39,7 +39,7 @@ export const startDataCheck: StartNodeFeature = (node) => {
   });
 };
 
-/** Finds out whether a failed task of a release has left its data as it was. A task that works costs nothing. */
+/** Finds out whether a task of a failed release has left its data as it was. A release that works costs nothing. */
 export class DataCheck implements NodeFeature {
   /** By task. The engine's own start time may be later than the program's first write. */
   readonly #startedAt_ms = new Map<string, number>();
@@ -57,21 +57,24 @@ export class DataCheck implements NodeFeature {
     this.#startedAt_ms.delete(taskID);
   }
 
-  async isDataUnchanged(task: Task): Promise<boolean> {
+  async isDataUnchanged(task: Task, mayRun = false): Promise<boolean> {
     const { clock, log } = this.node;
     const since_ms = this.#startedAt_ms.get(task.ID);
     if (since_ms === undefined || task.Status?.LocalRestarts) return false;
-    const isAwaited = task.Status?.State !== 'running' || (task.Readiness?.IsRequired && awaitsPorts(task));
+    const isAwaited =
+      task.DataCheckAt || task.Status?.State !== 'running' || (task.Readiness?.IsRequired && awaitsPorts(task));
     const limit_ms = isAwaited ? check_ms_max : since_ms + readyTask_ms_max - clock.now();
     if (limit_ms <= 0 || clock.now() < since_ms) return false;
-    return withTimeLimit(clock, limit_ms, this.#check(task, since_ms)).catch((error) => {
+    return withTimeLimit(clock, limit_ms, this.#check(task, since_ms, mayRun)).catch((error) => {
       log.info('cannot tell whether a task has changed its data', { task: task.ID, error: messageOf(error) });
       return false;
     });
   }
 
-  async #check({ ID }: Task, since_ms: number): Promise<boolean> {
+  async #check({ ID }: Task, since_ms: number, mayRun: boolean): Promise<boolean> {
     const [container] = await this.node.engine.list({ [labelNames.taskID]: ID });
-    return container !== undefined && container.phase !== 'running' && this.isUnchanged(container, since_ms);
+    return (
+      container !== undefined && (mayRun || container.phase !== 'running') && this.isUnchanged(container, since_ms)
+    );
   }
 }

@@ -1,19 +1,23 @@
 import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
 import { failedProbeOf } from '../../../manager/reconcile/updates/frontend-probes.js';
+import { stackServicesOf } from '../../../manager/reconcile/updates/stack-services.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
+import { showsMaintenancePage } from '../../../model/service/downtime.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import { hasNewTaskSpec, isReleaseUndecided } from '../../../model/service/release.js';
-import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { canReach } from './outages.js';
 
+/** SQL Server, MySQL, PostgreSQL, RabbitMQ, Redis, Elasticsearch and MongoDB. Their clients fail for as long as they load or recover their data. */
+const databasePorts = [1433, 3306, 5432, 5672, 6379, 9200, 27017];
+
 /** The routed services whose responses show how a server without a route does, such as nginx in front of Django. */
 export function frontendsOf({ view, service }: JudgedService): Service[] {
   if (!isBackend(view, service)) return [];
-  return [...view.list('Service')].filter((one) => isFrontendOf(view, one, service));
+  return stackServicesOf(view, service).filter((one) => isFrontendOf(view, one, service));
 }
 
 /** The frontend with its new Release.BackendIDs, if they change. A probe that already fails says nothing about a release, unless that is to fix a failed one. */
@@ -22,6 +26,7 @@ export function withProbedBackends(view: View, frontend: Service, backends: read
   if (!Release) return undefined;
   const BackendIDs = backends
     .filter((one) => hasNewTaskSpec(one) && !one.Release!.Watch && listenLabels.mode.read(one.Spec!.Labels) !== 'off')
+    .filter((one) => !showsMaintenancePage(frontend) && !isDatabase(view, one))
     .filter(
       (one) => Release.BackendIDs.includes(one.ID) || one.Release!.MayHaveMigrated || !failedProbeOf(view, frontend),
     )
@@ -48,7 +53,7 @@ function hasChangedSince(view: View, service: Service, specVersion: number): boo
 
 /** Whether the failed requests of a routed service are to be blamed on the release of a server behind it. */
 export const hasSuspectBackend = ({ view, service }: JudgedService): boolean =>
-  [...view.list('Service')].some(
+  stackServicesOf(view, service).some(
     (one) =>
       one.SpecVersion > service.SpecVersion &&
       (isUnproven(one) || hasFailedAndRuns(one)) &&
@@ -61,12 +66,17 @@ const isUnproven = (service: Service) => isReleaseUndecided(service) && hasNewTa
 const hasFailedAndRuns = ({ Release, UpdateStatus }: Service) =>
   Release?.State === 'failed' || UpdateStatus?.State === 'rollback_started';
 
+const isDatabase = (view: View, { ID }: Service) =>
+  [...view.tasksOfService(ID)].some(({ Status }) =>
+    Status?.Listening?.Ports.some((port) => databasePorts.includes(port)),
+  );
+
 const isBackend = (view: View, service: Service) =>
   !isRouted(view, service) &&
   [...view.tasksOfService(service.ID)].some(({ Status }) => Status?.Listening?.Ports.length);
 
 const isFrontendOf = (view: View, frontend: Service, backend: Service) =>
-  stackOf(frontend) === stackOf(backend) && isRouted(view, frontend) && mayUse(view, frontend, backend);
+  isRouted(view, frontend) && mayUse(view, frontend, backend);
 
 /** A frontend that declares dependencies is taken to declare all. */
 function mayUse(view: View, frontend: Service, backend: Service): boolean {

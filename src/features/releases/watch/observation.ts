@@ -16,7 +16,7 @@ import { listenLabels } from '../../../model/service/listen-labels.js';
 import { hasNewTaskSpec, isReleaseTask, mayHaveMigrated, withFailedRelease } from '../../../model/service/release.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import { explainProbe, mayBeStarting } from '../../../model/task/probe.js';
-import { isTaskReady, usualStart_ms } from '../../../model/task/readiness.js';
+import { isTaskReady, slowStart_ms, usualStart_ms } from '../../../model/task/readiness.js';
 import { slotKey } from '../../../model/task/task-names.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import type { Release, ReleaseBaseline, Service, Task, TaskTraffic } from '../../../model/types.js';
@@ -88,8 +88,8 @@ export class ReleaseObservation {
     const { view, service, now_ms } = of;
     const isJudged = !scheduleOf(service) && !service.UpdateStatus?.State.startsWith('rollback');
     const tasks = isJudged ? [...view.tasksOfService(service.ID)].filter((task) => isReleaseTask(service, task)) : [];
-    // The task history may forget them. During the update, one that runs may yet end with its data unchanged.
-    const decided = tasks.filter(({ Status }) => isFinal(Status?.State ?? '') || !isUpdating(service.UpdateStatus));
+    // The task history may forget them. One that runs may yet end with its data unchanged.
+    const decided = tasks.filter(({ Status }) => isFinal(Status?.State ?? ''));
     this.#mayHaveMigrated ||= mayHaveMigrated(service, decided);
     const withRelease = (fields: Partial<Release>) => ({
       ...service,
@@ -98,9 +98,7 @@ export class ReleaseObservation {
     const progress = this.#progress(of, tasks);
     const hasNewTasks = isJudged && hasNewTaskSpec(service);
     const cause =
-      hasNewTasks && progress?.State !== 'settled'
-        ? (this.#judge(of, tasks) ?? this.#judgeProbes(of, tasks))
-        : undefined;
+      hasNewTasks && progress?.State !== 'settled' ? (this.#judge(of, tasks) ?? this.#judgeProbes(of)) : undefined;
     if (cause) return withFailedRelease(withRelease({}), cause);
     return progress && asBackgroundWrite(withRelease(progress), new Date(now_ms).toISOString());
   }
@@ -128,14 +126,16 @@ export class ReleaseObservation {
     return this.#requests.judge(this.#baseline, tolerance);
   }
 
-  #judgeProbes(of: JudgedService, tasks: readonly Task[]): Explanation | undefined {
+  #judgeProbes(of: JudgedService): Explanation | undefined {
     const { view, service, now_ms } = of;
-    const failure = tasks.some(isTaskReady) ? failedFrontendProbeOf(view, service) : undefined;
+    const failure = failedFrontendProbeOf(view, service);
     this.#probeFailsSince_ms = failure && (this.#probeFailsSince_ms ?? now_ms);
     if (!failure) return undefined;
     this.#load.of(service.ID, ['outages']);
     const { task, result } = failure;
-    const since_ms = Math.max(this.#probeFailsSince_ms!, ...this.#outages.find(of).map(({ to_ms }) => to_ms));
+    const excusedUntil_ms = Math.max(this.#probeFailsSince_ms!, ...this.#outages.find(of).map(({ to_ms }) => to_ms));
+    // The update waits for this verdict, and the other server may never return.
+    const since_ms = Math.min(excusedUntil_ms, this.#probeFailsSince_ms! + slowStart_ms);
     const limit_ms = mayBeStarting(result.Result)
       ? listenLabels.timeout.read(service.Spec!.Labels)
       : probeErrors_ms_max;

@@ -1,6 +1,6 @@
 import * as features from '../../../features/planning.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
-import { isReleaseUndecided } from '../../../model/service/release.js';
+import { isReleaseUndecided, openReleaseOf, withFailedRelease } from '../../../model/service/release.js';
 import type { UpdateStatus } from '../../../model/types.js';
 import type { FeaturePlanning } from '../feature-planning.js';
 import { updateInProgress } from '../policy.js';
@@ -14,6 +14,12 @@ export function stopUpdate(reconciler: ServiceReconciler, cause: Explanation): b
   const rollingBack = reconciler.service.UpdateStatus?.State === 'rollback_started';
   const isWanted = reconciler.updatePolicy.failureAction === 'rollback' && !rollingBack && canRollBack(reconciler);
   const risk = isWanted ? riskToData(reconciler) : undefined;
+  if (risk && awaitsDataChecks(reconciler)) {
+    // A task that is stopped for the check no longer shows the cause.
+    if (openReleaseOf(reconciler.service))
+      reconciler.writeService({ Release: withFailedRelease(reconciler.service, cause).Release });
+    return true;
+  }
   const rollsBack = isWanted && risk === undefined;
   recordFailure(reconciler, cause, rollsBack);
   if (rollsBack) rollBack(reconciler, cause);
@@ -27,7 +33,7 @@ export function stopUpdate(reconciler: ServiceReconciler, cause: Explanation): b
 
 /** Acts on a controller's verdict, also after the update has completed. */
 export function stopFailedRelease(reconciler: ServiceReconciler): boolean {
-  if (awaitsDataChecks(reconciler) || !reconciler.plan.mayWriteService()) return true;
+  if ((canRollBack(reconciler) && awaitsDataChecks(reconciler)) || !reconciler.plan.mayWriteService()) return true;
   const { Release, UpdateStatus } = reconciler.service;
   reconciler.writeService({
     UpdateStatus: updateInProgress(UpdateStatus?.StartedAt ?? new Date(reconciler.now).toISOString()),

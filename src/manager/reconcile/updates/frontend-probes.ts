@@ -6,11 +6,14 @@ import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { heldClientsDueBy } from './held-clients.js';
+import { stackServicesOf } from './stack-services.js';
+
+const servingTasksOf = (view: View, { ID }: Service) =>
+  [...view.tasksOfService(ID)].filter((task) => isDesiredUp(task) && isTaskReady(task));
 
 /** Only if all tasks that serve fail their probe. */
-export function failedProbeOf(view: View, { ID }: Service) {
-  const serving = [...view.tasksOfService(ID)].filter((task) => isDesiredUp(task) && isTaskReady(task));
-  const failures = serving.map((task) => {
+export function failedProbeOf(view: View, service: Service) {
+  const failures = servingTasksOf(view, service).map((task) => {
     const result = task.Status?.Listening?.Probe?.Results.find(({ Result }) => isFailure(Result));
     return result && { task, result };
   });
@@ -20,7 +23,10 @@ export function failedProbeOf(view: View, { ID }: Service) {
 /** A server without a route is probed through the routed services in front of it. */
 function probedFrontendsOf(view: View, backend: Service): Service[] {
   if (!openReleaseOf(backend) || backend.UpdateStatus?.State !== 'updating') return [];
-  return [...view.list('Service')].filter(({ Release }) => Release?.BackendIDs.includes(backend.ID));
+  const serves = (service: Service) => servingTasksOf(view, service).length > 0;
+  return stackServicesOf(view, backend).filter(
+    (one) => one.Release?.BackendIDs.includes(backend.ID) && serves(one) && serves(backend),
+  );
 }
 
 export const failedFrontendProbeOf = (view: View, backend: Service) =>

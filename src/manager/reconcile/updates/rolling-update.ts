@@ -21,7 +21,7 @@ import { pauseFailedUpdate, stopFailedRelease, stopUpdate, writeUpdateStatus } f
 import { awaitsFrontendProbes } from './frontend-probes.js';
 import { explainListenTimeout, hasListenTimedOut, updatesByClosedPort } from './listen-timeout.js';
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
-import { awaitsDataChecks } from './migrated-data.js';
+import { awaitsRollbackOfBuild } from './migrated-data.js';
 import { mixedImages } from './mixed-images.js';
 import { hasUntriedUpdate } from './own-changes.js';
 import { updatesByRestart } from './update-by-restart.js';
@@ -62,6 +62,7 @@ export function startTrial(reconciler: ServiceReconciler): boolean {
  */
 export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   if (reconciler.service.Release?.State === 'failing') return stopFailedRelease(reconciler);
+  if (awaitsRollbackOfBuild(reconciler)) return true;
   if (openCanariesOf(reconciler.service)) return false; // of canaries none may fail
   if (updatesByClosedPort(reconciler)) {
     if (!reconciler.plan.mayWriteService()) return true;
@@ -72,7 +73,6 @@ export function checkFailureRatio(reconciler: ServiceReconciler): boolean {
   if (policy.failureAction === 'continue') return false;
   const { failed, attempted } = countFailures(reconciler, policy);
   if (failed.length === 0 || failed.length / attempted <= policy.maxFailureRatio) return false;
-  if (awaitsDataChecks(reconciler)) return true;
   if (hasListenTimedOut(reconciler, failed[0]!)) return stopUpdate(reconciler, explainListenTimeout(failed[0]!));
   if (!hasExited(failed[0]!) && !firstLocalExit(failed[0]!)) return stopUpdate(reconciler, explainLoss(failed[0]!));
   return stopUpdate(reconciler, taskFailure(failed[0]!, `failure or early termination of task ${failed[0]!.ID}`));

@@ -278,7 +278,11 @@ export class Host {
       limitations: this.server || this.reportsLimitations ? new NodeLimitations(clock) : undefined,
       portProbe: this.server && simulatedPortProbe(this.engine, this.server),
       features: {
-        startDataCheck: (node) => new DataCheck(node, async ({ command }) => !command.includes('migrate')),
+        startDataCheck: (node) =>
+          new DataCheck(
+            node,
+            async ({ command, phase }) => !(phase === 'running' ? /migrate/ : /migrate|saves-at-exit/).test(command),
+          ),
         startLeaseKeeper: (node) => new LeaseKeeper(node, this.watchdog),
         startPathReporter: (node) =>
           new PathReporter(node, async (paths) =>

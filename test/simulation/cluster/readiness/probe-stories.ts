@@ -20,7 +20,8 @@ class ShopOwner extends Owner {
     const backend = variablesOf(container).PROXY && reached[0];
     const { STATUS = '200', FOR = 'Infinity', START = '0' } = variablesOf(backend || container);
     const status = age_ms < Number(FOR) * 1000 ? Number(STATUS) : 200;
-    const listening = age_ms < Number(START) * 1000 ? [] : [{ address: '0.0.0.0', port: 80 }];
+    const listening =
+      age_ms < Number(START) * 1000 ? [] : [{ address: '0.0.0.0', port: Number(variablesOf(container).PORT ?? 80) }];
     if (this.hosts.some(({ process }) => process?.entrance.routesTo(taskOf(container)))) this.served.add(status);
     return { listening, status: this.isDatabaseDown ? 500 : status };
   };
@@ -179,6 +180,7 @@ for (const [seconds, code] of [
 }
 
 const exitsAfter = (work: string) => `${data}, command: [sh, -c, "echo ${work}; sleep 1; exit 1"]`;
+const runsAfter = (work: string) => `${data}, command: [sh, -c, "echo ${work}; sleep 99999"]`;
 const rollbackAdvice = /If the previous version can read the data in \/data, roll back: shoal (.*)/;
 
 for (const [what, variables, web, worker, state] of [
@@ -186,8 +188,13 @@ for (const [what, variables, web, worker, state] of [
   ['exits, as does its worker', 'START=99', exitsAfter('hello'), exitsAfter('hello'), 'rollback_completed'],
   ['exits after a migration', 'START=99', exitsAfter('migrate'), '', 'paused'],
   ["exits after its worker's migration", 'START=99', exitsAfter('hello'), exitsAfter('migrate'), 'paused'],
-  ['never listens', 'START=9999', data, '', 'paused'],
-  ['gives only 500', 'STATUS=500', data, '', 'paused'],
+  ['never listens', 'START=9999', data, '', 'rollback_completed'],
+  ['gives only 500', 'STATUS=500', data, '', 'rollback_completed'],
+  ['gives only 500 while its worker runs', 'STATUS=500', data, runsAfter('hello'), 'rollback_completed'],
+  ['exits while its worker runs', 'START=99', exitsAfter('hello'), runsAfter('hello'), 'rollback_completed'],
+  ['is still migrating', 'START=9999', runsAfter('migrate'), '', 'paused'],
+  ['gives only 500 while its worker migrates', 'STATUS=500', data, runsAfter('migrate'), 'paused'],
+  ['writes while it is stopped', 'STATUS=500', runsAfter('saves-at-exit'), '', 'paused'],
 ] as const) {
   const others = (settings: string) => worker && `worker: {${common}, ${settings}}`;
   const settings = { web: data, labels: 'shoal.listen.timeout: 40s', others: others(data) };
@@ -197,10 +204,14 @@ for (const [what, variables, web, worker, state] of [
     const output = await owner.deploy(variables, 1);
     await owner.wait(20);
     assert.deepEqual([owner.state, rollbackAdvice.test(output)], [state, state === 'paused'], output);
+    if (worker && state !== 'paused')
+      assert.equal(owner.view.byName('Service', 'shop_worker')!.UpdateStatus?.State, state);
+    for (const { Spec, Status } of owner.view.list('Task'))
+      if (/migrate; sleep 99999/.test(JSON.stringify(Spec))) assert.equal(Status?.State, 'running');
   });
 }
 
-for (const volumes of ['', data]) {
+for (const volumes of ['', data, runsAfter('migrate')]) {
   story(
     `in front of it fails its command if it gives only 500, also without visitors: ${volumes}`,
     {},
@@ -212,10 +223,24 @@ for (const volumes of ['', data]) {
       for (const variables of ['REACHED=0', 'REACHED=1']) await deploy(variables, 0);
       const output = await deploy('STATUS=500, START=8, REACHED=15', 1); // when a held connection is retried
       assert.match(output, /shop_web fails the request GET http:\/\/shop.test\/ with status 500/);
-      assert.match(output, volumes ? /shop_app: paused/ : /shop_app: rolled back/);
-      if (volumes) await owner.shoal(rollbackAdvice.exec(output)![1]!);
+      const pauses = volumes.includes('migrate');
+      assert.match(output, pauses ? /shop_app: paused/ : /shop_app: rolled back/);
+      if (pauses) await owner.shoal(rollbackAdvice.exec(output)![1]!);
       await owner.wait(10);
       assert.deepEqual([owner.problems, owner.tasks[0]!.Probe!.IsReference], ['', false]);
     },
   );
+}
+
+for (const [what, port, command] of [
+  ['is a database that recovers slowly', 5432, ''],
+  ['is in maintenance', 80, 'stack maintenance on shop'],
+] as const) {
+  story(`in front of it is not failed by probes if it ${what}`, {}, async (owner) => {
+    owner.settings.others = `app: {${common}, ports: ["8000:${port}"], environment: [REACHED=0, PORT=${port}]}`;
+    await owner.deploy('PROXY=1');
+    if (command) await owner.shoal(command);
+    owner.settings.others = owner.settings.others.replace('REACHED=0', 'REACHED=0, STATUS=500');
+    await owner.deploy('PROXY=1');
+  });
 }
