@@ -133,7 +133,7 @@ export class TaskController {
     if (this.task.VolumesWithData && !task.VolumesWithData) this.task = task; // it may start empty
     this.setGoal(goalOf(task));
     if (task.DataCheckAt)
-      void this.evidence.stopIfDataUnchanged(this.current, this.reporter, () =>
+      void this.evidence.stopIfDataUnchanged(this.current, this.reporter, this.startAborted.signal, () =>
         this.interrupt(interruption('rollback')),
       );
   }

@@ -18,6 +18,8 @@ const read_ms_max = 3_000;
 /** The engine sends no event for a failed check. Most tasks are healthy before the first look. */
 const healthPoll_ms_first = 10_000;
 const healthPoll_ms_max = 30_000;
+/** For all nodes to stop sending clients to a task. Short, because it may begin to write meanwhile. */
+const leaveRotation_ms = 1_000;
 
 /** Adds to a task's status what its engine knows about why it does not work. Never throws. */
 export class TaskEvidence {
@@ -64,11 +66,22 @@ export class TaskEvidence {
   }
 
   /** Responds once to Task.DataCheckAt. A task that has changed data runs on: it may be in the middle of a migration. */
-  async stopIfDataUnchanged(task: Task, reporter: StatusReporter, stop: () => void): Promise<void> {
+  async stopIfDataUnchanged(
+    task: Task,
+    reporter: StatusReporter,
+    signal: AbortSignal,
+    stop: () => void,
+  ): Promise<void> {
     if (this.#hasCheckedData || isFinal(reporter.status.State)) return;
     this.#hasCheckedData = true;
-    if (await this.#isDataUnchanged(task, true)) stop();
-    else if (!isFinal(reporter.status.State)) reporter.report({ ...reporter.status, IsDataUnchanged: false });
+    const isUnchanged = await this.#isDataUnchanged(task, true);
+    if (signal.aborted || isFinal(reporter.status.State)) return;
+    if (!isUnchanged) return reporter.report({ ...reporter.status, IsDataUnchanged: false });
+    if (reporter.status.Addresses.length > 0) {
+      reporter.clearAddresses();
+      await pause(this.context.clock, leaveRotation_ms, signal);
+    }
+    if (!signal.aborted) stop();
   }
 
   #isDataUnchanged(task: Task, mayRun = false): Promise<boolean> | undefined {

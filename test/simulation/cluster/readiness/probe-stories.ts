@@ -233,10 +233,10 @@ for (const volumes of ['', data, runsAfter('migrate')]) {
 }
 
 for (const [what, port, command] of [
-  ['is a database that recovers slowly', 5432, ''],
-  ['is in maintenance', 80, 'stack maintenance on shop'],
+  ['as a database that recovers slowly', 5432, ''],
+  ['during maintenance', 80, 'stack maintenance on shop'],
 ] as const) {
-  story(`in front of it is not failed by probes if it ${what}`, {}, async (owner) => {
+  story(`in front of it is not failed by probes ${what}`, {}, async (owner) => {
     owner.settings.others = `app: {${common}, ports: ["8000:${port}"], environment: [REACHED=0, PORT=${port}]}`;
     await owner.deploy('PROXY=1');
     if (command) await owner.shoal(command);
