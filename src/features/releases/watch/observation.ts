@@ -99,6 +99,8 @@ export class ReleaseObservation {
     const hasNewTasks = isJudged && hasNewTaskSpec(service);
     const cause =
       hasNewTasks && progress?.State !== 'settled' ? (this.#judge(of, tasks) ?? this.#judgeProbes(of)) : undefined;
+    // After its update it serves visitors, and is not stopped for a data check.
+    if (cause && !isUpdating(service.UpdateStatus)) this.#mayHaveMigrated ||= mayHaveMigrated(service, tasks);
     if (cause) return withFailedRelease(withRelease({}), cause);
     return progress && asBackgroundWrite(withRelease(progress), new Date(now_ms).toISOString());
   }
