@@ -125,6 +125,8 @@ export interface InPlaceRequest {
   excluded: readonly string[];
   /** `check` changes no file, and throws if the restore would be refused. `resume` saves nothing: the files are half replaced. */
   step: 'check' | 'begin' | 'resume';
+  /** By `swarm restore`, before the data's tasks have run on this node. It also works on a kernel without `nosymfollow`. */
+  isRecovery?: boolean | undefined;
 }
 
 export interface FileListing {

@@ -169,10 +169,10 @@ async function beginInPlace(context: WorkContext): Promise<void> {
 
 function runInPlace(context: WorkContext, step: InPlaceRequest['step']): Promise<void> {
   const { CopyID: restoreID, Stack: stack, Volumes: volumes, Restore } = context.work;
-  const { Repository, SnapshotID: snapshotID, InPlace } = Restore!;
+  const { Repository, SnapshotID: snapshotID, InPlace, RequiresEmptyDirectories: isRecovery } = Restore!;
   const { backups, use } = open(context, Repository);
   const { Path: path, Excluded: excluded } = InPlace!;
-  return backups.restoreInPlace(use, { restoreID, snapshotID, stack, volumes, path, excluded, step });
+  return backups.restoreInPlace(use, { restoreID, snapshotID, stack, volumes, path, excluded, step, isRecovery });
 }
 
 export function changePassword(context: WorkContext, change: KeyChange['change']): Promise<void> {

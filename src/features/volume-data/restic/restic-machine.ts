@@ -251,7 +251,10 @@ export class ResticMachine implements BackupMachine {
       name,
       program: 'volume-restic',
       args: [],
-      variables: [exclusionVariable(Object.values(live), Object.keys(live).map(folderInSnapshot))],
+      variables: [
+        exclusionVariable(Object.values(live), Object.keys(live).map(folderInSnapshot)),
+        ...(task.is === 'restore-in-place' && task.isRecovery ? ['SHOAL_LINK_GUARD=optional'] : []),
+      ],
       mountsHostPaths: liveMounts.some(({ Type }) => Type === 'bind'),
       capabilities: [
         ...new Set([

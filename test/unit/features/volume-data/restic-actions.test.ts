@@ -147,6 +147,15 @@ describe('work with backups on a node', () => {
     assert.equal(Warning, 'older backups were not removed: mixed');
   });
 
+  it("tells a cluster's recovery from other restores in place", async () => {
+    const found: unknown[] = [];
+    const restoreInPlace: BackupMachine['restoreInPlace'] = async (_, { isRecovery }) => void found.push(isRecovery);
+    const machine = { backups: { restoreInPlace }, create: async () => {} };
+    for (const order of [{}, { RequiresEmptyDirectories: true }])
+      await statusAfter({ Action: 'restore', Restore: { Repository: {}, InPlace: {}, ...order } }, {}, { machine });
+    assert.deepEqual(found, [undefined, true]);
+  });
+
   it('cancels a restore in place only while no file is known to have changed', async () => {
     const aborted: boolean[] = [];
     for (const findings of [[], [false], [false, true]]) {
