@@ -143,7 +143,10 @@ describe('within a Compose project', () => {
       assert.match((await succeed('deploy')).out, advice);
       writeFileSync('compose.yml', web(`ports: ["80:3000"], ${labels}`));
       assert.match((await succeed('deploy')).out, advice);
-      assert.match((await shoal('status')).out, /Remove port 80 from "ports:" in the Compose file of stack shop/);
+      assert.match(
+        (await shoal('status')).out,
+        /Remove port 80 from "ports:" in the Compose file of stack shop.*shoal service update --publish-rm 3000 shop_web/s,
+      );
       writeFileSync('compose.yml', web(labels));
       assert.doesNotMatch((await succeed('deploy')).out, /publishes/);
     });

@@ -57,19 +57,14 @@ function takenPortProblems(view: View): Problem[] {
           `--publish-rm ${PublishMode === 'host' ? 'mode=host,target=' : ''}${TargetPort}`,
       );
     const stack = Spec?.Labels[stackLabel];
-    // The next deployment of a stack would undo an update of its service.
     const advice = stack
-      ? {
-          Remedy: `Remove ${which} from "ports:" in the Compose file of stack ${stack}, and deploy it again. The routes then take over.`,
-        }
-      : {
-          Remedy: 'The routes take over as soon as that service is removed, or no longer publishes the port:',
-          Command: `shoal service update ${[...new Set(flags)].join(' ')} ${Spec?.Name}`,
-        };
+      ? ` Remove ${which} from "ports:" in the Compose file of stack ${stack}, or its next deployment undoes the fix.`
+      : '';
     return newProblem('http-port-taken', ID, {
       ...words,
-      Details: `Service ${Spec?.Name} publishes ${which}.`,
-      ...advice,
+      Details: `Service ${Spec?.Name} publishes ${which}.${advice}`,
+      Remedy: 'The routes take over as soon as that service is removed, or no longer publishes the port:',
+      Command: `shoal service update ${[...new Set(flags)].join(' ')} ${Spec?.Name}`,
       Facts: { service: Spec?.Name ?? '', serviceID: ID, ports: ports.join(',') },
     });
   });
