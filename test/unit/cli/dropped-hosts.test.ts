@@ -37,6 +37,9 @@ describe('shoal deploy with a changed hostname', () => {
     await assert.doesNotReject(deploy(site('parked.test'), { from: 'typo.test' }));
   });
 
+  it('accepts any name on a machine without DNS', () =>
+    assert.doesNotReject(deploy(site('timeout.test'), { from: 'old-timeout.test' })));
+
   it('counts the hostname of a service that the file lacks only with --prune', async () => {
     await assert.doesNotReject(deploy(site('typo.test', 'app')));
     await assert.rejects(deploy(site('typo.test', 'app'), { prunes: true }), refusal);

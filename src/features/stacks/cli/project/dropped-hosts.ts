@@ -46,7 +46,8 @@ export async function confirmDroppedHosts(
   if (dropped.length === 0 || added.length === 0) return;
   const resolve = (hosts: string[]) => Promise.all(hosts.map((host) => (canLookUp(host) ? lookUp(host) : undefined)));
   const [before, after] = await Promise.all([resolve(dropped), resolve(added)]);
-  const lost = dropped.filter((_, at) => before[at]?.length !== 0);
+  // A machine that cannot resolve the old hostname, as behind a proxy, cannot judge the new one.
+  const lost = dropped.filter((host, at) => !canLookUp(host) || before[at]?.length);
   const addresses = await findClusterAddresses(serverNameOf(client.host), await client.get<Node[]>('/nodes'), lookUp);
   // The former hostnames may lead here through a CDN or a load balancer.
   const known = new Set([...addresses, ...before.flat()]);
