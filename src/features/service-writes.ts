@@ -6,6 +6,7 @@ import { urlAuthorRules } from './https/upstreams/authors.js';
 import { imageUpdateRules } from './image-updates/service-writes.js';
 import { leaseRules } from './leases/service-writes.js';
 import { takeoverRules } from './migration/service-writes.js';
+import { nodeEncryptionRules } from './node-encryption/service-writes.js';
 import { projectRules } from './project-files/service-writes.js';
 import { releaseWatchRules } from './releases/watch/service-writes.js';
 import { scheduleRules } from './schedules/service-writes.js';
@@ -22,6 +23,7 @@ export const serviceRules: readonly ServiceRules[] = [
   httpRules,
   imageUpdateRules, // may keep the present image
   leaseRules,
+  nodeEncryptionRules,
   projectRules, // before the rules that read mounts
   recoveryRules,
   releaseWatchRules,

@@ -102,6 +102,21 @@ describe('node encryption', () => {
     }
   });
 
+  it("warns about a variable with a node's address, except at an ingress port", async () => {
+    await start('203.0.113.');
+    settle();
+    const values = [
+      'postgres://app:secret@203.0.113.2:5432',
+      '203.0.113.2:8080',
+      '203.0.113.9:5432',
+      '203.0.113.2',
+      'https://203.0.113.2:8443',
+    ];
+    const flags = values.map((value, at) => `-e URL${at}=${value}`).join(' ');
+    const { err } = await cluster.shoal(`service create -d --no-resolve-image --name web -p 8080:80 ${flags} nginx`);
+    assert.deepEqual(err.match(/URL\d of [^,]*/g), ['URL0 of web names 203.0.113.2:5432 on n2']);
+  });
+
   for (const prefix of ['10.0.0.', '100.64.0.', 'fd00::']) {
     it(`stays off without a warning at ${prefix}x`, async () => {
       await start(prefix);
