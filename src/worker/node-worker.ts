@@ -263,7 +263,8 @@ export class NodeWorker {
     const description = await this.#agent.description();
     await this.#disks?.refresh();
     const { Engine, Resources } = description;
-    const { genericResources: own, encryption, kernel, noTunnelReason } = this.#options;
+    const { genericResources: own, encryption, kernel, noTunnelReason, node, publishAddress = '' } = this.#options;
+    const PublishesElsewhere = !['', '0.0.0.0', '::', node.localDataPathAddress].includes(publishAddress);
     const http = this.#options.httpEntrance?.state ?? null;
     const kinds = new Set(own.map(resourceKind));
     const others = (Resources?.GenericResources ?? []).filter((resource) => !kinds.has(resourceKind(resource)));
@@ -279,7 +280,7 @@ export class NodeWorker {
       HostNetwork: (await this.#options.hostNetwork?.describe()) ?? null,
       WireGuard:
         kernel && !noTunnelReason
-          ? await kernel.wireGuard.describe()
+          ? { ...(await kernel.wireGuard.describe()), ...(PublishesElsewhere && { PublishesElsewhere }) }
           : { PublicKey: '', Problem: noTunnelReason ?? 'it has no tunnel', Phase: '', HeardFrom: [] },
       Tunnel: kernel?.tunnel.current ?? { Subnets: [], InUse: [], Absent: true },
       Http: http && { ...http, ...(!this.#options.acceptsTunnelTraffic && { LacksTunnel: true }) },

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import type { Host } from '../../src/lab/hosts/host.js';
+import type { Host, HostOptions } from '../../src/lab/hosts/host.js';
 import { quoteShellCommand } from '../../src/model/shell-words.js';
 import { eventually } from '../helpers/eventually.js';
-import { onHost } from '../helpers/host-firewalls.js';
+import { onHost, prepareFirewalls } from '../helpers/host-firewalls.js';
 import { formCluster, networkDifferences, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { containerOf } from '../helpers/network/firewall-lab.js';
 import { switchEncryption } from '../helpers/node-encryption/cluster.js';
@@ -24,16 +24,42 @@ describe("with node encryption, a published port at another node's address", fun
     return onHost(first, `nsenter --net=${namespace} ${curl} ${second.address}:${port}`);
   }
 
+  const node = (program: string) => quoteShellCommand([process.execPath, '-e', program]);
+  const redirected = () => onHost(first, 'nft list set ip shoal peer_addresses');
+  const startOnSecond = (command: string) => onHost(second, `setsid ${command} </dev/null >/dev/null 2>&1 &`);
+  async function assertServedThroughTunnel(): Promise<void> {
+    const { namespace } = await containerOf(first, 'overlaid');
+    const datagram = `exec 3<>/dev/udp/${second.address}/8083; echo "<request:udp>" >&3; timeout 5 head -n1 <&3`;
+    const requests = async () => {
+      assert.match(await requestFrom('overlaid', 8080), /^v1/);
+      assert.equal(await onHost(first, `nsenter --net=${namespace} bash -c '${datagram}'`), '<request:udp>');
+    };
+    assertEncrypted(await captureBetweenHosts(lab(), requests));
+  }
+  async function restartSecond(plane: string, address: string): Promise<void> {
+    await second.signalDaemon('SIGTERM');
+    (second as unknown as { options: HostOptions }).options.daemonFlags = [
+      '--data-plane',
+      plane,
+      '--publish-addr',
+      address,
+    ];
+    await second.startDaemon();
+    await eventually(async () => (await onHost(second, `${curl} ${address}:8080; true`)).startsWith('v1'), 'it serves');
+    await eventually(() => networkDifferences(second));
+  }
+
   before(async () => {
     [first, second] = lab().hosts as [Host, Host];
+    await prepareFirewalls(second);
     await formCluster(lab(), 1);
     const program = `require('http').createServer((request, response) => response.end(request.socket.remoteAddress)).listen(8082, '${second.address}')`;
-    await onHost(second, `setsid ${quoteShellCommand([process.execPath, '-e', program])} </dev/null >/dev/null 2>&1 &`);
+    await startOnSecond(node(program));
     await eventually(async () => (await onHost(second, 'ss -Hltn sport = 8082')) !== '', 'it listens');
     await shoal('network create --driver overlay net');
     await shoal('network create --driver overlay --internal closed');
     await Promise.all([
-      create('remote', second, '-p 8080:80'),
+      create('remote', second, '-p 8080:80 -p 8083:7001/udp'),
       create('bridged', first, '-p 8081:80'),
       create(
         'overlaid',
@@ -43,6 +69,8 @@ describe("with node encryption, a published port at another node's address", fun
       create('internal', first, '--network closed'),
       create('busy', first, '--detach -p 8082:80'),
     ]);
+    const echo = `const udp = require('dgram').createSocket('udp4', (data, from) => udp.send(data, from.port, from.address)).bind(7001)`;
+    await startOnSecond(`nsenter --net=${(await containerOf(second, 'remote')).namespace} ${node(echo)}`);
     await switchEncryption(first, 'on');
     for (const host of lab().hosts) await eventually(() => networkDifferences(host));
   });
@@ -70,4 +98,27 @@ describe("with node encryption, a published port at another node's address", fun
     const packets = await captureBetweenHosts(lab(), () => onHost(first, `${curl} ${second.address}:8080`));
     assert.deepEqual(markersIn(packets), ['<request:peer>']);
   });
+
+  it("passes DOCKER-USER as a connection from the client's node, with TCP and UDP", async () => {
+    for (const port of ['tcp --dport 8080', 'udp --dport 8083'])
+      await onHost(second, `iptables -I DOCKER-USER ! -s ${first.address} -p ${port} -j DROP`);
+    await onHost(second, `iptables -I DOCKER-USER -s ${first.address} -p tcp --dport 8081 -j DROP`);
+    await assertServedThroughTunnel();
+    await assert.rejects(requestFrom('overlaid', 8081), /curl: \(28\)/);
+  });
+
+  it("leads to the host's program if that node publishes at another address", async () => {
+    await onHost(second, 'ip address add 192.168.50.1/32 dev eth0');
+    await restartSecond('kernel', '192.168.50.1');
+    await eventually(async () => !(await redirected()).includes(second.address), 'the first node knows');
+    assert.equal(await requestFrom('overlaid', 8082), first.address);
+  });
+
+  for (const isBound of [false, true])
+    it(`is reached in user space at ${isBound ? 'the publish address' : 'all addresses'}, behind a ufw that allows only the client's node`, async () => {
+      await restartSecond('user-space', isBound ? second.address : '0.0.0.0');
+      await eventually(async () => (await redirected()).includes(second.address), 'the first node knows');
+      await onHost(second, `ufw allow from ${first.address} to ${second.address} && ufw --force enable`);
+      await assertServedThroughTunnel();
+    });
 });

@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net';
 import * as features from '../../features/daemon.js';
 import { serviceClient, serviceDefinition } from '../../model/encoding/rpc.js';
 import { buildLabels } from '../../model/feature-level.js';
@@ -156,7 +157,9 @@ export function startLocalWorker(
       tools,
       ingress: kernelPlane,
       requestCounting: parts.requestCounting,
-      taskPorts: hasTunnel ? { localAddress: local.address } : undefined,
+      taskPorts: hasTunnel
+        ? { localAddress: local.address, ...(isIPv4(publishAddress) && { publishAddress }) }
+        : undefined,
       httpProxy: userID === undefined ? undefined : localProxy(userID, publishAddress, local.address),
       ...('epoch' in encryption && { encryption }),
       directRouting: new DirectRouting({

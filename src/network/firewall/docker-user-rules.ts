@@ -14,7 +14,7 @@ export const swarmIngress = { address: '172.18.0.2', device: 'docker_gwbridge' }
 /** The cluster's setting, or `unsupported` on a node that cannot rewrite packets, where rules see the task's port. */
 export type FirewallMatch = 'published-port' | 'task-port' | 'unsupported';
 
-const fromClient = `ct direction original ${ourConnections(0, virtualIPFlag + nodeNumberMask)}`;
+export const fromClient = `ct direction original ${ourConnections(0, virtualIPFlag + nodeNumberMask)}`;
 const exempt = `meta mark set ${formatMark(exemptMark)}`;
 /** Replies, and connections that have passed DOCKER-USER on another node. */
 const exemptIngress = `${ourConnections(0, virtualIPFlag)} ${exempt} accept`;

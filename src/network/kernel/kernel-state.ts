@@ -38,7 +38,7 @@ export interface KernelNetworksOptions extends WireGuardOptions {
   /** Left out: the kernel supports all of it. */
   requestCounting?: RequestCounting | undefined;
   /** The kernel leads other nodes to tasks here, even without `ingress`. `localAddress`: that of tasks on the host's network. */
-  taskPorts?: { localAddress: string } | undefined;
+  taskPorts?: { localAddress: string; publishAddress?: string } | undefined;
   /** Left out on a node without the tunnel. */
   httpProxy?: LocalProxy | undefined;
   /** Left out where the kernel does not support IPsec. */
@@ -197,7 +197,7 @@ export class KernelState {
   private desiredState(topology: NetworkTopology, observed: ObservedState) {
     const { nodeID, ingress, directRouting } = this.options;
     const { routes, hasPublishedPorts } = this;
-    const { publishAddress = '' } = ingress ?? {};
+    const { publishAddress = '' } = ingress ?? this.options.taskPorts ?? {};
     const config = (ingress ?? this.options.taskPorts) && {
       publishAddress,
       otherRoutes: this.remoteRoutes,

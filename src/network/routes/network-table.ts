@@ -263,6 +263,7 @@ export function peerOf(
     ...(cluster?.NodeEncryption && {
       NodeEncryption: cluster.NodeEncryption,
       WireGuardKey: wireGuardKeyOf({ Description }) ?? '',
+      ...(Description?.WireGuard?.PublishesElsewhere && { PublishesElsewhere: true }),
       ...(unpublished && { UnpublishedServices: { IDs: unpublished.Subjects } }),
     }),
     ...(ProxySubnet !== 'off' && { ProxySubnet }),

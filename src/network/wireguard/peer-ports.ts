@@ -1,5 +1,6 @@
 import { requiresEncryption } from '../../model/network/node-encryption.js';
 import type { NetworkPeer, Route } from '../../model/types.js';
+import { fromClient } from '../firewall/docker-user-rules.js';
 import type { LocalProxy } from '../http-proxy/source-rules.js';
 import { isEverywhere } from '../ingress/balancing-rules.js';
 import { canBalance } from '../ingress/dnat-targets.js';
@@ -12,7 +13,7 @@ import {
   tunnelAddresses,
   tunnelDevice,
 } from '../kernel/identifiers.js';
-import { anyTunnel, oneOrSet } from '../kernel/nft-expressions.js';
+import { anyTunnel, filterChain, oneOrSet } from '../kernel/nft-expressions.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import { formatMark, type RuleChain, type Ruleset, setOf } from '../tools/nft-ruleset.js';
 
@@ -29,7 +30,8 @@ interface PeerPortInputs {
 const port = 'meta l4proto . th dport';
 const portType = 'inet_proto . inet_service';
 const portOf = ({ Protocol, PublishedPort }: Route) => `${Protocol} . ${PublishedPort}`;
-const publishedRoutes = ({ routes, otherRoutes = [] }: IngressConfig) => [...routes, ...otherRoutes].filter(canBalance);
+const publishedRoutes = ({ routes, otherRoutes = [] }: IngressConfig) =>
+  [...routes, ...otherRoutes].filter(canBalance).filter(isEverywhere);
 
 /** After the chains of published ports, and before the engine's. */
 const natChain = (hook: string, ...rules: string[]): RuleChain => ({
@@ -48,8 +50,11 @@ export function withPeerPortRules(rules: Ruleset, inputs: PeerPortInputs): Rules
 /** What the kernel does not balance reaches the daemon's listener, which may be bound to the node's address. */
 function withReceiving(rules: Ruleset, self: NetworkPeer, { topology, ingress }: PeerPortInputs): Ruleset {
   const address = topology.localAddress ?? self.Address;
-  const bound = publishedRoutes(ingress).filter(({ HostIPs }) =>
-    [ingress.publishAddress, ...HostIPs].includes(address),
+  // firewalld accepts whatever was redirected, so ports that the kernel leaves to other programs are not.
+  const own = ingress.isReceiveOnly ? publishedRoutes(ingress) : ingress.routes.filter(canBalance);
+  const bound = own.filter((one) => (isEverywhere(one) ? [ingress.publishAddress] : one.HostIPs).includes(address));
+  const elements = new Map(
+    [...topology.peers.values()].flatMap((peer) => tunnelAddresses(peer).map((one) => [one, peer.Address] as const)),
   );
   const fromPeer = `iifname "${tunnelDevice}" ip saddr ${oneOrSet(peerTunnelSubnets(self))} ip daddr ${oneOrSet(tunnelAddresses(self))}`;
   const chain = natChain(
@@ -59,18 +64,38 @@ function withReceiving(rules: Ruleset, self: NetworkPeer, { topology, ingress }:
   );
   return {
     ...rules,
-    sets: new Map(rules.sets).set('bound_ports', setOf(portType, bound.map(portOf))),
-    chains: new Map(rules.chains).set('peer_ports_arriving', chain),
+    sets: new Map(rules.sets)
+      .set('bound_ports', setOf(portType, bound.map(portOf)))
+      .set('peer_ports', setOf(portType, publishedRoutes(ingress).map(portOf)))
+      .set('peer_sources', { kind: 'map', type: 'type ipv4_addr : ipv4_addr', elements }),
+    chains: new Map([
+      ...rules.chains,
+      ['peer_ports_arriving', chain],
+      ...Object.entries(firewallChains(self, address)),
+    ]),
+  };
+}
+
+/** The owner's allow lists name the nodes' own addresses. Packets have those while they pass iptables (priority 0) and firewalld (10). */
+function firewallChains(self: NetworkPeer, address: string): Record<string, RuleChain> {
+  const fromPeer = `iifname "${tunnelDevice}" ct original ip saddr ${oneOrSet(peerTunnelSubnets(self))}`;
+  const balanced = `${fromPeer} ${fromClient} meta l4proto { tcp, udp }`;
+  const delivered = `${fromPeer} ct direction original ${port} @peer_ports`;
+  const [rewrite, restore] = ['ip saddr set ip saddr map @peer_sources', 'ip saddr set ct original ip saddr'];
+  return {
+    peer_ports_before_forward: filterChain('forward', -5, `${balanced} ${rewrite}`),
+    peer_ports_after_forward: filterChain('forward', 20, `${balanced} ${restore}`),
+    peer_ports_before_input: filterChain('input', -5, `${delivered} ${rewrite} ip daddr set ${address}`),
+    peer_ports_after_input: filterChain('input', 20, `${delivered} ${restore} ip daddr set ct reply ip saddr`),
   };
 }
 
 function withSending(rules: Ruleset, self: NetworkPeer, { topology, ingress, httpProxy }: PeerPortInputs): Ruleset {
-  const routes = publishedRoutes(ingress).filter(
-    (one) => isEverywhere(one) || one.HostIPs.includes(ingress.publishAddress),
-  );
+  const routes = publishedRoutes(ingress);
   // A machine that has joined again shares its address with its former entry, which has the lower number.
   const peers = [...(ingress.reachablePeers ?? topology.peers).values()]
     .filter(({ Address }) => Address !== self.Address && !self.OtherAddresses.includes(Address))
+    .filter(({ PublishesElsewhere }) => !PublishesElsewhere)
     .sort((one, other) => one.Number - other.Number);
   const elements = new Map(peers.map((peer) => [peer.Address, tunnelAddress(peer)]));
   const busy = peers.flatMap(({ Address, UnpublishedServices }) =>
@@ -81,7 +106,6 @@ function withSending(rules: Ruleset, self: NetworkPeer, { topology, ingress, htt
   const sets = new Map(rules.sets)
     .set('peer_addresses', setOf('ipv4_addr', [...elements.keys()]))
     .set('peer_tunnels', { kind: 'map', type: 'type ipv4_addr : ipv4_addr', elements })
-    .set('peer_ports', setOf(portType, routes.map(portOf)))
     .set('peer_busy_ports', setOf(`ipv4_addr . ${portType}`, busy));
   // This node's own number says that another node chooses the task.
   const mark = formatMark(acceptMark + snatFlag + self.Number);

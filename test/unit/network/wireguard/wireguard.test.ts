@@ -60,8 +60,14 @@ function startNode(count?: number) {
       ...(count && { wireGuard: { mtu: 1440, isUp: true, addresses: ['246.194.0.1/16'] } }),
     };
     const published = {
-      routes: [route(80, [2])],
-      ingress: { publishAddress: '', localDnat: new Map(), starting: new Set<string>(), ending: new Set<string>() },
+      routes: [route(80, [2]), { ...route(81, [2]), HostIPs: ['10.1.0.1'] }],
+      ingress: {
+        publishAddress: '10.1.0.1',
+        otherRoutes: [route(82, [2])],
+        localDnat: new Map(),
+        starting: new Set<string>(),
+        ending: new Set<string>(),
+      },
       hasPublishedPorts: true,
       usesEncryption: false,
       supportsIPv6: false,
@@ -85,6 +91,12 @@ describe('WireGuard on a node', () => {
     for (const line of [...ip, ...bridge]) assert.match(line, /\.3\.233\b|0x530003e9/);
     for (const line of renderChange(before.rules, after.rules).trim().split('\n'))
       assert.match(line, /^add element .*\{ (([\d.]+\.3\.233|[\w:]+:03:e9 : (0x530003e9|1001))[ ,:]+)+\}$/);
+  });
+
+  it("redirects neither a port that is published only at its own address, nor peers to another program's port", async () => {
+    const { sets } = (await startNode(2).apply(2)).rules;
+    assert.deepEqual([...sets.get('peer_ports')!.elements.keys()], ['tcp . 80', 'tcp . 82']);
+    assert.deepEqual([...sets.get('bound_ports')!.elements.keys()], ['tcp . 80', 'tcp . 81']);
   });
 
   it("adopts a former daemon's key, and reports only the public one", async () => {
