@@ -92,6 +92,21 @@ export function nodeEncryptionContract(cluster: () => KernelCluster, isInKernel:
     assert.equal(await cluster().reach('app1', nodeAddress(2), 50_051), `node2 from ${nodeAddress(1)}`);
   });
 
+  it("encrypts connections to a published port at another node's address, balanced by the kernel or in user space", async () => {
+    await cluster().machine.call('node3', 'listen', 8087);
+    const connections = [
+      await cluster().connect('app2', nodeAddress(1), 8087),
+      await cluster().connect('node2', nodeAddress(1), 8087, proxyUser),
+      await cluster().connect('app2', nodeAddress(3), 8087),
+    ];
+    assert.deepEqual(
+      connections.map(({ task }) => task),
+      ['web2', 'web2', 'node3'],
+    );
+    await exchange(connections);
+    assert.equal((await captured()).readable, 0);
+  });
+
   it("leads another node's forwarded clients to the HTTP proxy", async () => {
     await cluster().machine.call('node3', 'listen', 443);
     assert.equal((await cluster().connect('node2', '246.196.0.3', 443, proxyUser)).task, 'node3');
