@@ -46,12 +46,12 @@ export async function save(restic: Restic, task: TaskOf<'save'>, dumpInput: Dump
 
 type NewSnapshot = Pick<TaskOf<'save'>, 'series' | 'time_ms' | 'direct'> & { tags: string[]; total_bytes: number };
 
+const vanishedError =
+  /(?:no such file or directory|not a directory|too many levels of symbolic links|changed type, refusing to archive)$/;
+
 /** A task has removed or replaced the file since restic listed its directory. */
 const hasVanished = ({ item = '', error }: ResticMessage, direct: readonly string[]) =>
-  direct.some((name) => item.startsWith(`${folderInSnapshot(name)}/`)) &&
-  /(?:no such file or directory|not a directory|too many levels of symbolic links|changed type, refusing to archive)$/.test(
-    error?.message ?? '',
-  );
+  direct.some((name) => item.startsWith(`${folderInSnapshot(name)}/`)) && vanishedError.test(error?.message ?? '');
 
 /** Resolves with the summary of a snapshot that has every file. */
 export async function createSnapshot(restic: Restic, task: NewSnapshot, selection: string[]): Promise<ResticMessage> {
