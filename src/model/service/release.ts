@@ -55,6 +55,11 @@ export function releaseDefaultsOf({ Release, Spec }: Service): ReleaseDefaults |
 export const defaultMonitor_ms = ({ Release }: Pick<Service, 'Release'>): number =>
   Release?.StartsFirst ? routedMonitor_ms : monitor_ms_default;
 
+/** For a node to compare the files of a task. */
+export const dataScan_ms_max = 15_000;
+/** Includes the import of the helper image, which a node's first check needs. */
+export const dataCheck_ms_max = 60_000;
+
 /** Whether the release may have changed the service's data, which an older program may no longer be able to read. */
 export function mayHaveMigrated(service: Service, tasks: Iterable<Task>): boolean {
   if (!service.Release?.Data) return false;

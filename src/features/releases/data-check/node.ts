@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers';
 import { withTimeLimit } from '../../../model/async/time-limit.js';
 import { messageOf } from '../../../model/errors.js';
 import { monitor_ms_default } from '../../../model/service/policy-defaults.js';
+import { dataCheck_ms_max, dataScan_ms_max } from '../../../model/service/release.js';
 import { awaitsPorts } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
 import { labelNames } from '../../../worker/container/labels.js';
@@ -9,7 +10,6 @@ import type { ListedContainer } from '../../../worker/engine/container.js';
 import { ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import type { NodeContext, NodeFeature, StartNodeFeature } from '../../../worker/tasks/node-feature.js';
 
-const check_ms_max = 15_000;
 /** From its start. The end of a task that counts as ready must reach the leader before its update completes. */
 const readyTask_ms_max = monitor_ms_default - 1_000;
 
@@ -35,7 +35,7 @@ export const startDataCheck: StartNodeFeature = (node) => {
       mounts,
       actsAsHost: true,
     });
-    return (await withTimeLimit(host.clock, check_ms_max, text(channel)).finally(stop)) === 'true';
+    return (await withTimeLimit(host.clock, dataScan_ms_max, text(channel)).finally(stop)) === 'true';
   });
 };
 
@@ -63,7 +63,7 @@ export class DataCheck implements NodeFeature {
     if (since_ms === undefined || task.Status?.LocalRestarts) return false;
     const isAwaited =
       task.DataCheckAt || task.Status?.State !== 'running' || (task.Readiness?.IsRequired && awaitsPorts(task));
-    const limit_ms = isAwaited ? check_ms_max : since_ms + readyTask_ms_max - clock.now();
+    const limit_ms = isAwaited ? dataCheck_ms_max : since_ms + readyTask_ms_max - clock.now();
     if (limit_ms <= 0 || clock.now() < since_ms) return false;
     return withTimeLimit(clock, limit_ms, this.#check(task, since_ms, mayRun)).catch((error) => {
       log.info('cannot tell whether a task has changed its data', { task: task.ID, error: messageOf(error) });

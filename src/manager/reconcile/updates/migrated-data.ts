@@ -1,5 +1,11 @@
 import { isOneOf } from '../../../model/collections.js';
-import { isReleaseTask, mayHaveMigrated, runSameBuild } from '../../../model/service/release.js';
+import {
+  dataCheck_ms_max,
+  dataScan_ms_max,
+  isReleaseTask,
+  mayHaveMigrated,
+  runSameBuild,
+} from '../../../model/service/release.js';
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
@@ -9,7 +15,7 @@ import { stackServicesOf } from './stack-services.js';
 /** Within this time a task has begun its migration, or has exited and been checked. */
 const start_ms = 20_000;
 /** For a node's two checks, before and after it stops the task. */
-const checks_ms = 35_000;
+const checks_ms = dataCheck_ms_max + dataScan_ms_max + 5_000;
 
 /** A worker may migrate the volume that it shares with a web server. */
 function servicesOfBuild({ service, context }: ServiceReconciler): Service[] {
