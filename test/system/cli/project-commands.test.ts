@@ -98,7 +98,7 @@ describe('within a Compose project', () => {
     });
 
     for (const flags of [[], ['--detach']])
-      it(`warns of the hostnames that a typo drops${flags.map((flag) => `, with ${flag}`)}`, async () => {
+      it(`warns of the hostnames that a deployment drops${flags.map((flag) => `, with ${flag}`)}`, async () => {
         enter({ 'compose.yml': web() });
         const deploy = async (label: string) => {
           writeFileSync('compose.yml', web(`deploy: {labels: {${label}}}, expose: [80]`));
@@ -111,7 +111,7 @@ describe('within a Compose project', () => {
           await deploy(hosts('a.localhost,c.localhost')),
           /no longer serves b.localhost.\n.*deploy again.\n$/,
         );
-        assert.match(await deploy('shaol.http.host: a.localhost'), /no longer serves a.localhost, c.localhost.\n/);
+        assert.match(await deploy(''), /no longer serves a.localhost, c.localhost.\n/);
         assert.doesNotMatch(await deploy(right), /no longer/);
       });
 

@@ -45,6 +45,24 @@ describe('shoal deploy with a changed hostname', () => {
     await assert.rejects(deploy(site('typo.test', 'app'), { prunes: true }), refusal);
   });
 
+  it('refuses a label that is misspelled or on the container, but not its removal', async () => {
+    for (const name of ['shaol.http.host', 'shoal.https.hosts', 'shoal_http_host'])
+      await assert.rejects(
+        deploy({ Name: 'web', Labels: { [name]: 'old.test' } }),
+        new RegExp(`label ${name} of web is unknown`),
+      );
+    const ContainerSpec = { Labels: site('old.test').Labels };
+    await assert.rejects(deploy({ Name: 'web', TaskTemplate: { ContainerSpec } }), /is not in deploy.labels/);
+    await assert.doesNotReject(deploy({ Name: 'web', Labels: { homepage: 'old.test' } }));
+  });
+
+  it('asks on a terminal even if the new name resolves, as any typo does under wildcard DNS, or if there is none', async () => {
+    for (const spec of [site('node.test'), { Name: 'web' }]) {
+      await assert.rejects(deploy(spec, { typed: '\n' }), /Nothing was changed/);
+      await assert.doesNotReject(deploy(spec, { typed: 'y\n' }));
+    }
+  });
+
   it('asks on a terminal, where the default is no', async () => {
     await assert.doesNotReject(deploy(site('typo.test'), { typed: 'y\n' }));
     await assert.rejects(deploy(site('typo.test'), { typed: '\n' }), /Nothing was changed/);

@@ -3,14 +3,17 @@ import { CliError } from '../../../../cli/base/errors.js';
 import { askYesOrNo, isTerminal } from '../../../../cli/base/prompt.js';
 import type { Node, ServiceSpec } from '../../../../model/api-types.js';
 import { wildcardOver } from '../../../../model/certificates/pem.js';
+import { editDistance } from '../../../../model/suggestions.js';
 import type { RouteRow } from '../../../https/api/answers.js';
 import { canLookUp, lookUpHost } from '../../../https/cli/sites.js';
 import { declaredRoutes } from '../../../https/routes/declared-routes.js';
+import { routeLabels } from '../../../https/routes/route-labels.js';
 import { definitionsIn } from '../../../https/traefik/definitions.js';
 import { namedHostsOf } from '../../../https/traefik/hosts.js';
 import { getStackServices } from '../apply/stack-objects.js';
 import { findClusterAddresses, serverNameOf } from './print-addresses.js';
 
+const typos_max = 3;
 const typoAdvice =
   'If that is a mistake, fix shoal.http.host (or the Traefik rule) in deploy.labels, and deploy again.';
 
@@ -33,7 +36,7 @@ interface HostChange {
   isDryRun: boolean;
 }
 
-/** Asks before a served hostname gives way to one that does not lead to the cluster. Throws `CliError` without a yes; a dry run only warns. */
+/** Asks before a served hostname is dropped. Without a terminal, it refuses only what looks like a typo. Throws `CliError`; a dry run only warns. */
 export async function confirmDroppedHosts(
   context: CommandContext,
   stack: string,
@@ -43,25 +46,47 @@ export async function confirmDroppedHosts(
   const { client, input, err } = context;
   if (change.served.length === 0) return;
   const { dropped, added } = await compareHosts(context, stack, change);
-  if (dropped.length === 0 || added.length === 0) return;
+  if (dropped.length === 0) return;
   const resolve = (hosts: string[]) => Promise.all(hosts.map((host) => (canLookUp(host) ? lookUp(host) : undefined)));
   const [before, after] = await Promise.all([resolve(dropped), resolve(added)]);
   // A machine that cannot resolve the old hostname, as behind a proxy, cannot judge the new one.
   const lost = dropped.filter((host, at) => !canLookUp(host) || before[at]?.length);
+  if (lost.length === 0) return;
   const addresses = await findClusterAddresses(serverNameOf(client.host), await client.get<Node[]>('/nodes'), lookUp);
   // The former hostnames may lead here through a CDN or a load balancer.
   const known = new Set([...addresses, ...before.flat()]);
   const unreachable = added.filter((_, at) => !after[at]?.some((address) => known.has(address)));
-  if (lost.length === 0 || unreachable.length === 0) return;
+  const mislabeled = findMislabeledHost(change.specs, lost);
+  const suspicion =
+    unreachable.length > 0
+      ? `, and this machine finds no DNS record that points ${unreachable.join(', ')} to the cluster`
+      : mislabeled;
 
-  const finding = `stack ${stack} would stop serving ${lost.join(', ')}, and this machine finds no DNS record that points ${unreachable.join(', ')} to the cluster`;
+  const finding = `stack ${stack} would stop serving ${lost.join(', ')}${suspicion}`;
   if (change.isDryRun) return void err.write(`Warning: ${finding}.\n`);
   const asks = isTerminal(input);
-  if (asks && (await askYesOrNo(input, err, `Warning: ${finding}.\nDeploy anyway?`))) return;
-  throw new CliError(
-    `${asks ? '' : `${finding}. `}Nothing was changed.\n${typoAdvice}\n` +
-      'To rename the site, add the DNS record first. Or deploy with both hostnames, and then remove the old one.',
-  );
+  if (asks ? await askYesOrNo(input, err, `Warning: ${finding}.\nDeploy anyway?`) : suspicion === '') return;
+  const otherwise =
+    unreachable.length > 0
+      ? '\nTo rename the site, add the DNS record first. Or deploy with both hostnames, and then remove the old one.'
+      : mislabeled && '\nTo stop serving the site, remove the label.';
+  throw new CliError(`${asks ? '' : `${finding}. `}Nothing was changed.\n${typoAdvice}${otherwise}`);
+}
+
+/** The end of a sentence about a label that still has one of the hostnames, but is misspelled or on the container. Empty if there is none. */
+function findMislabeledHost(specs: readonly ServiceSpec[], hosts: readonly string[]): string {
+  const findIn = (labels: Record<string, string> = {}) =>
+    Object.entries(labels).find(
+      ([name, value]) =>
+        value.split(',').some((one) => hosts.includes(one.trim().toLowerCase())) &&
+        editDistance(name.toLowerCase(), routeLabels.host.name) <= typos_max,
+    )?.[0];
+  for (const { Name, Labels, TaskTemplate } of specs) {
+    const [misspelled, misplaced] = [findIn(Labels), findIn(TaskTemplate?.ContainerSpec?.Labels)];
+    if (misspelled) return `, because the label ${misspelled} of ${Name} is unknown`;
+    if (misplaced) return `, because the label ${misplaced} of ${Name} is not in deploy.labels`;
+  }
+  return '';
 }
 
 /** Goes by the labels, so a route from another source, such as a file of Traefik, never counts as dropped. */
@@ -89,7 +114,7 @@ function declaredHostsOf(specs: readonly ServiceSpec[]): string[] {
   return [...new Set(hosts)];
 }
 
-/** For what looks like a deliberate removal, such as a typo in the name of a label. */
+/** For what looks like a deliberate removal. */
 export function warnOfDroppedHosts(context: CommandContext, stack: string, before: string[], served = before): void {
   const dropped = before.filter((host) => !served.includes(host));
   if (dropped.length === 0) return;
