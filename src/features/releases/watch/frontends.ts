@@ -66,7 +66,8 @@ const isUnproven = (service: Service) => isReleaseUndecided(service) && hasNewTa
 const hasFailedAndRuns = ({ Release, UpdateStatus }: Service) =>
   Release?.State === 'failed' || UpdateStatus?.State === 'rollback_started';
 
-const isDatabase = (view: View, { ID }: Service) =>
+export const isDatabase = (view: View, { ID, Release }: Service): boolean =>
+  Boolean(Release?.Data) &&
   [...view.tasksOfService(ID)].some(({ Status }) =>
     Status?.Listening?.Ports.some((port) => databasePorts.includes(port)),
   );

@@ -22,7 +22,7 @@ import { isFinal } from '../../../model/task/task-states.js';
 import type { Release, ReleaseBaseline, Service, Task, TaskTraffic } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { CrashRecord, usualCrashes } from './crashes.js';
-import { frontendsOf, hasSuspectBackend, isBlamedBefore } from './frontends.js';
+import { frontendsOf, hasSuspectBackend, isBlamedBefore, isDatabase } from './frontends.js';
 import { Outages } from './outages.js';
 import { RequestSamples, sample_ms } from './request-samples.js';
 
@@ -109,8 +109,7 @@ export class ReleaseObservation {
     const { view, service } = of;
     const { Monitor, MaxFailureRatio = 0 } = service.Spec!.UpdateConfig ?? {};
     if (openCanariesOf(service)) return undefined; // they have their own verdict
-    // A database fails requests for as long as it recovers.
-    const frontends = service.Release!.Data ? [] : this.frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
+    const frontends = isDatabase(view, service) ? [] : this.frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
     if (frontends.length > 0) this.#countAtFrontends(of, tasks, frontends);
     else if (isRouted(view, service) || this.#crashes.isUndecided)
       this.#count(of, tasks, this.#load.of(service.ID, ['traffic']));

@@ -142,6 +142,32 @@ describe('the watch of a release', () => {
       );
     });
 
+  for (const [title, port, expected] of [
+    [
+      'fails the release of a server with uploads behind the routed service when requests begin to fail',
+      8000,
+      'failed',
+    ],
+    ['does not blame the release of a database for requests that fail while it loads its data', 5432, 'open'],
+  ] as const)
+    itInFull(title, async () => {
+      for (const [build, program] of [
+        ['app1', {}],
+        ['app2', failsHalf],
+      ] as const) {
+        await cluster.ship(
+          '1',
+          program,
+          routed(),
+          `app: {image: "${cluster.push(build)}", volumes: ["/srv/app:/data"]}`,
+        );
+        cluster.visit(5);
+        cluster.report({ State: 'running', Listening: { Ports: [port] } }, 'shop_app');
+        cluster.visit(70);
+      }
+      assert.equal(cluster.stored('app').Release!.State, expected);
+    });
+
   itInFull('blames the later release of a server behind the routed service, and not its own', async () => {
     for (const [web, app, program] of [
       ['1', 'app1', {}],
