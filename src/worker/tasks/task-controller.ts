@@ -11,6 +11,7 @@ import type { Task, TaskState, TaskStatus } from '../../model/types.js';
 import type { Container, ContainerEvent, ContainerSummary } from '../engine/container.js';
 import { TaskReadiness } from '../readiness/task-readiness.js';
 import { isConsistentWith, matchesSummary } from './container-agreement.js';
+import { RequestedDataCheck } from './data-check.js';
 import { OutsideChanges } from './outside-changes.js';
 import { asReported } from './restart-status.js';
 import { StatusReporter } from './status-reporter.js';
@@ -41,6 +42,7 @@ export class TaskController {
   readonly reporter: StatusReporter;
   private readonly taskContainer: TaskContainer;
   private readonly evidence: TaskEvidence;
+  private readonly dataCheck: RequestedDataCheck;
   private readonly outside: OutsideChanges;
   private readonly readiness: TaskReadiness;
   /** As the managers sent it last. */
@@ -79,6 +81,7 @@ export class TaskController {
       onFailed: (why) => this.interrupt(why),
     });
     this.reporter = new StatusReporter(task.ID, task.Status ?? initialStatus, context);
+    this.dataCheck = new RequestedDataCheck(context, this.reporter, () => this.interrupt(interruption('rollback')));
     this.goal = goalOf(task);
     if (!shouldRun(this.goal)) this.beginToEnd();
     this.known = start.known;
@@ -132,10 +135,7 @@ export class TaskController {
     this.updateChecks();
     if (this.task.VolumesWithData && !task.VolumesWithData) this.task = task; // it may start empty
     this.setGoal(goalOf(task));
-    if (task.DataCheckAt)
-      void this.evidence.stopIfDataUnchanged(this.current, this.reporter, this.startAborted.signal, () =>
-        this.interrupt(interruption('rollback')),
-      );
+    if (task.DataCheckAt) void this.dataCheck.stopIfUnchanged(this.current, this.startAborted.signal);
   }
 
   /** The task is no longer assigned: its container must be removed. */

@@ -6,9 +6,9 @@ import { withTimeLimit } from '../../model/async/time-limit.js';
 import { messageOf } from '../../model/errors.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { lastLinesOf } from '../../model/task/task-output.js';
-import { isFinal } from '../../model/task/task-states.js';
 import type { Task, TaskOutput, TaskState, TaskStatus } from '../../model/types.js';
 import type { ContainerEvidence } from '../engine/container-evidence.js';
+import { checkData } from './data-check.js';
 import { findCause } from './failure-causes.js';
 import type { StatusReporter } from './status-reporter.js';
 import type { TaskContext } from './task-context.js';
@@ -18,14 +18,11 @@ const read_ms_max = 3_000;
 /** The engine sends no event for a failed check. Most tasks are healthy before the first look. */
 const healthPoll_ms_first = 10_000;
 const healthPoll_ms_max = 30_000;
-/** For all nodes to stop sending clients to a task. Short, because it may begin to write meanwhile. */
-const leaveRotation_ms = 1_000;
 
 /** Adds to a task's status what its engine knows about why it does not work. Never throws. */
 export class TaskEvidence {
   #collected: Promise<ContainerEvidence | undefined> | undefined;
   #isWatching = false;
-  #hasCheckedData = false;
 
   constructor(
     private readonly task: Task,
@@ -47,7 +44,7 @@ export class TaskEvidence {
 
   /** The final status with its cause and the task's last output. `before`: the task with its last reported status. */
   async explain(status: TaskStatus, before: Task): Promise<TaskStatus> {
-    const isDataUnchanged = this.#isDataUnchanged(before);
+    const isDataUnchanged = checkData(this.context, before);
     const evidence = await this.collect();
     const cause =
       status.State === 'complete' ? undefined : findCause(status, evidence, this.context.description().Platform);
@@ -63,29 +60,6 @@ export class TaskEvidence {
       ...(Output && { Output }),
       ...((await isDataUnchanged) && { IsDataUnchanged: true }),
     };
-  }
-
-  /** Responds once to Task.DataCheckAt. A task that has changed data runs on: it may be in the middle of a migration. */
-  async stopIfDataUnchanged(
-    task: Task,
-    reporter: StatusReporter,
-    signal: AbortSignal,
-    stop: () => void,
-  ): Promise<void> {
-    if (this.#hasCheckedData || isFinal(reporter.status.State)) return;
-    this.#hasCheckedData = true;
-    const isUnchanged = await this.#isDataUnchanged(task, true);
-    if (signal.aborted || isFinal(reporter.status.State)) return;
-    if (!isUnchanged) return reporter.report({ ...reporter.status, IsDataUnchanged: false });
-    if (reporter.status.Addresses.length > 0) {
-      reporter.clearAddresses();
-      await pause(this.context.clock, leaveRotation_ms, signal);
-    }
-    if (!signal.aborted) stop();
-  }
-
-  #isDataUnchanged(task: Task, mayRun = false): Promise<boolean> | undefined {
-    return this.context.features.find((one) => one.isDataUnchanged)?.isDataUnchanged?.(task, mayRun);
   }
 
   /** Reports the output of failed health checks for as long as the task is starting. */
