@@ -7,6 +7,7 @@ import { koffiModulePath } from './package-root.js';
 
 export const koffi: typeof Koffi = createRequire(import.meta.url)(koffiModulePath());
 export const libc = koffi.load('libc.so.6');
+export const fcntl = libc.func('int fcntl(int, int, int)');
 
 /** The result of a call; if that says that it failed, an error like those of node:fs. */
 export function checkedCall(call: string, result: number): number {

@@ -7,6 +7,10 @@ export function quoteArgument(word: string): string {
   return /["$`!]|\\(?:[\\\n]|$)/.test(word) ? quoteShellWord(word) : `"${word}"`;
 }
 
+/** As `quoteShellWord`, except on Windows. */
+export const quoteForPlatform = (word: string) =>
+  process.platform === 'win32' ? quoteArgument(word) : quoteShellWord(word);
+
 export const quoteShellCommand = (words: readonly string[]) => words.map(quoteShellWord).join(' ');
 
 /** Splits a command line like a POSIX shell: quotes and backslashes apply, variables and globs do not. Throws for an open quote. */

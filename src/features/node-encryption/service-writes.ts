@@ -2,6 +2,7 @@ import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { dataPathAddressOf } from '../../model/network/data-path.js';
 import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { isEverywhere } from '../../model/service/port-syntax.js';
 import type { ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
@@ -23,4 +24,4 @@ function bypassWarnings(spec: ServiceSpec, view: View): string[] {
 const isIngressPort = (spec: ServiceSpec, view: View, port: number) =>
   [spec.EndpointSpec, ...[...view.list('Service')].map(({ Endpoint }) => Endpoint)]
     .flatMap((endpoint) => endpoint?.Ports ?? [])
-    .some((one) => one.PublishedPort === port && one.PublishMode !== 'host' && one.HostIPs.length === 0);
+    .some((one) => one.PublishedPort === port && one.PublishMode !== 'host' && isEverywhere(one));

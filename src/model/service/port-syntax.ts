@@ -184,3 +184,7 @@ export function removeHostIPLabels(
 export function formatHostIPs({ HostIPs: addresses = [] }: PortConfig): string[] {
   return addresses.length === 0 ? ['*'] : addresses.map((one) => (one.includes(':') ? `[${one}]` : one));
 }
+
+/** Whether a port is published at all IPv4 addresses of a node. */
+export const isEverywhere = ({ HostIPs }: { HostIPs: readonly string[] }): boolean =>
+  HostIPs.length === 0 || HostIPs.includes('0.0.0.0');

@@ -1,4 +1,5 @@
 import { parseIPv4 } from '../../model/network/ip.js';
+import { isEverywhere } from '../../model/service/port-syntax.js';
 import type { Route } from '../../model/types.js';
 import { acceptMark, snatFlag } from '../kernel/identifiers.js';
 import { clientHash, shareMatch } from '../kernel/nft-expressions.js';
@@ -99,7 +100,6 @@ function groupChains(chain: string, counter: string, group: readonly BalancedPor
 }
 
 const destinationOf = ({ address, port }: DnatTarget) => `${address} . ${port}`;
-export const isEverywhere = ({ HostIPs }: Route) => HostIPs.length === 0 || HostIPs.includes('0.0.0.0');
 
 /** The route's own addresses except loopback ones, whose clients go through user space. */
 function outerAddresses({ HostIPs }: Route): string[] {

@@ -1,8 +1,8 @@
 import { requiresEncryption } from '../../model/network/node-encryption.js';
+import { isEverywhere } from '../../model/service/port-syntax.js';
 import type { NetworkPeer, Route } from '../../model/types.js';
 import { fromClient } from '../firewall/docker-user-rules.js';
 import type { LocalProxy } from '../http-proxy/source-rules.js';
-import { isEverywhere } from '../ingress/balancing-rules.js';
 import { canBalance } from '../ingress/dnat-targets.js';
 import type { IngressConfig } from '../ingress/ingress-rules.js';
 import {
@@ -30,8 +30,6 @@ interface PeerPortInputs {
 const port = 'meta l4proto . th dport';
 const portType = 'inet_proto . inet_service';
 const portOf = ({ Protocol, PublishedPort }: Route) => `${Protocol} . ${PublishedPort}`;
-const publishedRoutes = ({ routes, otherRoutes = [] }: IngressConfig) =>
-  [...routes, ...otherRoutes].filter(canBalance).filter(isEverywhere);
 
 /** After the chains of published ports, and before the engine's. */
 const natChain = (hook: string, ...rules: string[]): RuleChain => ({
@@ -43,15 +41,22 @@ const natChain = (hook: string, ...rules: string[]): RuleChain => ({
 export function withPeerPortRules(rules: Ruleset, inputs: PeerPortInputs): Ruleset {
   const self = inputs.topology.peers.get(inputs.nodeID);
   if (!self?.NodeEncryption) return rules;
-  const receiving = withReceiving(rules, self, inputs);
-  return requiresEncryption(self) ? withSending(receiving, self, inputs) : receiving;
+  const { routes, otherRoutes = [] } = inputs.ingress;
+  const published = [...routes, ...otherRoutes].filter(canBalance).filter(isEverywhere);
+  const receiving = withReceiving(rules, self, published, inputs);
+  return requiresEncryption(self) ? withSending(receiving, self, published, inputs) : receiving;
 }
 
 /** What the kernel does not balance reaches the daemon's listener, which may be bound to the node's address. */
-function withReceiving(rules: Ruleset, self: NetworkPeer, { topology, ingress }: PeerPortInputs): Ruleset {
+function withReceiving(
+  rules: Ruleset,
+  self: NetworkPeer,
+  published: Route[],
+  { topology, ingress }: PeerPortInputs,
+): Ruleset {
   const address = topology.localAddress ?? self.Address;
   // firewalld accepts whatever was redirected, so ports that the kernel leaves to other programs are not.
-  const own = ingress.isReceiveOnly ? publishedRoutes(ingress) : ingress.routes.filter(canBalance);
+  const own = ingress.isReceiveOnly ? published : ingress.routes.filter(canBalance);
   const bound = own.filter((one) => (isEverywhere(one) ? [ingress.publishAddress] : one.HostIPs).includes(address));
   const elements = new Map(
     [...topology.peers.values()].flatMap((peer) => tunnelAddresses(peer).map((one) => [one, peer.Address] as const)),
@@ -66,7 +71,7 @@ function withReceiving(rules: Ruleset, self: NetworkPeer, { topology, ingress }:
     ...rules,
     sets: new Map(rules.sets)
       .set('bound_ports', setOf(portType, bound.map(portOf)))
-      .set('peer_ports', setOf(portType, publishedRoutes(ingress).map(portOf)))
+      .set('peer_ports', setOf(portType, published.map(portOf)))
       .set('peer_sources', { kind: 'map', type: 'type ipv4_addr : ipv4_addr', elements }),
     chains: new Map([
       ...rules.chains,
@@ -90,8 +95,12 @@ function firewallChains(self: NetworkPeer, address: string): Record<string, Rule
   };
 }
 
-function withSending(rules: Ruleset, self: NetworkPeer, { topology, ingress, httpProxy }: PeerPortInputs): Ruleset {
-  const routes = publishedRoutes(ingress);
+function withSending(
+  rules: Ruleset,
+  self: NetworkPeer,
+  published: Route[],
+  { topology, ingress, httpProxy }: PeerPortInputs,
+): Ruleset {
   // A machine that has joined again shares its address with its former entry, which has the lower number.
   const peers = [...(ingress.reachablePeers ?? topology.peers).values()]
     .filter(({ Address }) => Address !== self.Address && !self.OtherAddresses.includes(Address))
@@ -100,7 +109,7 @@ function withSending(rules: Ruleset, self: NetworkPeer, { topology, ingress, htt
   const elements = new Map(peers.map((peer) => [peer.Address, tunnelAddress(peer)]));
   const busy = peers.flatMap(({ Address, UnpublishedServices }) =>
     (UnpublishedServices?.IDs ?? [])
-      .flatMap((id) => routes.filter(({ ServiceID }) => ServiceID === id))
+      .flatMap((id) => published.filter(({ ServiceID }) => ServiceID === id))
       .map((route) => `${Address} . ${portOf(route)}`),
   );
   const sets = new Map(rules.sets)

@@ -1,7 +1,5 @@
-import { quoteArgument, quoteShellWord } from '../../../model/shell-words.js';
+import { quoteForPlatform } from '../../../model/shell-words.js';
 import type { Flag, FlagValues } from './flag.js';
-
-const quote = process.platform === 'win32' ? quoteArgument : quoteShellWord;
 
 /** The given ones of these flags for a suggested command, each after a space. */
 export function repeatFlags(values: FlagValues, flags: readonly Flag<unknown>[]): string {
@@ -9,7 +7,7 @@ export function repeatFlags(values: FlagValues, flags: readonly Flag<unknown>[])
     .flatMap((flag) =>
       [values.get(flag) || []]
         .flat()
-        .map((value) => ` --${flag.name}${value === true ? '' : ` ${quote(String(value))}`}`),
+        .map((value) => ` --${flag.name}${value === true ? '' : ` ${quoteForPlatform(String(value))}`}`),
     )
     .join('');
 }

@@ -37,7 +37,9 @@ async function packClient(architecture: string): Promise<PackedInstallation> {
   const stampOf = ({ Package }: PackedInstallation) => `${digest} ${Package.SHA256}`;
 
   const stamp = await readFile(`${cached}.stamp`, 'utf8').catch(() => '');
-  const copy = await writeTemporaryDeb((path) => copyFile(cached, path), architecture, build).catch(() => undefined);
+  const copy = stamp.startsWith(digest)
+    ? await writeTemporaryDeb((path) => copyFile(cached, path), architecture, build).catch(() => undefined)
+    : undefined;
   if (copy && stampOf(copy) === stamp) return copy;
   await copy?.remove();
 

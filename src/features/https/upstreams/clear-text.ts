@@ -1,8 +1,9 @@
 import { dataPathAddressOf } from '../../../model/network/data-path.js';
 import { isPublicAddress } from '../../../model/network/node-encryption.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
-import type { Node, ServiceSpec } from '../../../model/types.js';
+import type { ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { sourcesOfNode } from '../routes/cluster-sources.js';
 import { labelledUrlsOf } from './authors.js';
 import { parseUpstreamURL } from './url-backend.js';
 
@@ -12,14 +13,8 @@ export function clearTextWarnings(spec: ServiceSpec, view: View): string[] {
   const hosts = urls.filter(({ protocol }) => protocol !== 'https').map(({ host }) => host.replace(/[[\]]/g, ''));
   return [...new Set(hosts)].filter(isPublicAddress).flatMap((host) => {
     const nodes = [...view.list('Node')];
-    const node = nodes.find((one) => addressesOf(one).includes(host));
+    const node = nodes.find((one) => [dataPathAddressOf(one), ...sourcesOfNode(one)].includes(host));
     if (node === undefined || nodes.length === 1) return [];
     return `${spec.Name} has a URL without TLS at ${host}, the public address of ${nodeDisplayName(node)}, so other nodes may send its requests in clear text, even with node encryption: use http://SERVICE:PORT or https`;
   });
 }
-
-const addressesOf = (node: Node) => [
-  dataPathAddressOf(node),
-  node.Status?.Addr,
-  ...(node.Description?.HostNetwork?.Addresses ?? []),
-];

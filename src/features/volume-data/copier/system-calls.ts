@@ -2,7 +2,7 @@
 // Names, link targets and attributes are strings with one character for each byte (latin1): they need not be UTF-8.
 import { closeSync, constants, openSync } from 'node:fs';
 import { constants as system } from 'node:os';
-import { checkedCall, koffi, libc } from '../../../model/libc.js';
+import { checkedCall, fcntl, koffi, libc } from '../../../model/libc.js';
 import { exclusionAt } from './excluded-paths.js';
 
 const c = {
@@ -22,7 +22,6 @@ const c = {
   syncfs: libc.func('int syncfs(int)'),
   flock: libc.func('int flock(int, int)'),
   poll: libc.func('int poll(void *, unsigned long, int)'),
-  fcntl: libc.func('int fcntl(int, int, int)'),
   setsockopt: libc.func('int setsockopt(int, int, int, void *, unsigned int)'),
   syscall: libc.func('long syscall(long, long, void *, long, long)'),
 };
@@ -242,5 +241,5 @@ export function becomesReady(fd: number, to: 'read' | 'write', within_ms: number
 /** Fewer switches between processes, where the kernel allows it. It is a pipe in a container, and a socket in a child of Node.js. */
 export function widenPipe(fd: number): void {
   const [F_SETPIPE_SZ, SOL_SOCKET, SO_SNDBUF, bytes] = [1031, 1, 7, 1024 ** 2];
-  if (c.fcntl(fd, F_SETPIPE_SZ, bytes) < 0) c.setsockopt(fd, SOL_SOCKET, SO_SNDBUF, Int32Array.of(bytes), 4);
+  if (fcntl(fd, F_SETPIPE_SZ, bytes) < 0) c.setsockopt(fd, SOL_SOCKET, SO_SNDBUF, Int32Array.of(bytes), 4);
 }

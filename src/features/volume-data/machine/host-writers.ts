@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { constants as system } from 'node:os';
+import { fcntl } from '../../../model/libc.js';
 import {
   closing,
   lastErrno,
-  libcFunction,
   namesInFolder,
   openFolderAt,
   openPinned,
@@ -38,7 +38,6 @@ const localFileSystems = {
 export const isOnLocalDisk = (path: string): boolean =>
   Object.values(localFileSystems).includes(fs.statfsSync(path).type);
 
-const fcntl = libcFunction('int fcntl(int, int, int)');
 const [F_SETSIG, F_SETLEASE, F_RDLCK] = [10, 1024, 0];
 
 /** The kernel refuses a read lease on a file that is open or mapped for writing, in any namespace. Network file systems also refuse it for other reasons. */

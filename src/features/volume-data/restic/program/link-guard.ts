@@ -2,12 +2,11 @@
 // credentials or the repository. The mount option `nosymfollow` prevents that, but Docker Engine does not offer it, and the daemon may not mount.
 import { readFileSync } from 'node:fs';
 import { messageOf, ShoalError } from '../../../../model/errors.js';
-import { checkedCall, libc } from '../../../../model/libc.js';
+import { checkedCall, fcntl, libc } from '../../../../model/libc.js';
 
 const syscall = libc.func('long syscall(long, long, str, long, void *, long)');
 const capget = libc.func('int capget(void *, void *)');
 const capset = libc.func('int capset(void *, void *)');
-const fcntl = libc.func('int fcntl(int, int, int)');
 const execv = libc.func('int execv(str, str *)');
 /** The same on x64 and arm64. Docker's AppArmor profile forbids mount(2). */
 const SYS_mount_setattr = 442;
