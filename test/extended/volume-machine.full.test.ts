@@ -3,10 +3,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import winston from 'winston';
 import { killContainers } from '../../src/features/leases/watchdog/container-processes.js';
+import { HostDirectories } from '../../src/features/volume-data/machine/host-directories.js';
 import { NodeVolumeMachine } from '../../src/features/volume-data/machine/node-volume-machine.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { systemClock as clock } from '../../src/model/async/clock.js';
@@ -20,6 +21,7 @@ import { ClusterListener } from '../../src/security/access/cluster-listener.js';
 import { type Authority, createAuthority } from '../../src/security/certificates/authority.js';
 import { Credentials } from '../../src/security/credentials.js';
 import { DockerEngine } from '../../src/worker/engine/docker-engine.js';
+import { ProgramContainers } from '../../src/worker/helper-containers/program-containers.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, useTestLab } from '../helpers/lab.js';
 import { issueKeyPair, nodeID } from '../helpers/security/certificates.js';
@@ -391,6 +393,26 @@ describe('the volumes of real engines', function () {
     const next = new NodeVolumeMachine(one.options);
     await next.remove(id()).finally(() => next.close());
     assert.ok(!(await labelled()).includes(left.trim()));
+  });
+
+  it('are neither read nor written through a link that replaces a host directory after its check', async () => {
+    const parent = `${dirname(plain().hosts[0]!.daemonLog)}/swapped`;
+    const directory = { name: 'swapped', path: `${parent}/data`, excluded: [], isInStackDirectory: false };
+    const containers = new ProgramContainers(one.engine.access, id(), one.options.log, defaultDiskReserve);
+    const directories = new HostDirectories(containers, clock);
+    await one.shell(parent, 'cd /data; mkdir data other; echo own >data/file; echo other >other/file');
+    const copyID = id();
+    await directories.save(directory, copyID);
+
+    const check = directories.requireRealPath.bind(directories);
+    directories.requireRealPath = async (...args) => {
+      await check(...args);
+      await one.shell(parent, 'cd /data; mv data former; ln -s other data');
+    };
+    for (const action of ['save', 'fill', 'clear'] as const) {
+      await assert.rejects(directories[action](directory, copyID), /data was replaced after Shoal had checked/);
+      assert.equal(await one.shell(parent, 'cd /data; rm data; mv former data; cat data/* other/*'), 'own\nother');
+    }
   });
 
   it('leave no container and no scratch volume behind', async () => {

@@ -3,6 +3,7 @@
 import { parseArgs } from 'node:util';
 import { messageOf } from '../../../model/errors.js';
 import { CopierRefusal, DaemonGone, DaemonLink } from './daemon-link.js';
+import { requireCheckedMounts } from './mount-identity.js';
 import type { CopierTrouble } from './protocol.js';
 import { CopyReceiver } from './receiver.js';
 import { CopySender } from './sender.js';
@@ -28,6 +29,7 @@ async function main(args: string[]): Promise<void> {
   const link = new DaemonLink();
   const side = mode === 'send' ? new CopySender(link) : new CopyReceiver(link);
   try {
+    requireCheckedMounts();
     if (mode === 'finish' && side instanceof CopyReceiver) await side.finish(folder, roots);
     else await side.run(folder, roots, values.base);
   } catch (error) {

@@ -66,6 +66,7 @@ export class EngineVolumeMachine implements VolumeMachine {
       volumes: this.#volumes,
       containers: this.#containers,
       alone: (copyID, work) => this.#alone(copyID, work),
+      identityVariableOf: (mounts) => this.#directories.identityVariableOf(mounts),
       requireSources: (volumes, workID) => this.#requireSources(volumes, workID),
       provideTargets: (volumes) => this.#provideTargets(volumes),
     });
@@ -228,7 +229,10 @@ export class EngineVolumeMachine implements VolumeMachine {
       program: 'volume-copier',
       args: ['send', '/scratch', ...roots.map(({ Target }) => Target)],
       capabilities: senderCapabilities,
-      variables: [exclusionVariable(volumes.map((name) => this.#volumes.selectionOf(name, excluded)))],
+      variables: [
+        exclusionVariable(volumes.map((name) => this.#volumes.selectionOf(name, excluded))),
+        this.#directories.identityVariableOf(roots),
+      ],
       mountsHostPaths: roots.some(({ Type }) => Type === 'bind'),
       mounts: [{ Type: 'volume', Target: '/scratch' }, ...roots], // a volume without a name goes with its container
     });

@@ -9,10 +9,11 @@ import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import type { ProgramContainer, ProgramContainers } from '../../../worker/helper-containers/program-containers.js';
 import { reserveVariable } from '../../../worker/helper-containers/reserve-variable.js';
 import { exclusionVariable } from '../copier/excluded-paths.js';
+import { type HelperMount, identityVariable } from '../copier/mount-identity.js';
 import { startTransfer } from '../copier/transfer.js';
 import { receiverCapabilities } from './copier-capabilities.js';
 import { type HostDirectory, mountSourceOf } from './copy-volumes.js';
-import type { DirectoryState } from './inspect-directory.js';
+import type { DirectoryState, PathState } from './inspect-directory.js';
 
 /** A network file system may hang. */
 const emptyCheckTimeout_ms = 60_000;
@@ -21,6 +22,9 @@ const topOf = (path: string) => `/${path.split('/')[1]}`;
 
 /** Copies between host directories and the volumes of copies. No rename would do: a directory may be a mount point, or on another file system. */
 export class HostDirectories {
+  /** By mount source, as of its latest check. */
+  readonly #identities = new Map<string, string | null>();
+
   constructor(
     private readonly containers: ProgramContainers,
     private readonly clock: Clock,
@@ -42,10 +46,13 @@ export class HostDirectories {
    * The engine follows symbolic links, and a task that mounts a parent directory could plant one. Top-level links are the system's own.
    * `copyID`: of a copy that is to be made, for which a single file must exist.
    */
-  async requireRealPath({ name, path, included }: HostDirectory, copyID = ''): Promise<void> {
-    const check = (command: string) => this.#run(copyID + name, [command, path], [topOf(path)]);
-    if (included && (await check('is-file'))) return;
-    const found = await check('check');
+  async requireRealPath(directory: HostDirectory, copyID = ''): Promise<void> {
+    const { name, path, included } = directory;
+    const source = mountSourceOf(directory);
+    const state = (await this.#run(copyID + name, ['check', path, source], [topOf(path)])) as PathState;
+    if (source !== '/') this.#identities.set(source, state.identity);
+    if (included && state.isFile) return;
+    const found = state.nonDirectory;
     if (included && (found !== null || copyID !== ''))
       throw new ShoalError(
         'failed-precondition',
@@ -58,10 +65,29 @@ export class HostDirectories {
     );
   }
 
+  /** Makes a helper refuse any of these mounts that is not the directory that `requireRealPath` saw. */
+  identityVariableOf(mounts: readonly HelperMount[]): string {
+    return identityVariable(
+      mounts.flatMap(({ Source, Target }) => {
+        const identity = this.#identities.get(Source);
+        return identity === undefined ? [] : { Source, Target, identity };
+      }),
+    );
+  }
+
+  /** As `requireRealPath`, but creates a missing directory, which has no identity yet. */
+  async #provide(directory: HostDirectory): Promise<void> {
+    const source = mountSourceOf(directory);
+    await this.requireRealPath(directory);
+    if (this.#identities.get(source) !== null) return;
+    await this.#run(directory.name, ['empty', '[""]'], [source]); // the engine creates what a container mounts
+    await this.requireRealPath(directory);
+  }
+
   /** Creates the directory if it is missing. `copyID`: of its next contents. */
   async inspect(directory: HostDirectory, copyID?: string): Promise<DirectoryState> {
     const { name } = directory;
-    if (copyID === undefined) await this.requireRealPath(directory); // with a copy, this is a second look
+    if (copyID === undefined) await this.#provide(directory); // with a copy, this is a second look
     const sources = [mountSourceOf(directory), ...(copyID === undefined ? [] : [copyVolumeName(copyID, name)])];
     return (await this.#run(name, ['inspect'], sources, directory)) as DirectoryState;
   }
@@ -107,7 +133,7 @@ export class HostDirectories {
   }
 
   async clear(directory: HostDirectory, copyID: string): Promise<void> {
-    await this.requireRealPath(directory);
+    await this.#provide(directory);
     await this.#run(
       directory.name,
       ['clear'],
@@ -122,7 +148,7 @@ export class HostDirectories {
   }
 
   async #copy(directory: HostDirectory, from: string, to: string, variables: string[] = []): Promise<void> {
-    await this.requireRealPath(directory);
+    await this.#provide(directory);
     await this.mirror(directory, from, to, variables);
   }
 
@@ -159,21 +185,20 @@ export class HostDirectories {
     directory?: HostDirectory,
     variables: string[] = [],
   ) {
+    const mounts = sources.map((Source, at) => ({ Source, Target: `/data/${at}` }));
+    const isCheck = ['check', 'empty'].includes(args[0]!);
     return this.containers.start({
       name,
       program,
-      args: [...args, ...sources.map((_, at) => `/data/${at}`)],
-      variables: [exclusionVariable([directory]), ...variables],
+      args: [...args, ...mounts.map(({ Target }) => Target)],
+      variables: [exclusionVariable([directory]), this.identityVariableOf(isCheck ? [] : mounts), ...variables],
       capabilities: [...receiverCapabilities, 'LEASE'],
       mounts: [{ Type: 'volume', Target: '/scratch' }],
       mountsHostPaths: true,
       overrides: {
         config: {},
         hostConfig: {
-          Binds: sources.map(
-            (source, at) =>
-              `${source}:/data/${at}${['check', 'is-file', 'empty', 'send'].includes(args[0]!) ? ':ro' : ''}`,
-          ),
+          Binds: mounts.map(({ Source, Target }) => `${Source}:${Target}${isCheck || args[0] === 'send' ? ':ro' : ''}`),
         },
       },
     });

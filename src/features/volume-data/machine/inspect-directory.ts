@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { statsAt } from '../../host-paths/file-contents.js';
 import { differsFromUpload } from '../../host-paths/inspect-path.js';
 import { exclusionOf, includedNamesOf } from '../copier/excluded-paths.js';
+import { identifyDirectory } from '../copier/mount-identity.js';
 import {
   closing,
   errnoCodeOf,
@@ -21,8 +22,14 @@ export interface DirectoryState extends HostWrites {
   obstacle?: string | undefined;
 }
 
+export interface PathState {
+  nonDirectory: string | null;
+  isFile: boolean;
+  identity: string | null;
+}
+
 /** The first part of the host's `path` that exists and is no real directory; null if there is none. `top`: where its top-level directory is mounted. */
-export function findNonDirectory(path: string, top: string): string | null {
+function findNonDirectory(path: string, top: string): string | null {
   const parts = path.split('/');
   for (let end = 2; end <= parts.length; end++) {
     const found = fs.lstatSync([top, ...parts.slice(2, end)].join('/'), { throwIfNoEntry: false });
@@ -62,9 +69,14 @@ export function provideFile(path: string): null {
   return null;
 }
 
-/** Takes the arguments of `findNonDirectory`. */
-export function isRealFile(path: string, top: string): boolean {
-  return findNonDirectory(path, top) === path && fs.lstatSync(mountedAt(path, top)).isFile();
+/** Takes the arguments of `findNonDirectory`. `source`: the directory that helpers mount for `path`. */
+export function checkPath(path: string, source: string, top: string): PathState {
+  const nonDirectory = findNonDirectory(path, top);
+  return {
+    nonDirectory,
+    isFile: nonDirectory === path && fs.lstatSync(mountedAt(path, top)).isFile(),
+    identity: identifyDirectory(top, source.split('/').slice(2)),
+  };
 }
 
 function isEmpty(directory: string): boolean {

@@ -15,6 +15,7 @@ import type { ProgramContainers } from '../../../worker/helper-containers/progra
 import { ToolImages } from '../../../worker/helper-containers/tool-images.js';
 import { runIsolated } from '../backups/verification/isolated-command.js';
 import { exclusionVariable } from '../copier/excluded-paths.js';
+import type { HelperMount } from '../copier/mount-identity.js';
 import { volumeDataLabels } from '../labels.js';
 import type {
   BackupFinding,
@@ -42,9 +43,10 @@ export interface ResticMachineParts extends Pick<Runtime, 'clock' | 'log'> {
   containers: ProgramContainers;
   /** Runs `work` when nothing else works on the copy. */
   alone(copyID: string, work: () => Promise<void>): Promise<void>;
-  /** Before volumes themselves are read or written. A machine that only reads repositories has neither. */
+  /** Before volumes themselves are read or written. A machine that only reads repositories has none of these. */
   requireSources?(volumes: readonly string[], workID: string): Promise<void>;
   provideTargets?(volumes: readonly VolumeDescription[]): Promise<void>;
+  identityVariableOf?(mounts: readonly HelperMount[]): string;
 }
 
 interface JobContainer {
@@ -253,6 +255,7 @@ export class ResticMachine implements BackupMachine {
       args: [],
       variables: [
         exclusionVariable(Object.values(live), Object.keys(live).map(folderInSnapshot)),
+        ...(this.parts.identityVariableOf ? [this.parts.identityVariableOf(liveMounts)] : []),
         ...(task.is === 'restore-in-place' && task.isRecovery ? ['SHOAL_LINK_GUARD=optional'] : []),
       ],
       mountsHostPaths: liveMounts.some(({ Type }) => Type === 'bind'),

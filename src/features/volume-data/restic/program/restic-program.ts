@@ -3,6 +3,7 @@
 
 import { LogFrameDecoder } from '../../../../model/encoding/log-frames.js';
 import { codeOf, messageOf } from '../../../../model/errors.js';
+import { requireCheckedMounts } from '../../copier/mount-identity.js';
 import { type Job, type JobReport, jobFrames, places, usesPersistentCache } from '../job.js';
 import { cacheDirectoryOf, trimCaches } from './cache.js';
 import { checkOrRepair, dropLostPacks } from './check-job.js';
@@ -42,6 +43,7 @@ async function work(restic: Restic, { task }: Job, onDump: DumpInput): Promise<v
 
 async function main(): Promise<void> {
   try {
+    requireCheckedMounts();
     if (process.argv.length > 2) guardMounts(process.argv.slice(2));
   } catch (error) {
     return reportFailure(error);
