@@ -1,4 +1,5 @@
 import { isRouted } from '../../../manager/reconcile/routed-ports.js';
+import { parseTime } from '../../../manager/reconcile/time.js';
 import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
 import { failedProbeOf } from '../../../manager/reconcile/updates/frontend-probes.js';
 import { stackServicesOf } from '../../../manager/reconcile/updates/stack-services.js';
@@ -7,6 +8,7 @@ import { dependenciesOf } from '../../../model/service/depends-on.js';
 import { showsMaintenancePage } from '../../../model/service/downtime.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
 import { hasNewTaskSpec, isReleaseUndecided } from '../../../model/service/release.js';
+import { slowStart_ms } from '../../../model/task/readiness.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { canReach } from './outages.js';
@@ -66,8 +68,12 @@ const isUnproven = (service: Service) => isReleaseUndecided(service) && hasNewTa
 const hasFailedAndRuns = ({ Release, UpdateStatus }: Service) =>
   Release?.State === 'failed' || UpdateStatus?.State === 'rollback_started';
 
-export const isDatabase = (view: View, { ID, Release }: Service): boolean =>
-  Boolean(Release?.Data) &&
+/** Whether failed requests may only mean that a server is loading its data. Not every database has a known port. */
+export const mayBeLoadingData = ({ view, service, now_ms }: JudgedService): boolean =>
+  Boolean(service.Release!.Data) &&
+  (isDatabase(view, service) || now_ms - (parseTime(service.UpdateStatus?.CompletedAt) ?? now_ms) < slowStart_ms);
+
+const isDatabase = (view: View, { ID }: Service) =>
   [...view.tasksOfService(ID)].some(({ Status }) =>
     Status?.Listening?.Ports.some((port) => databasePorts.includes(port)),
   );

@@ -22,7 +22,7 @@ import { isFinal } from '../../../model/task/task-states.js';
 import type { Release, ReleaseBaseline, Service, Task, TaskTraffic } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { CrashRecord, usualCrashes } from './crashes.js';
-import { frontendsOf, hasSuspectBackend, isBlamedBefore, isDatabase } from './frontends.js';
+import { frontendsOf, hasSuspectBackend, isBlamedBefore, mayBeLoadingData } from './frontends.js';
 import { Outages } from './outages.js';
 import { RequestSamples, sample_ms } from './request-samples.js';
 
@@ -109,7 +109,7 @@ export class ReleaseObservation {
     const { view, service } = of;
     const { Monitor, MaxFailureRatio = 0 } = service.Spec!.UpdateConfig ?? {};
     if (openCanariesOf(service)) return undefined; // they have their own verdict
-    const frontends = isDatabase(view, service) ? [] : this.frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
+    const frontends = this.frontendIDs.flatMap((id) => view.get('Service', id) ?? []);
     if (frontends.length > 0) this.#countAtFrontends(of, tasks, frontends);
     else if (isRouted(view, service) || this.#crashes.isUndecided)
       this.#count(of, tasks, this.#load.of(service.ID, ['traffic']));
@@ -166,6 +166,7 @@ export class ReleaseObservation {
     const isCounted =
       this.#baseline.Requests > 0 &&
       tasks.some(serves) &&
+      !mayBeLoadingData(of) &&
       !frontends.some((one) => isBlamedBefore(of.view, one, of.service));
     const counted = isCounted ? frontends.flatMap(({ ID }) => [...of.view.tasksOfService(ID)]).filter(serves) : [];
     this.#requests.add(totals, new Set(counted.map(({ ID }) => ID)), new Set(), of.now_ms);

@@ -165,6 +165,8 @@ describe('the watch of a release', () => {
         cluster.report({ State: 'running', Listening: { Ports: [port] } }, 'shop_app');
         cluster.visit(70);
       }
+      assert.equal(cluster.stored('app').Release!.State, 'open', 'any server has time to load its data');
+      cluster.visit(120);
       assert.equal(cluster.stored('app').Release!.State, expected);
     });
 
