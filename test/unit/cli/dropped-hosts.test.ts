@@ -53,7 +53,13 @@ describe('shoal deploy with a changed hostname', () => {
       );
     const ContainerSpec = { Labels: site('old.test').Labels };
     await assert.rejects(deploy({ Name: 'web', TaskTemplate: { ContainerSpec } }), /is not in deploy.labels/);
-    await assert.doesNotReject(deploy({ Name: 'web', Labels: { homepage: 'old.test' } }));
+    await assert.rejects(
+      deploy({ Name: 'web', Labels: { 'shaol.http.host': 'timeout.test' } }, { from: 'timeout.test' }),
+      /is unknown/,
+    );
+    await assert.doesNotReject(deploy({ ...site('node.test'), TaskTemplate: { ContainerSpec } }));
+    for (const name of ['homepage', 'x-shoal.http.host'])
+      await assert.doesNotReject(deploy({ Name: 'web', Labels: { [name]: 'old.test' } }));
   });
 
   it('asks on a terminal even if the new name resolves, as any typo does under wildcard DNS, or if there is none', async () => {

@@ -43,26 +43,18 @@ export async function confirmDroppedHosts(
   change: HostChange,
   lookUp = lookUpHost,
 ): Promise<void> {
-  const { client, input, err } = context;
+  const { input, err } = context;
   if (change.served.length === 0) return;
   const { dropped, added } = await compareHosts(context, stack, change);
   if (dropped.length === 0) return;
-  const resolve = (hosts: string[]) => Promise.all(hosts.map((host) => (canLookUp(host) ? lookUp(host) : undefined)));
-  const [before, after] = await Promise.all([resolve(dropped), resolve(added)]);
-  // A machine that cannot resolve the old hostname, as behind a proxy, cannot judge the new one.
-  const lost = dropped.filter((host, at) => !canLookUp(host) || before[at]?.length);
-  if (lost.length === 0) return;
-  const addresses = await findClusterAddresses(serverNameOf(client.host), await client.get<Node[]>('/nodes'), lookUp);
-  // The former hostnames may lead here through a CDN or a load balancer.
-  const known = new Set([...addresses, ...before.flat()]);
-  const unreachable = added.filter((_, at) => !after[at]?.some((address) => known.has(address)));
-  const mislabeled = findMislabeledHost(change.specs, lost);
+  const unreachable = await findUnreachableHosts(context, dropped, added, lookUp);
+  const mislabeled = findMislabeledHost(change.specs, dropped);
   const suspicion =
     unreachable.length > 0
       ? `, and this machine finds no DNS record that points ${unreachable.join(', ')} to the cluster`
       : mislabeled;
 
-  const finding = `stack ${stack} would stop serving ${lost.join(', ')}${suspicion}`;
+  const finding = `stack ${stack} would stop serving ${dropped.join(', ')}${suspicion}`;
   if (change.isDryRun) return void err.write(`Warning: ${finding}.\n`);
   const asks = isTerminal(input);
   if (asks ? await askYesOrNo(input, err, `Warning: ${finding}.\nDeploy anyway?`) : suspicion === '') return;
@@ -73,15 +65,35 @@ export async function confirmDroppedHosts(
   throw new CliError(`${asks ? '' : `${finding}. `}Nothing was changed.\n${typoAdvice}${otherwise}`);
 }
 
+async function findUnreachableHosts(
+  { client }: CommandContext,
+  dropped: string[],
+  added: string[],
+  lookUp: typeof lookUpHost,
+): Promise<string[]> {
+  if (added.length === 0) return [];
+  const resolve = (hosts: string[]) => Promise.all(hosts.map((host) => (canLookUp(host) ? lookUp(host) : undefined)));
+  const [before, after] = await Promise.all([resolve(dropped), resolve(added)]);
+  // A machine that cannot resolve the old hostname, as behind a proxy, cannot judge the new one.
+  const lost = dropped.filter((host, at) => !canLookUp(host) || before[at]?.length);
+  if (lost.length === 0) return [];
+  const addresses = await findClusterAddresses(serverNameOf(client.host), await client.get<Node[]>('/nodes'), lookUp);
+  // The former hostnames may lead here through a CDN or a load balancer.
+  const known = new Set([...addresses, ...before.flat()]);
+  return added.filter((_, at) => !after[at]?.some((address) => known.has(address)));
+}
+
 /** The end of a sentence about a label that still has one of the hostnames, but is misspelled or on the container. Empty if there is none. */
 function findMislabeledHost(specs: readonly ServiceSpec[], hosts: readonly string[]): string {
   const findIn = (labels: Record<string, string> = {}) =>
     Object.entries(labels).find(
       ([name, value]) =>
+        !name.startsWith('x-') && // disabled on purpose
         value.split(',').some((one) => hosts.includes(one.trim().toLowerCase())) &&
         editDistance(name.toLowerCase(), routeLabels.host.name) <= typos_max,
     )?.[0];
   for (const { Name, Labels, TaskTemplate } of specs) {
+    if (Labels?.[routeLabels.host.name]) continue;
     const [misspelled, misplaced] = [findIn(Labels), findIn(TaskTemplate?.ContainerSpec?.Labels)];
     if (misspelled) return `, because the label ${misspelled} of ${Name} is unknown`;
     if (misplaced) return `, because the label ${misplaced} of ${Name} is not in deploy.labels`;
