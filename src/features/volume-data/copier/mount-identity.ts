@@ -3,7 +3,7 @@
 import { closeSync, constants, openSync, statSync } from 'node:fs';
 
 const variable = 'SHOAL_MOUNT_IDENTITIES';
-const O_PATH = 0o10000000;
+export const O_PATH = 0o10000000;
 
 export interface HelperMount {
   Source: string;
@@ -27,8 +27,9 @@ export function identifyDirectory(start: string, [name, ...names]: readonly stri
   try {
     fd = openSync(`${start}/${name}`, O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW);
     return identifyDirectory(`/proc/self/fd/${fd}`, names);
-  } catch {
-    return null;
+  } catch (error) {
+    if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes((error as NodeJS.ErrnoException).code ?? '')) return null;
+    throw error;
   } finally {
     if (fd !== undefined) closeSync(fd);
   }

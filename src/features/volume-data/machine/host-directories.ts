@@ -50,7 +50,7 @@ export class HostDirectories {
     const { name, path, included } = directory;
     const source = mountSourceOf(directory);
     const state = (await this.#run(copyID + name, ['check', path, source], [topOf(path)])) as PathState;
-    if (source !== '/') this.#identities.set(source, state.identity);
+    if (source !== '/') this.#identities.set(source, state.identity); // the check does not see the root
     if (included && state.isFile) return;
     const found = state.nonDirectory;
     if (included && (found !== null || copyID !== ''))
