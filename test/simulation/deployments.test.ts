@@ -1,8 +1,11 @@
-import { simulateSeeds } from './run-seeds.js';
+import { simulateEach, simulateSeeds } from './run-seeds.js';
 
 describe('generated stacks', function () {
   this.timeout(3_600_000);
 
   it('are deployed as their dry runs say, not changed by a second deployment, and rolled back', () =>
     simulateSeeds('deployments', { short: 1, full: 4 }, []));
+
+  it('have a dry run that says start-first for a task that first waits for its dependency', () =>
+    simulateEach('deployments', [88010104], '0.5'));
 });

@@ -48,6 +48,8 @@ export class ClusterSimulation {
   now: number;
   #activeTasks = new Set<string>();
   #scannedTasks = 0;
+  /** A task that waits for a node counts again when it is placed. */
+  #starts = 0;
 
   /** `view`: the cluster as it is, of which nothing changes. `now`: milliseconds since 1970. */
   constructor(view: View, now: number, random: Random) {
@@ -118,7 +120,7 @@ export class ClusterSimulation {
   }
 
   get #progress(): number {
-    return this.startedAt.size + this.stoppedAt.size - this.stoppedFirst.size;
+    return this.#starts + this.stoppedAt.size - this.stoppedFirst.size;
   }
 
   /** Takes every task as far as its worker may. Whether any moved. */
@@ -189,7 +191,10 @@ export class ClusterSimulation {
       this.#activeTasks.add(id);
       this.changedTasks.set(id, after);
       if (before === undefined && after.ReplacesTaskID !== '') this.#successors.set(after.ReplacesTaskID, id);
-      if (before === undefined || before.NodeID !== after.NodeID) this.startedAt.set(id, this.steps);
+      if (before === undefined || before.NodeID !== after.NodeID) {
+        this.startedAt.set(id, this.steps);
+        this.#starts++;
+      }
     }
     const wasUp = before !== undefined && stateOrder(before.DesiredState) < stateOrder('shutdown');
     const isUp = after !== undefined && stateOrder(after.DesiredState) < stateOrder('shutdown');
