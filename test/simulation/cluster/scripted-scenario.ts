@@ -11,7 +11,7 @@ import type { Host } from './hosts/host.js';
 /** A scenario that takes one step after the other, by default on three managers and a worker. */
 export abstract class ScriptedScenario {
   protected readonly cluster: Cluster;
-  protected readonly now: () => number;
+  readonly now: () => number;
   private checkedIndex = 0;
 
   constructor(

@@ -134,7 +134,9 @@ class MassSilenceScenario extends CopyingScenario {
     const zone = this.workers.slice(0, Math.floor(this.cluster.hosts.length / 3));
     for (const host of zone) host.powerOff();
     await this.pass(8_000);
-    assert.equal(this.runningOn(this.others(...zone), 'web').length, webReplicas, 'a minority heals slowly');
+    // A stand-in of the previous partition may still be draining.
+    const wanted = this.runningOn(this.others(...zone), 'web').filter(({ DesiredState }) => DesiredState === 'running');
+    assert.equal(wanted.length, webReplicas, 'a minority heals slowly');
     for (const host of zone) host.powerOn();
     await this.pass(45_000);
   }

@@ -298,7 +298,10 @@ for (const [what, created, changed] of [
   story(`is updated with exit code 0 if it ${what}`, async (owner) => {
     await owner.create(`--listen-timeout 20s ${created}`);
     await owner.update(changed);
+    const ended_ms = owner.now();
+    await owner.wait(1); // the leader's decision may not be committed yet
     assert.equal(owner.service.UpdateStatus?.State, 'completed');
+    assert.ok(Date.parse(owner.service.UpdateStatus.CompletedAt) <= ended_ms);
   });
 }
 
