@@ -209,7 +209,7 @@ function judgeClusterState(
 }
 
 function findingOf({ Code, Severity, Message, Details, Remedy: Fix, Command }: Problem) {
-  return { Code, Severity, Message, Cause: Details || Message, Fix, Command };
+  return { Code, Severity, Message, Cause: Details?.replace(/^Cause: /, '') || Message, Fix, Command };
 }
 
 /** Where traffic did not reach a node, asks it for the firewall rule. If it names none, the finding keeps its general advice. */
