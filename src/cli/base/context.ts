@@ -35,6 +35,12 @@ export const configFlag = textFlag('config', 'Directory with Docker client crede
   values: 'directory',
 });
 
+const unusedTokenWarning = `Warning: SHOAL_TOKEN is sent only over TLS, so its limits do not apply to this command.
+To use it, add "--dashboard-addr ADDRESS:8443" to SHOAL_FLAGS in /etc/default/shoal on a manager, and restart its daemon.
+Save the output of "shoal swarm ca" as ca.pem, and connect like this:
+  shoal --tlsverify --tlscacert ca.pem -H tcp://ADDRESS:8443 service ls
+`;
+
 /** Creates the context of this process. `host` is the value of `-H`. */
 export function createContext(host: string | undefined, globalFlags: FlagValues = new FlagValues()): CommandContext {
   const folder = globalFlags.get(configFlag);
@@ -49,6 +55,8 @@ export function createContext(host: string | undefined, globalFlags: FlagValues 
     get client() {
       if (client !== undefined) return client;
       const endpoint = chooseEndpoint(host, globalFlags, env);
+      if (env.SHOAL_TOKEN && (endpoint.tls === undefined || /^(?:ssh|unix):/.test(endpoint.host)))
+        process.stderr.write(unusedTokenWarning);
       client = createClient(endpoint.host, endpoint.tls, {
         accessToken: env.SHOAL_TOKEN,
         user: localUser(env),

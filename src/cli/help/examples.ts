@@ -210,7 +210,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   'shoal system df': { 'Find out what fills the disk of a node': 'shoal system df --verbose node2' },
   'shoal system prune': { 'Preview what can be removed from all nodes': 'shoal system prune --dry-run' },
   'shoal token create': {
-    'Let a CI/CD pipeline deploy one stack for 30 days':
+    'Let a pipeline deploy one stack for 30 days, with the token in SHOAL_TOKEN':
       'shoal token create --role operate --stack shop --expires 30d ci',
   },
   'shoal top': {

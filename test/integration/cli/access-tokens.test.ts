@@ -66,7 +66,11 @@ describe('access tokens, with the programs that people use', function () {
     assert.match(refused.err, /needs the role admin; the access token ci has the role operate/);
 
     const listed = await run(program, [...remote, 'secret', 'ls', '--format', '{{.Name}}'], { SHOAL_TOKEN: token });
-    assert.deepEqual([listed.code, listed.out], [0, 'key']);
+    assert.deepEqual([listed.code, listed.out, listed.err], [0, 'key', '']);
+    const local = await run(program, ['-H', `unix://${daemon.socket}`, 'secret', 'ls'], { SHOAL_TOKEN: token });
+    assert.match(local.err, /^Warning: SHOAL_TOKEN is sent only over TLS/);
+    const advised = /--tlsverify .*/.exec(local.err)![0].replace('ca.pem', ca).replace('ADDRESS:8443', address);
+    assert.equal((await run(program, advised.split(' '), { SHOAL_TOKEN: token })).code, 0);
     assert.match(daemon.output, /"by":"token ci".*create secret key|create secret key.*"by":"token ci"/);
     assert.ok(!daemon.output.includes(token));
   });
