@@ -5,7 +5,9 @@ const launcher = __filename.slice(0, -'.js'.length);
 
 /** Replaces this process with bin/shoal, which has the daemon's memory settings. Node.js 20 has no execve, and later ones close systemd's sockets. */
 function execLauncher() {
-  const libc = require(`@koromix/koffi-linux-${process.arch}`).load(null);
+  const bundled = `${__dirname}/../dist/bundle/koffi-${process.arch}.node`;
+  const koffi = require('node:fs').existsSync(bundled) ? bundled : `@koromix/koffi-linux-${process.arch}`;
+  const libc = require(koffi).load(null);
   const fcntl = libc.func('int fcntl(int, int, int)');
   const F_SETFD = 2;
   for (let fd = 0; fd < 3 + Number(process.env.LISTEN_FDS ?? 0); fd++) fcntl(fd, F_SETFD, 0); // clears close-on-exec

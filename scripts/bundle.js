@@ -90,8 +90,8 @@ for (const name of ['shoal', 'http-client', 'interim-dns', 'lease-watchdog', 're
 
 // For src/model/libc.ts. A new file, since a running program has the old one mapped.
 const koffi = `node_modules/@koromix/koffi-linux-${process.arch}/linux_${process.arch}/koffi.node`;
-rmSync(join(folder, 'koffi.node'), { force: true });
-if (process.platform === 'linux') write('koffi.node', readFileSync(koffi));
+rmSync(join(folder, `koffi-${process.arch}.node`), { force: true });
+if (process.platform === 'linux') write(`koffi-${process.arch}.node`, readFileSync(koffi));
 
 // The proxy starts a thread from this text.
 const bcrypt = await transform(readFileSync('node_modules/bcryptjs/umd/index.js', 'utf8'), { minify: true });

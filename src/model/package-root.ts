@@ -14,8 +14,13 @@ export function packageRoot(): string {
   return folder;
 }
 
-/** Koffi's binary in the bundle. An installation by npm is for all architectures, and has it in a separate package: then that package's main file. */
+export const bundledKoffi = (processor: string = process.arch) => `dist/bundle/koffi-${processor}.node`;
+
+/**
+ * Koffi's binary in the bundle. An npm package from another kind of machine lacks it: then the main file of an optional dependency. That alone would
+ * not do, because `npm install -g git+…` may delete its dependencies (see scripts/prepare.js).
+ */
 export function koffiModulePath(): string {
-  const bundled = join(packageRoot(), 'dist/bundle/koffi.node');
+  const bundled = join(packageRoot(), bundledKoffi());
   return existsSync(bundled) ? bundled : createRequire(bundled).resolve(`@koromix/koffi-linux-${process.arch}`);
 }

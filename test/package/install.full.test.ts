@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run, tryRun } from '../../src/lab/run.js';
-import { packageRoot } from '../../src/model/package-root.js';
+import { bundledKoffi, packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { packInto } from './npm-files.js';
 
@@ -19,6 +19,9 @@ describe('shoal installed by npm on a machine with Node and Docker Engine alone'
     const args = ['install', '--global', '--prefix', prefix, '--cache', cache, from];
     const { code, stderr } = await tryRun('npm', args, { cwd: root });
     assert.equal(code, 0, stderr);
+    // npm loses the dependencies of a git URL in a race. A tarball may be from a machine with another processor.
+    const lacking = name === 'repository' ? 'node_modules' : bundledKoffi();
+    rmSync(join(prefix, 'lib/node_modules/shoal', lacking), { recursive: true, force: true });
     return join(prefix, 'bin', 'shoal');
   };
 

@@ -1,7 +1,7 @@
 import { cpSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { run } from '../../src/lab/run.js';
-import { packageRoot } from '../../src/model/package-root.js';
+import { bundledKoffi, packageRoot } from '../../src/model/package-root.js';
 
 /** All packages are `devDependencies`, since the program is bundled. These must stay out of it. */
 export const developmentPackages = [
@@ -14,7 +14,7 @@ export const developmentPackages = [
   'typescript',
 ];
 
-/** The file list of the npm package: no sources, tests or source maps, and no binary of one architecture. */
+/** The file list of the npm package: no sources, tests or source maps. */
 export function expectedFiles(): string[] {
   return [
     'LICENSE',
@@ -27,6 +27,7 @@ export function expectedFiles(): string[] {
     'dist/bundle/build.txt',
     'dist/bundle/package-sources.json',
     'dist/bundle/third-party-licences.txt',
+    bundledKoffi(),
     ...filesIn('bin', /./),
     ...filesIn('dist/bundle', /\.c?js$/),
     ...filesIn('dist/bundle/ui', /\.(css|html|js|svg)$/),

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { constants, gzipSync } from 'node:zlib';
-import { packageRoot } from '../../model/package-root.js';
+import { bundledKoffi, packageRoot } from '../../model/package-root.js';
 import type { PackageEntry } from './archives.js';
 import { fetchNpmFiles, fetchRuntime, type ServerArchitecture, serverArchitectures } from './runtime.js';
 import { type PackageSources, packageSourcesName, readPackageDescription } from './sources.js';
@@ -44,7 +44,7 @@ export async function programEntries(
   return [
     ...portableFiles().map((path) => packageEntry(`lib/shoal/${path}`, readOwn(path))),
     packageEntry('lib/shoal/package.json', `${JSON.stringify({ name, version, ...description }, null, 2)}\n`),
-    packageEntry('lib/shoal/dist/bundle/koffi.node', koffi),
+    packageEntry(`lib/shoal/${bundledKoffi(serverArchitectures[architecture].processor)}`, koffi),
     packageEntry('lib/shoal/runtime/node', node, true),
     packageEntry('lib/shoal/runtime/LICENSE', licence),
     packageEntry('lib/shoal/bin/shoal', launcher, true),
@@ -87,7 +87,7 @@ async function binariesFor(architecture: ServerArchitecture, { locked }: Package
     return {
       node: readOwn('runtime/node'),
       licence: readOwn('runtime/LICENSE'),
-      koffi: readOwn('dist/bundle/koffi.node'),
+      koffi: readOwn(bundledKoffi()),
     };
   const name = `@koromix/koffi-linux-${processor}`;
   const [[koffi], runtime] = await Promise.all([

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import tar from 'tar-stream';
 import { installedBuild } from '../../model/build.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { koffiModulePath, packageRoot } from '../../model/package-root.js';
+import { bundledKoffi, koffiModulePath, packageRoot } from '../../model/package-root.js';
 import type { EngineAccess } from '../engine/engine-requests.js';
 import { createHelperImage } from './helper-image.js';
 
@@ -115,7 +115,7 @@ export async function imageFiles(libraries: readonly string[], prefix = ''): Pro
   const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`)];
   return new Map([
     [`${prefix}${home}/node`, process.execPath],
-    [`${prefix}${home}/dist/bundle/koffi.node`, koffiBinary()],
+    [`${prefix}${home}/${bundledKoffi()}`, koffiBinary()],
     ...own.map((path) => [`${prefix}${home}/${path}`, join(root, path)] as const),
     ...libraries.map((path) => [prefix + path, path] as const),
     ...externalBuiltins().map((path) => [path, path] as const),
