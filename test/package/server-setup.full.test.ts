@@ -72,10 +72,10 @@ describe('setup over SSH, from a laptop to HTTPS on empty servers', function () 
   }
 
   it('installs Shoal and Docker Engine, creates a cluster with the given flags, and makes it the current context', async () => {
-    assert.match(
-      await setUp(`shoal swarm init ssh://root@server1 ${relaxedHeartbeat} --task-history-limit 7`),
-      /^Plan for server1 /m,
-    );
+    const output = await setUp(`shoal swarm init ssh://root@server1 ${relaxedHeartbeat} --task-history-limit 7`);
+    assert.match(output, /^Plan for server1 /m);
+    const codesIn = (text: string) => text.match(/(?<=^warning: .*)\[[\w-]+\]$/gm);
+    assert.deepEqual(codesIn(output), codesIn(await user.type('shoal doctor || true')));
     assert.equal(await nodes(), 'node1 Ready Leader\n');
     assert.match(await lab.laptop.shell('shoal info'), /Task History Retention Limit: 7/);
     await servers[0]!.shell('wg --version && test ! -e /var/cache/shoal-setup');

@@ -11,6 +11,7 @@ import { messageOf } from '../../model/errors.js';
 import { shoalVersion } from '../../model/version.js';
 import { checkNewNodes } from './install/doctor-checks.js';
 import { prepareServer } from './install/prepare-server.js';
+import { waitForNode } from './install/wait-for-node.js';
 import { chooseFirstAddress, refuseMember } from './plan/membership.js';
 import { describeServerPlan, planServer } from './plan/plan-server.js';
 import type { ServerFacts } from './plan/server-facts.js';
@@ -68,6 +69,7 @@ async function initServer(session: SetupSession, url: string, values: FlagValues
     remote,
     saveContext(remote.env, { name: server.address.hostname, host: url, description: 'Shoal cluster' }),
   );
+  if (!membership) await waitForNode(remote, server);
   await checkNewNodes(remote);
   session.print(
     '\nNext, run "shoal deploy" in the directory of a Compose project. "shoal node add" adds more servers.',

@@ -1,17 +1,16 @@
-import { objectPath } from '../../cli/base/client/client.js';
 import { CliError, DaemonError } from '../../cli/base/errors.js';
 import type { readNodeFlags } from '../../cli/swarm/flags.js';
 import { tokenOf } from '../../cli/swarm/join-token.js';
-import type { Info } from '../../cli/system/info.js';
-import type { Node, Swarm } from '../../model/api-types.js';
+import type { Swarm } from '../../model/api-types.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { checkNewNodes } from './install/doctor-checks.js';
 import { type PlannedServer, prepareServer } from './install/prepare-server.js';
+import { waitForNode } from './install/wait-for-node.js';
 import { checkHostnameUnique, refuseMember } from './plan/membership.js';
 import { describeServerPlan, planServer, type SetupGoal } from './plan/plan-server.js';
 import type { ServerFacts } from './plan/server-facts.js';
 import { explainUnreachable, findReachable } from './reach-managers.js';
-import { rootCommand, SetupError } from './setup-error.js';
+import { SetupError } from './setup-error.js';
 import { findingsAboutOtherPorts, type SetupSession } from './setup-session.js';
 import type { RemoteServer } from './ssh/remote-server.js';
 import type { TargetCluster } from './target-cluster.js';
@@ -22,8 +21,6 @@ interface ExaminedServer {
   /** The addresses of the managers that it can connect to. */
   reached: readonly string[];
 }
-
-const ready_ms_max = 60_000;
 
 /** One run of `shoal node add`. A server that fails does not stop the others. */
 export class NodeAddition {
@@ -122,24 +119,9 @@ export class NodeAddition {
       this.session.show(server, 'joining …');
       await this.#turns.run(() => this.#join(server));
     }
-    const { client, clock, sleep } = this.session.context;
-    const id = (await server.client.get<Info>('/info')).Swarm?.NodeID ?? '';
-    const end_ms = clock.monotonic() + ready_ms_max;
-    for (; ; await sleep(250)) {
-      const { Status, Spec, Description } = await client.get<Node>(objectPath('nodes', id));
-      if (Status?.State === 'ready') {
-        this.session.show(server, `ready as ${Spec?.Role} ${Description?.Hostname}, at ${Status.Addr}`);
-        return id;
-      }
-      if (clock.monotonic() < end_ms) continue;
-      const cause = Status?.Message || 'it has not reported to a manager';
-      throw new SetupError(
-        `${server.name} has joined, but is not ready`,
-        cause,
-        'Check the server.',
-        rootCommand(server, 'shoal doctor'),
-      );
-    }
+    const { ID = '', Status, Spec, Description } = await waitForNode(this.session.context, server);
+    this.session.show(server, `ready as ${Spec?.Role} ${Description?.Hostname}, at ${Status?.Addr}`);
+    return ID;
   }
 
   /** The token travels only in the body of a request, so no process list or log has it. */
