@@ -14,16 +14,18 @@ import { backupLabelsOf } from './backups/settings.js';
 import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
 import { dumpWarnings, leftOutOfSpec } from './mounts/left-out.js';
-import { requireSeparateDirectories } from './mounts/separate-directories.js';
+import { requireSeparateDirectories, writableRepositoryWarnings } from './mounts/separate-directories.js';
 import { wordsOf } from './move-words.js';
 
 export const volumeDataRules: ServiceRules = {
   created: (service, { view }) => checkService(view, service),
   updated: (service, { view }) => checkService(view, service),
   specWarnings(spec, view) {
-    if (backupLabelsOf(view, spec) === undefined) return [];
+    const ofRepositories = writableRepositoryWarnings(view, spec);
+    if (backupLabelsOf(view, spec) === undefined) return ofRepositories;
     const command = spec.Labels[backupLabels.command.name];
     return [
+      ...ofRepositories,
       ...leftOutOfSpec(view, 'the backup', spec),
       ...(command ? dumpWarnings(view, spec) : []),
       ...shellWarnings(command),

@@ -2,8 +2,9 @@ import { repositoryDirectories } from '../../../manager/volumes/repository-direc
 import { ShoalError } from '../../../model/errors.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
-import type { Node, Service } from '../../../model/types.js';
+import type { Node, Service, ServiceSpec } from '../../../model/types.js';
 import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
+import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
 import { backupLabelsOf } from '../backups/settings.js';
@@ -28,6 +29,21 @@ export function requireSeparateDirectories(view: View, service: Service): Servic
     );
   }
   return service;
+}
+
+/** About the repositories that a bad release of this service could destroy. A sidecar may need to write there, so it is not refused. */
+export function writableRepositoryWarnings(view: View, spec: ServiceSpec): string[] {
+  const mounts = hostMountsOf(spec.TaskTemplate).filter(({ isWritable }) => isWritable);
+  if (mounts.length === 0) return [];
+  const repositories = [backupLabels.repository.read(spec.Labels) ?? '', ...repositoryDirectories(view)].filter(
+    isFolder,
+  );
+  return mounts.flatMap(({ path, target }) => {
+    const repository = repositories.find((one) => path === '/' || isPathWithin(one, path));
+    return repository
+      ? `${spec.Name} can delete or replace the backup repository ${repository} through its mount at ${target}: make that mount read-only, or keep the repository outside ${path}`
+      : [];
+  });
 }
 
 /** An older node would back up or replace a repository together with the project directory that contains it. */

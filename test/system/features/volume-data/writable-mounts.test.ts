@@ -352,6 +352,19 @@ describe('writable mounts without a plain named volume', () => {
     assert.equal((await create('/srv/app')).code, 0);
   });
 
+  itInFull('get a warning if they contain a repository, unless they are read-only', async () => {
+    const warning = /can delete or replace the backup repository \/srv\/app\/backups/;
+    await deployApp(
+      [{ Type: 'volume', Source: 'shop_data', Target: '/data' }],
+      backupLabelsOf({ repository: '/srv/app/backups' }),
+    );
+    lead();
+    const create = async (mount: string) =>
+      (await api.shoal(`service create -d --no-resolve-image --mount type=bind,target=/d,source=${mount} lab/bb`)).err;
+    assert.match(await create('/srv/app'), warning);
+    for (const mount of ['/srv/app,readonly', '/srv/app/uploads']) assert.doesNotMatch(await create(mount), warning);
+  });
+
   itInFull('are named as left out of a dump that stands for several volumes', async () => {
     api.backend.useDefaults('0.3');
     const mounts = [bind, { Type: 'volume', Source: 'shop_data', Target: '/data' }];
