@@ -80,7 +80,12 @@ function followSize({ connect }: TaskTarget, client: ProcessClient, { stream, pa
   client.onResize = () => {
     last = last.then(() => apply(client.size ?? size!)).catch(() => {});
   };
-  // Older engines ignore the size at the start, and refuse another one until the process runs.
-  client.onResize();
-  stream.once('data', client.onResize);
+  // Older engines ignore the size at the start, and refuse another one until the process runs. Input waits, so that a first command sees it.
+  const applyBeforeInput = () => {
+    stream.cork();
+    client.onResize();
+    void last.then(() => stream.uncork());
+  };
+  applyBeforeInput();
+  stream.once('data', applyBeforeInput);
 }

@@ -118,6 +118,25 @@ describe('a shell in a task, for browsers', () => {
     page.socket.terminate();
   });
 
+  it('passes the first input on only once a slow engine has set the size', async () => {
+    const { handle } = engine;
+    let hasSize = false;
+    engine.handle = (request, ...rest) => {
+      if (!request.url!.includes('/resize')) return handle(request, ...rest);
+      setTimeout(() => {
+        hasSize = true;
+        handle(request, ...rest);
+      }, 200);
+    };
+    const page = new ShellPage(api, pathOf('running'));
+    await page.until('/ # ');
+    page.socket.send(Buffer.from('stty size\n'));
+    const socket = await terminal;
+    for (let input = ''; !input.endsWith('size\n'); ) input += String((await once(socket, 'data'))[0]);
+    assert.ok(hasSize);
+    page.socket.terminate();
+  });
+
   it('hangs the shell up when the page is closed', async () => {
     signalsIgnored = 0;
     const page = new ShellPage(api, pathOf('running'));
