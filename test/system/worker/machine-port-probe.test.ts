@@ -93,12 +93,14 @@ describe("the probe of a machine's ports", () => {
 
   it('finds the server of a connection, but not its client', async () => {
     const port = await listen('127.0.0.4');
-    const client = connect(port, '127.0.0.4');
+    // The table also has the connections of other programs, whose servers may have had the client's port.
+    const localAddress = '127.0.44.1';
+    const client = connect({ port, host: '127.0.0.4', localAddress });
     await once(client, 'connect');
     const { localPort } = client;
     const found = await probe.readServers(container).finally(() => client.destroy());
     assert.ok(found.some((one) => one.address === '127.0.0.4' && one.port === port));
-    assert.ok(!found.some((one) => one.port === localPort));
+    assert.ok(!found.some((one) => one.address === localAddress && one.port === localPort));
   });
 
   it('takes a server for down if it refuses or closes at once, and for up if it greets or waits', async () => {
