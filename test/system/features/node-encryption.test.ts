@@ -117,6 +117,21 @@ describe('node encryption', () => {
     assert.deepEqual(err.match(/URL\d of [^,]*/g), ['URL0 of web names 203.0.113.2:5432 on n2']);
   });
 
+  it('warns about a port in host mode or at a fixed address, unless that is a loopback address', async () => {
+    await start('203.0.113.');
+    settle();
+    for (const [port, warns] of [
+      ['mode=host,target=80,published=8080', true],
+      ['203.0.113.2:8081:80', true],
+      ['127.0.0.1:8082:80', false],
+      ['0.0.0.0:8083:80', false],
+      ['8084:80', false],
+    ] as const) {
+      const { code, err } = await cluster.shoal(`service create -d --no-resolve-image -p ${port} nginx`);
+      assert.deepEqual([code, /bypass node encryption/.test(err)], [0, warns], `${port}: ${err}`);
+    }
+  });
+
   for (const prefix of ['10.0.0.', '100.64.0.', 'fd00::']) {
     it(`stays off without a warning at ${prefix}x`, async () => {
       await start(prefix);
