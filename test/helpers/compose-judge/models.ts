@@ -84,6 +84,11 @@ function inComposeForm(project: Project, stack: string): any {
   return model;
 }
 
+function isSamePort(a: any, b: any): boolean {
+  const placeOf = ({ mode: _, ...port }: any) => normalised(port, ['services', 'any', 'ports', '0']);
+  return isDeepStrictEqual(placeOf(a), placeOf(b));
+}
+
 /** Where the models differ on purpose. */
 function withoutKnownDifferences(ours: any, theirs: any): void {
   theirs.networks = { default: { name: `${theirs.name}_default` }, ...theirs.networks }; // also where nothing uses it
@@ -114,6 +119,11 @@ function withoutKnownDifferences(ours: any, theirs: any): void {
       const isFurther = ({ published, target }: any) =>
         target === port.target && published > first && published <= last;
       our.ports = our.ports.filter((one: any) => !isFurther(one));
+    }
+    // Compose takes 80 and "80" for different ports, and then has one port in both modes, in either order. Shoal has the later entry, as the specification says.
+    for (const port of our.ports ?? []) {
+      const twins = (their.ports ?? []).filter((one: any) => isSamePort(one, port));
+      if (new Set(twins.map(({ mode }: any) => mode)).size > 1) for (const twin of twins) twin.mode = port.mode;
     }
     // Shoal has one word for each condition, and drops what stands for no value.
     const policy = their.deploy?.restart_policy ?? {};

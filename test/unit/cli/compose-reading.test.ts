@@ -33,6 +33,17 @@ function read(
   });
 }
 
+describe('a port that two compose files publish', () => {
+  it('has the mode of the later file, however its numbers are written', async () => {
+    const file = (port: string) => `services: {web: {image: i, ports: [${port}]}}`;
+    for (const earlier of ['"80:80"', '{target: 80, published: 80}', '{target: "80", published: "80"}']) {
+      const files = { 'a.yml': file(earlier), 'b.yml': file('{target: 80, published: "80", mode: host}') };
+      const { model } = await read(files, ['a.yml', 'b.yml']);
+      assert.deepEqual(model.services.web.ports, [{ TargetPort: 80, PublishedPort: 80, PublishMode: 'host' }]);
+    }
+  });
+});
+
 describe('compose files are read as by Docker Compose', () => {
   for (const { what, files, composeFiles, env, expected, note } of readingCases) {
     it(what, async () => {
