@@ -8,8 +8,13 @@ import { isBind, isNamedVolume, requestedDriverOf, type VolumeDriver } from './s
 /** With one leading slash, and no repeated or trailing ones. */
 export const cleanPath = (path: string): string => `/${path.split('/').filter(Boolean).join('/')}`;
 
+/** The root directory contains only itself, so that a view of the whole host shares data with no other mount. */
 export const isPathWithin = (path: string, directory: string): boolean =>
   `${path.startsWith('/') && !path.includes('//') ? path : cleanPath(path)}/`.startsWith(`${directory}/`);
+
+/** As `isPathWithin`, but the root directory contains every path. */
+export const containsPath = (directory: string, path: string): boolean =>
+  directory === '/' || isPathWithin(path, directory);
 
 /** Sockets, devices and the like, which are no data. */
 export const isSystemPath = (path: string): boolean =>

@@ -3,8 +3,14 @@ import { ShoalError } from '../../../model/errors.js';
 import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Node, Service, ServiceSpec } from '../../../model/types.js';
-import { isPathWithin, labelledDirectoriesOf, volumeDirectoriesLabel } from '../../../model/volume/directories.js';
-import { hostMountsOf } from '../../../model/volume/host-mounts.js';
+import {
+  cleanPath,
+  containsPath,
+  hostPathOf,
+  isPathWithin,
+  labelledDirectoriesOf,
+  volumeDirectoriesLabel,
+} from '../../../model/volume/directories.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
 import { backupLabelsOf } from '../backups/settings.js';
@@ -33,13 +39,16 @@ export function requireSeparateDirectories(view: View, service: Service): Servic
 
 /** About the repositories that a bad release of this service could destroy. A sidecar may need to write there, so it is not refused. */
 export function writableRepositoryWarnings(view: View, spec: ServiceSpec): string[] {
-  const mounts = hostMountsOf(spec.TaskTemplate).filter(({ isWritable }) => isWritable);
+  const mounts = (spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap((mount) => {
+    const path = hostPathOf(mount);
+    return path === undefined || mount.ReadOnly ? [] : { path, target: cleanPath(mount.Target) };
+  });
   if (mounts.length === 0) return [];
   const repositories = [backupLabels.repository.read(spec.Labels) ?? '', ...repositoryDirectories(view)].filter(
     isFolder,
   );
   return mounts.flatMap(({ path, target }) => {
-    const repository = repositories.find((one) => path === '/' || isPathWithin(one, path));
+    const repository = repositories.find((one) => containsPath(path, one));
     return repository
       ? `${spec.Name} can delete or replace the backup repository ${repository} through its mount at ${target}: make that mount read-only, or keep the repository outside ${path}`
       : [];

@@ -361,7 +361,7 @@ describe('writable mounts without a plain named volume', () => {
     lead();
     const create = async (mount: string) =>
       (await api.shoal(`service create -d --no-resolve-image --mount type=bind,target=/d,source=${mount} lab/bb`)).err;
-    assert.match(await create('/srv/app'), warning);
+    for (const mount of ['/srv/app', '/']) assert.match(await create(mount), warning);
     for (const mount of ['/srv/app,readonly', '/srv/app/uploads']) assert.doesNotMatch(await create(mount), warning);
   });
 
