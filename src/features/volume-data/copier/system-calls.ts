@@ -4,7 +4,6 @@ import { closeSync, constants, openSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { checkedCall, fcntl, koffi, libc } from '../../../model/libc.js';
 import { exclusionAt } from './excluded-paths.js';
-import { O_PATH } from './mount-identity.js';
 
 const c = {
   openat: libc.func('int openat(int, void *, int, int)'),
@@ -30,6 +29,7 @@ const c = {
 const numbers = process.arch === 'x64' ? { getdents: 217, mknodat: 259 } : { getdents: 61, mknodat: 33 };
 
 const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK, O_NOATIME, S_IFMT } = constants;
+const O_PATH = 0o10000000;
 const AT_SYMLINK_NOFOLLOW = 0x100;
 const AT_REMOVEDIR = 0x200;
 const AT_EMPTY_PATH = 0x1000;

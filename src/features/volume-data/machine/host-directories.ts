@@ -80,7 +80,7 @@ export class HostDirectories {
     const source = mountSourceOf(directory);
     await this.requireRealPath(directory);
     if (this.#identities.get(source) !== null) return;
-    await this.#run(directory.name, ['empty', '[""]'], [source]); // the engine creates what a container mounts
+    await this.#run(directory.name, ['create'], [source]);
     await this.requireRealPath(directory);
   }
 
@@ -186,7 +186,7 @@ export class HostDirectories {
     variables: string[] = [],
   ) {
     const mounts = sources.map((Source, at) => ({ Source, Target: `/data/${at}` }));
-    const isCheck = ['check', 'empty'].includes(args[0]!);
+    const isCheck = ['check', 'create', 'empty'].includes(args[0]!);
     return this.containers.start({
       name,
       program,

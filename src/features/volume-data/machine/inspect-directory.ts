@@ -3,13 +3,15 @@ import { isDeepStrictEqual } from 'node:util';
 import { statsAt } from '../../host-paths/file-contents.js';
 import { differsFromUpload } from '../../host-paths/inspect-path.js';
 import { exclusionOf, includedNamesOf } from '../copier/excluded-paths.js';
-import { identifyDirectory } from '../copier/mount-identity.js';
+import { identityOf } from '../copier/mount-identity.js';
 import {
   closing,
   errnoCodeOf,
   namesInFolder,
   openFolderAt,
   openRootFolder,
+  pathOfPinned,
+  pinAt,
   statusAt,
   unlinkAt,
 } from '../copier/system-calls.js';
@@ -28,14 +30,21 @@ export interface PathState {
   identity: string | null;
 }
 
-/** The first part of the host's `path` that exists and is no real directory; null if there is none. `top`: where its top-level directory is mounted. */
-function findNonDirectory(path: string, top: string): string | null {
+/**
+ * Follows the host's `path` without following symbolic links. `top`: where its top-level directory is mounted.
+ * `nonDirectory`: its first part that exists and is no real directory. `identity`: of the directory at its end.
+ */
+function walkPath(path: string, top: string): Omit<PathState, 'isFile'> {
   const parts = path.split('/');
-  for (let end = 2; end <= parts.length; end++) {
-    const found = fs.lstatSync([top, ...parts.slice(2, end)].join('/'), { throwIfNoEntry: false });
-    if (found && !found.isDirectory()) return parts.slice(0, end).join('/');
+  function visit(pinned: number | undefined, end: number): Omit<PathState, 'isFile'> {
+    if (pinned === undefined) return { nonDirectory: null, identity: null };
+    return closing(pinned, () => {
+      if (!fs.fstatSync(pinned).isDirectory()) return { nonDirectory: parts.slice(0, end).join('/'), identity: null };
+      if (end >= parts.length) return { nonDirectory: null, identity: identityOf(pathOfPinned(pinned)) };
+      return visit(pinAt(pinned, Buffer.from(parts[end]!).toString('latin1')), end + 1);
+    });
   }
-  return null;
+  return visit(pinAt(-1, top), 2); // an absolute path needs no directory
 }
 
 const mountedAt = (path: string, top: string) => [top, ...path.split('/').slice(2)].join('/');
@@ -44,10 +53,10 @@ const mountedAt = (path: string, top: string) => [top, ...path.split('/').slice(
 const hasFiles = (path: string): boolean =>
   fs.readdirSync(path, { withFileTypes: true }).some((one) => !one.isDirectory() || hasFiles(`${path}/${one.name}`));
 
-/** Takes the arguments of `findNonDirectory`; for a volume, `path` is ''. What lies behind a symbolic link is not known. */
+/** Takes the arguments of `walkPath`; for a volume, `path` is ''. What lies behind a symbolic link is not known. */
 export function lacksFiles(path: string, top: string): boolean {
   const mounted = mountedAt(path, top);
-  return findNonDirectory(path, top) === null && !(fs.existsSync(mounted) && hasFiles(mounted));
+  return walkPath(path, top).nonDirectory === null && !(fs.existsSync(mounted) && hasFiles(mounted));
 }
 
 /** `replacement`: the directory that has its next contents. */
@@ -69,13 +78,13 @@ export function provideFile(path: string): null {
   return null;
 }
 
-/** Takes the arguments of `findNonDirectory`. `source`: the directory that helpers mount for `path`. */
+/** Takes the arguments of `walkPath`. `source`: the directory that helpers mount for `path`. */
 export function checkPath(path: string, source: string, top: string): PathState {
-  const nonDirectory = findNonDirectory(path, top);
+  const { nonDirectory } = walkPath(path, top);
   return {
     nonDirectory,
     isFile: nonDirectory === path && fs.lstatSync(mountedAt(path, top)).isFile(),
-    identity: identifyDirectory(top, source.split('/').slice(2)),
+    identity: walkPath(source, top).identity,
   };
 }
 
