@@ -166,7 +166,13 @@ function judgeNode(
     const accepted = facts.Limitations.map(({ Code }) => Code).filter(
       (code) => node.Spec?.Labels[acceptLabelOf(code)] === 'true',
     );
-    judgeMachine(results, { ...facts, Hostname: name }, [...accepted, ...noted]);
+    // The daemon cannot repair a missing WireGuard, and another finding has its cause.
+    const { Phase, Problem } = node.Description?.WireGuard ?? {};
+    const withoutWireGuard = Boolean(Phase && Problem) && {
+      NetworkDifferences: [],
+      Skipped: { ...facts.Skipped, 'network-state': 'the node cannot use WireGuard' },
+    };
+    judgeMachine(results, { ...facts, ...withoutWireGuard, Hostname: name }, [...accepted, ...noted]);
     return;
   }
   results.addUnchecked(machineChecks, 'unknown', name, facts === undefined ? gap!.reason : `${name}: ${facts}`);
@@ -208,8 +214,8 @@ function judgeClusterState(
     results.addFinding('', { ...findingOf(notice), Severity: 'note' });
 }
 
-function findingOf({ Code, Severity, Message, Details, Remedy: Fix, Command }: Problem) {
-  return { Code, Severity, Message, Cause: Details?.replace(/^Cause: /, '') || Message, Fix, Command };
+function findingOf({ Code, Severity, Message, Details, Facts, Remedy: Fix, Command }: Problem) {
+  return { Code, Severity, Message, Cause: Facts.cause || Details || Message, Fix, Command };
 }
 
 /** Where traffic did not reach a node, asks it for the firewall rule. If it names none, the finding keeps its general advice. */

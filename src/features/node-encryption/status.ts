@@ -76,16 +76,16 @@ function clearTextProblems(members: readonly Node[]): Problem[] {
 }
 
 function failedProblem(cluster: Cluster, node: Node, isAlone: boolean): Problem {
-  const name = nodeDisplayName(node);
+  const [name, cause] = [nodeDisplayName(node), wireGuardProblemOf(node)];
   const effect = sendsEncrypted(cluster)
     ? 'its tasks and ports may be cut off from other nodes'
     : 'traffic between nodes is not encrypted yet';
   return newProblem('node-encryption-failed', node.ID, {
     Severity: sendsEncrypted(cluster) && !isAlone ? 'error' : 'warning',
     Message: `${name} cannot use WireGuard, so ${isAlone ? 'no other node can join' : effect}`,
-    Details: `Cause: ${wireGuardProblemOf(node)}.`,
+    Details: `Cause: ${cause}.`,
     Remedy: `Fix that on ${name}. Encryption then starts by itself.`,
-    Facts: { node: name, nodeID: node.ID },
+    Facts: { node: name, nodeID: node.ID, cause },
   });
 }
 

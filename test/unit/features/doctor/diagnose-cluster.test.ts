@@ -206,6 +206,19 @@ describe('the diagnosis of a cluster', () => {
     }
   });
 
+  it('promises no repair of the network on a node that cannot use WireGuard', async () => {
+    const cluster = new SimulatedCluster(1);
+    cluster.facts = { NetworkDifferences: ['interface shw0 is missing'] };
+    cluster.nodes[0]!.Description!.WireGuard = {
+      PublicKey: '',
+      Phase: 'on',
+      Problem: 'wg is not installed',
+      HeardFrom: [],
+    };
+    const diagnosis = await cluster.diagnose();
+    assert.deepEqual([findingsOf(diagnosis), countChecks(diagnosis, 'network-state', 'skipped')], [[], 1]);
+  });
+
   it('judges the machine of a single node, and skips the paths', async () => {
     const cluster = new SimulatedCluster(1);
     cluster.facts = {
