@@ -1,6 +1,7 @@
 import type { AccessRole } from '../access/roles.js';
 import type { SettingName } from '../defaults/table.js';
 import { messageOf, ShoalError } from '../errors.js';
+import { editDistance, suggest } from '../suggestions.js';
 import type { Route, ServiceSpec } from '../types.js';
 import { quotedValue } from '../validate/check.js';
 import type { ValueParser } from './label-values.js';
@@ -134,11 +135,17 @@ export function labelRow<T>(name: string, parse: ValueParser<T>, description: La
 export const ownLabel = (name: string, on: LabelPlace, help: string) =>
   labelRow(name, String, { on, help, isOwn: true });
 
+export function unknownLabelRefusal(name: string, rows: readonly LabelRow[]): string {
+  const names = rows.map(String);
+  const similar = suggest(name, names).sort((a, b) => editDistance(name, a) - editDistance(name, b));
+  return `is not known; expected one of ${names.join(', ')}${similar.length > 0 ? `; did you mean ${similar[0]}?` : ''}`;
+}
+
 /** Rows that own all names below `shoal.FEATURE`, and have no effect without the row `main`, whose empty flag removes them all. */
 export function labelGroup<Rows extends Record<string, LabelRow>>(main: keyof Rows, rows: Rows): Rows {
   const prefix = `${rows[main]!.name.split('.', 2).join('.')}.`;
-  const refusal = `is not known; expected one of ${Object.values(rows).join(', ')}`;
-  rows[main]!.refusalOfName = (name) => (`${name}.`.startsWith(prefix) ? refusal : undefined);
+  rows[main]!.refusalOfName = (name) =>
+    `${name}.`.startsWith(prefix) ? unknownLabelRefusal(name, Object.values(rows)) : undefined;
   for (const row of Object.values(rows)) row.main = rows[main]!.name;
   return rows;
 }

@@ -1,7 +1,8 @@
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
-import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import { abbreviatedNodeList, nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
@@ -20,6 +21,13 @@ export function resolveSource(view: View, reference: string | null, volumeName: 
 export function resolveTarget(view: View, reference: string | null): Node | undefined {
   if (!reference) return undefined;
   const rejoined = rejoinedNodes(view);
-  const named = [...view.list('Node')].filter((node) => nodeDisplayName(node) === reference && !rejoined.has(node.ID));
-  return view.get('Node', reference) ?? (named.length === 1 ? named[0] : resolveReference(view, 'Node', reference));
+  const nodes = [...view.list('Node')].filter(({ ID }) => !rejoined.has(ID));
+  const named = nodes.filter((node) => nodeDisplayName(node) === reference);
+  try {
+    return view.get('Node', reference) ?? (named.length === 1 ? named[0] : resolveReference(view, 'Node', reference));
+  } catch (error) {
+    if (codeOf(error) !== 'not-found') throw error;
+    // Owners know their servers by SSH aliases, which need not be the hostnames.
+    throw new ShoalError('not-found', `${messageOf(error)}. The cluster has ${abbreviatedNodeList(nodes)}`);
+  }
 }

@@ -1,6 +1,12 @@
 import { overriding } from '../../../model/defaults/table.js';
 import { ShoalError } from '../../../model/errors.js';
-import { type LabelMap, type LabelRow, labelRow, reachingNode } from '../../../model/labels/label-row.js';
+import {
+  type LabelMap,
+  type LabelRow,
+  labelRow,
+  reachingNode,
+  unknownLabelRefusal,
+} from '../../../model/labels/label-row.js';
 import { expecting, matching, oneOf, parsePairs, parseTimezone } from '../../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { secretNamesFor } from '../../../model/service/stack-label.js';
@@ -189,7 +195,7 @@ export const backupLabels = {
 function refusalOfName(name: string): string | undefined {
   if (!name.startsWith(`${main}.`)) return undefined;
   const rows = Object.values<LabelRow>(backupLabels).filter(({ on }) => on === 'service');
-  return `is not known; expected one of ${rows.join(', ')}`;
+  return unknownLabelRefusal(name, rows);
 }
 
 function whyNoFiles({ Labels }: ServiceSpec): string | undefined {

@@ -126,7 +126,7 @@ describe('shoal volume move', () => {
   it('refuses what cannot be done', async () => {
     const refusals = {
       'volume move nothing node3': /volume nothing not found/,
-      'volume move shop_data nowhere': /node nowhere not found/,
+      'volume move shop_data nowhere': /node nowhere not found\. The cluster has \w/,
       'volume move shop_data node2': /it is on node2 already/,
       [`${move} --rate 5`]: /at least 65536 bytes per second/,
     };

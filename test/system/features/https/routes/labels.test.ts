@@ -124,7 +124,7 @@ describe('the labels shoal.http.*', () => {
         { path },
         /expected a path/,
       ]),
-      [{ password: 'users' }, /shoal\.http\.password.*is not known/],
+      [{ password: 'users' }, /shoal\.http\.password.*is not known.*did you mean shoal\.http\.passwords\?/],
       [{ 'routes.a.alow': '::1' }, /routes\.a\.alow.*is not known/],
       [{ 'routes.a.allow': '10.0.0.0/33' }, /routes\.a\.allow.*expected addresses or subnets/],
       [{ 'routes.a.port': '81' }, /the main route and the route a both have a\.test/],
