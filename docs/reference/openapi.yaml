@@ -4926,6 +4926,9 @@ components:
           type: number
         Stacks:
           type: number
+        ServicesStopped:
+          type: number
+          description: Number of services of stopped stacks, if there are any. They do not count as up.
         VolumeBackups:
           type: object
           properties:

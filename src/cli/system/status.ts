@@ -54,10 +54,11 @@ function describe(
   now_ms: number,
 ): string {
   const others = Services.filter(({ IsUp }) => !IsUp).map(({ Name, State }) => `${Name} (${State})`);
+  const stopped = Summary.ServicesStopped ? `; ${Summary.ServicesStopped} stopped` : '';
   const summary = [
     ...(lacksLeader(Problems) ? ['Last known state, which may be outdated:'] : []),
     `Nodes:     ${Summary.NodesActive} of ${Summary.Nodes} accept tasks`,
-    `Services:  ${Summary.ServicesUp} of ${Summary.Services} are up${others.length === 0 ? '' : `; not up: ${abbreviatedList(others)}`}`,
+    `Services:  ${Summary.ServicesUp} of ${Summary.Services} are up${stopped}${others.length === 0 ? '' : `; not up: ${abbreviatedList(others)}`}`,
     `Tasks:     ${Summary.TasksRunning} running`,
     `Stacks:    ${Summary.Stacks}`,
     ...(Summary.VolumeBackups ? [`Backups:   ${describeBackups(Summary.VolumeBackups, now_ms)}`] : []),

@@ -80,6 +80,8 @@ export interface ClusterSummary {
   NodesActive: number;
   Services: number;
   ServicesUp: number;
+  /** Number of services of stopped stacks, if there are any. They do not count as up. */
+  ServicesStopped?: number;
   TasksRunning: number;
   Stacks: number;
   /** Volume groups with backup settings: how many have a good backup, and when the oldest of their last good backups started. */
@@ -112,6 +114,12 @@ export function excerptLines({ Title, Lines }: Excerpt): string[] {
   return [`${Title}${Lines.length > 0 ? ':' : ''}`, ...Lines.map((line) => `| ${line}`)];
 }
 
+/** While these last, restarts push the failed task out of the history within seconds. The log of its service keeps its lines. */
+const crashLoopCodes: readonly string[] = ['tasks-failing', 'update-paused'];
+
 /** Empty if the problem names no task with a log. A task with a terminal needs --raw. */
-export const logCommandOf = ({ Facts, HasNoLog }: Problem, source = Facts.task): string =>
-  Facts.task && !HasNoLog ? `shoal service logs --raw --tail 100 ${source}` : '';
+export function logCommandOf({ Code, Facts, HasNoLog }: Problem, isReadLater = false): string {
+  if (!Facts.task || HasNoLog) return '';
+  const source = isReadLater || crashLoopCodes.includes(Code) ? Facts.service : Facts.task;
+  return `shoal service logs --raw --tail 100 ${source ?? Facts.task}`;
+}

@@ -142,6 +142,16 @@ describe('the command that is suggested', () => {
     });
   }
 
+  it('for a crash loop still shows a log after the failed task has left the history', async () => {
+    await cluster.shoal(`service create -d --name web ${app}:bad`);
+    cluster.pass(30);
+    const [advice, { Facts }] = [await statusText(), (await problems()).find(({ Code }) => Code === 'tasks-failing')!];
+    cluster.pass(600);
+    assert.equal((await cluster.api.call('GET', `/tasks/${Facts.task}`)).status, 404);
+    cluster.engine.handle = (_request, response) => response.end();
+    assert.equal((await cli(cluster, argumentsIn(advice, 'service logs'))).code, 0);
+  });
+
   it('for a task that has exited at once shows its log', async () => {
     await assign('--restart-condition none --tty');
     reportTask({ State: 'failed', ContainerStatus: { ContainerID: 'c1', ExitCode: 1 } });

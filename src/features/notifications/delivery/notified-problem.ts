@@ -10,7 +10,7 @@ const line_bytes_max = 300;
 export function notifiedProblem(problem: Problem, Since: string, includesLogs = false): NotifiedProblem {
   const { ID, Code, Severity, Message, Details, Remedy, Facts, Excerpts = [] } = problem;
   // By the time it is read, a crash loop has removed the task from the history.
-  const Command = problem.Command || logCommandOf(problem, Facts.service);
+  const Command = problem.Command || logCommandOf(problem, true);
   const line = (text: string) => cutToBytes(text, line_bytes_max);
   return {
     ID,

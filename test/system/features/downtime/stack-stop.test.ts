@@ -168,7 +168,9 @@ describe('planned downtime of a stack', () => {
     await cluster.deploy('1', routed('replicas: 2'));
     await cluster.deploy('2', routed('replicas: 2'), 0.2);
     await cluster.change('stack stop -d shop', 400);
-    await follow((await cluster.shoal('status')).out, 'stack start');
+    const status = (await cluster.shoal('status')).out;
+    assert.match(status, /Services: +0 of 1 are up; 1 stopped$/m);
+    await follow(status, 'stack start');
     cluster.pass(30);
     assert.deepEqual(
       [builds(), await cluster.history()],
