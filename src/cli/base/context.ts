@@ -55,13 +55,12 @@ export function createContext(host: string | undefined, globalFlags: FlagValues 
     get client() {
       if (client !== undefined) return client;
       const endpoint = chooseEndpoint(host, globalFlags, env);
-      if (env.SHOAL_TOKEN && (endpoint.tls === undefined || /^(?:ssh|unix):/.test(endpoint.host)))
-        process.stderr.write(unusedTokenWarning);
       client = createClient(endpoint.host, endpoint.tls, {
         accessToken: env.SHOAL_TOKEN,
         user: localUser(env),
         advice: endpoint.advice,
       });
+      if (env.SHOAL_TOKEN && !client.authorization?.Authorization) process.stderr.write(unusedTokenWarning);
       return client;
     },
     readFile,

@@ -484,7 +484,7 @@ export class TaskController {
   }
 
   private async reportEnd({ state, why }: TaskEnd): Promise<void> {
-    if (!this.evidence.isUnexpected(state) && !this.assigned.DataCheckAt) return this.reportState(state, why);
+    if (!this.evidence.isNeeded(state, this.assigned)) return this.reportState(state, why);
     this.reporter.clearAddresses(); // the engine may take its time
     const status = await this.evidence.explain(this.statusAt(state, why), this.current);
     if (!this.ended && !isFinal(this.status.State)) this.report(status);

@@ -36,8 +36,9 @@ export class TaskEvidence {
     return this.#collected;
   }
 
-  /** Whether an end in this state needs an explanation. That includes a program that exits with 0 although it should keep running. */
-  isUnexpected(state: TaskState): boolean {
+  /** Whether an end in this state needs `explain`. That includes a program that exits with 0 although it should keep running. */
+  isNeeded(state: TaskState, { DataCheckAt }: Task): boolean {
+    if (DataCheckAt) return true;
     if (state !== 'complete') return state !== 'shutdown';
     return !this.task.JobIteration && (this.task.Spec?.RestartPolicy?.Condition || 'any') === 'any';
   }

@@ -36,6 +36,13 @@ interface HostChange {
   isDryRun: boolean;
 }
 
+interface LikelyTypo {
+  /** Continues the sentence that names the dropped hostnames. */
+  cause: string;
+  /** For an owner who means the change. */
+  advice: string;
+}
+
 /** Asks before a served hostname is dropped. Without a terminal, it refuses only what looks like a typo. Throws `CliError`; a dry run only warns. */
 export async function confirmDroppedHosts(
   context: CommandContext,
@@ -48,21 +55,22 @@ export async function confirmDroppedHosts(
   const { dropped, added } = await compareHosts(context, stack, change);
   if (dropped.length === 0) return;
   const unreachable = await findUnreachableHosts(context, dropped, added, lookUp);
-  const mislabeled = findMislabeledHost(change.specs, dropped);
-  const suspicion =
-    unreachable.length > 0
-      ? `, and this machine finds no DNS record that points ${unreachable.join(', ')} to the cluster`
-      : mislabeled;
+  const typo = explainUnreachable(unreachable) ?? findMislabeledHost(change.specs, dropped);
 
-  const finding = `stack ${stack} would stop serving ${dropped.join(', ')}${suspicion}`;
+  const finding = `stack ${stack} would stop serving ${dropped.join(', ')}${typo ? `, ${typo.cause}` : ''}`;
   if (change.isDryRun) return void err.write(`Warning: ${finding}.\n`);
   const asks = isTerminal(input);
-  if (asks ? await askYesOrNo(input, err, `Warning: ${finding}.\nDeploy anyway?`) : suspicion === '') return;
-  const otherwise =
-    unreachable.length > 0
-      ? '\nTo rename the site, add the DNS record first. Or deploy with both hostnames, and then remove the old one.'
-      : mislabeled && '\nTo stop serving the site, remove the label.';
-  throw new CliError(`${asks ? '' : `${finding}. `}Nothing was changed.\n${typoAdvice}${otherwise}`);
+  if (asks ? await askYesOrNo(input, err, `Warning: ${finding}.\nDeploy anyway?`) : typo === undefined) return;
+  const lines = [`${asks ? '' : `${finding}. `}Nothing was changed.`, typoAdvice, ...(typo ? [typo.advice] : [])];
+  throw new CliError(lines.join('\n'));
+}
+
+function explainUnreachable(hosts: readonly string[]): LikelyTypo | undefined {
+  if (hosts.length === 0) return undefined;
+  return {
+    cause: `and this machine finds no DNS record that points ${hosts.join(', ')} to the cluster`,
+    advice: 'To rename the site, add the DNS record first. Or deploy with both hostnames, and then remove the old one.',
+  };
 }
 
 async function findUnreachableHosts(
@@ -83,8 +91,9 @@ async function findUnreachableHosts(
   return added.filter((_, at) => !after[at]?.some((address) => known.has(address)));
 }
 
-/** The end of a sentence about a label that still has one of the hostnames, but is misspelled or on the container. Empty if there is none. */
-function findMislabeledHost(specs: readonly ServiceSpec[], hosts: readonly string[]): string {
+/** Finds a label that still has one of the hostnames, but is misspelled or on the container. */
+function findMislabeledHost(specs: readonly ServiceSpec[], hosts: readonly string[]): LikelyTypo | undefined {
+  const advice = 'To stop serving the site, remove the label.';
   const findIn = (labels: Record<string, string> = {}) =>
     Object.entries(labels).find(
       ([name, value]) =>
@@ -95,10 +104,10 @@ function findMislabeledHost(specs: readonly ServiceSpec[], hosts: readonly strin
   for (const { Name, Labels, TaskTemplate } of specs) {
     if (Labels?.[routeLabels.host.name]) continue;
     const [misspelled, misplaced] = [findIn(Labels), findIn(TaskTemplate?.ContainerSpec?.Labels)];
-    if (misspelled) return `, because the label ${misspelled} of ${Name} is unknown`;
-    if (misplaced) return `, because the label ${misplaced} of ${Name} is not in deploy.labels`;
+    if (misspelled) return { cause: `because the label ${misspelled} of ${Name} is unknown`, advice };
+    if (misplaced) return { cause: `because the label ${misplaced} of ${Name} is not in deploy.labels`, advice };
   }
-  return '';
+  return undefined;
 }
 
 /** Goes by the labels, so a route from another source, such as a file of Traefik, never counts as dropped. */
