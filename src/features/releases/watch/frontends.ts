@@ -1,5 +1,4 @@
 import { isRouted } from '../../../manager/reconcile/routed-ports.js';
-import { parseTime } from '../../../manager/reconcile/time.js';
 import { CurrentTasks } from '../../../manager/reconcile/updates/current-tasks.js';
 import { failedProbeOf } from '../../../manager/reconcile/updates/frontend-probes.js';
 import { stackServicesOf } from '../../../manager/reconcile/updates/stack-services.js';
@@ -53,14 +52,14 @@ function hasChangedSince(view: View, service: Service, specVersion: number): boo
   );
 }
 
-/** Whether the failed requests of a routed service are to be blamed on the release of a server behind it. */
-export const hasSuspectBackend = ({ view, service }: JudgedService): boolean =>
+/** Whether the failed requests of the frontend are to be blamed on a later release than the service's, of a server behind it. */
+export const hasSuspectBackend = ({ view, service }: JudgedService, frontend = service): boolean =>
   stackServicesOf(view, service).some(
     (one) =>
       one.SpecVersion > service.SpecVersion &&
       (isUnproven(one) || hasFailedAndRuns(one)) &&
       isBackend(view, one) &&
-      isFrontendOf(view, service, one),
+      isFrontendOf(view, frontend, one),
   );
 
 const isUnproven = (service: Service) => isReleaseUndecided(service) && hasNewTaskSpec(service);
@@ -69,9 +68,8 @@ const hasFailedAndRuns = ({ Release, UpdateStatus }: Service) =>
   Release?.State === 'failed' || UpdateStatus?.State === 'rollback_started';
 
 /** Whether failed requests may only mean that a server is loading its data. Not every database has a known port. */
-export const mayBeLoadingData = ({ view, service, now_ms }: JudgedService): boolean =>
-  Boolean(service.Release!.Data) &&
-  (isDatabase(view, service) || now_ms - (parseTime(service.UpdateStatus?.CompletedAt) ?? now_ms) < slowStart_ms);
+export const mayBeLoadingData = ({ view, service, now_ms }: JudgedService, watchedSince_ms: number): boolean =>
+  Boolean(service.Release!.Data) && (isDatabase(view, service) || now_ms - watchedSince_ms < slowStart_ms);
 
 const isDatabase = (view: View, { ID }: Service) =>
   [...view.tasksOfService(ID)].some(({ Status }) =>

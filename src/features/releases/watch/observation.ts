@@ -44,6 +44,10 @@ export function isDormant(view: View, service: Service): boolean {
   return ![...view.tasksOfService(ID)].some((task) => isTaskWanted(task) || isReleaseTask(service, task));
 }
 
+/** The stored end comes first, because scaling clears the update's status. */
+const endOfWatch_ms = ({ service: { Release, UpdateStatus }, now_ms }: JudgedService) =>
+  parseTime(Release!.Watch?.Until) ?? (parseTime(UpdateStatus?.CompletedAt) ?? now_ms) + watch_ms;
+
 const keyOf = ({ Release }: Service) => `${Release!.FormerSpecVersion} ${Release!.DeploymentID}`;
 
 /** What this leader has seen of one release. The next leader has the stored baseline, and collects its own evidence. */
@@ -166,8 +170,8 @@ export class ReleaseObservation {
     const isCounted =
       this.#baseline.Requests > 0 &&
       tasks.some(serves) &&
-      !mayBeLoadingData(of) &&
-      !frontends.some((one) => isBlamedBefore(of.view, one, of.service));
+      !mayBeLoadingData(of, endOfWatch_ms(of) - watch_ms) &&
+      !frontends.some((one) => isBlamedBefore(of.view, one, of.service) || hasSuspectBackend(of, one));
     const counted = isCounted ? frontends.flatMap(({ ID }) => [...of.view.tasksOfService(ID)]).filter(serves) : [];
     this.#requests.add(totals, new Set(counted.map(({ ID }) => ID)), new Set(), of.now_ms);
     if (this.#baseline.Requests === 0 && of.now_ms - this.#since_ms < firstFigures_ms)
@@ -182,7 +186,8 @@ export class ReleaseObservation {
   }
 
   /** What is to be stored of a release that has not failed. */
-  #progress({ service, now_ms }: JudgedService, tasks: readonly Task[]): Partial<Release> | undefined {
+  #progress(of: JudgedService, tasks: readonly Task[]): Partial<Release> | undefined {
+    const { service, now_ms } = of;
     const { Release, UpdateStatus, Spec, LastChange } = service;
     const [stored, settled] = [Release!.Watch, { State: 'settled' as const, Watch: undefined }];
     if (isUpdating(UpdateStatus)) return undefined;
@@ -191,7 +196,7 @@ export class ReleaseObservation {
       const changedAt_ms = Math.max(this.#since_ms, parseTime(LastChange?.At) ?? 0);
       return Math.abs(now_ms - changedAt_ms) > usualStart_ms ? settled : undefined;
     }
-    const until_ms = parseTime(stored?.Until) ?? (parseTime(UpdateStatus?.CompletedAt) ?? now_ms) + watch_ms;
+    const until_ms = endOfWatch_ms(of);
     if (Spec!.UpdateConfig?.Monitor || now_ms >= until_ms || isInTheFuture(until_ms - watch_ms, now_ms)) return settled;
     if (stored?.Baseline?.Requests === this.#baseline.Requests) return undefined;
     return { Watch: { Until: new Date(until_ms).toISOString(), Baseline: this.#baseline } };

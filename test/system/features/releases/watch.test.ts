@@ -166,6 +166,7 @@ describe('the watch of a release', () => {
         cluster.visit(70);
       }
       assert.equal(cluster.stored('app').Release!.State, 'open', 'any server has time to load its data');
+      await cluster.change('service scale -d shop_app=2', 0); // clears the status of its update
       cluster.visit(120);
       assert.equal(cluster.stored('app').Release!.State, expected);
     });
@@ -182,6 +183,22 @@ describe('the watch of a release', () => {
       cluster.visit(45);
     }
     assert.deepEqual([cluster.state, runsBadApp()], ['2 open', false]);
+  });
+
+  itInFull('blames only the later of two releases of servers behind the routed service', async () => {
+    for (const [store, app, program] of [
+      ['store1', 'app1', {}],
+      ['store2', 'app1', {}],
+      ['store2', 'app2', { errors: () => Number(runsBadApp()) }],
+    ] as const) {
+      const servers = `app: {image: "${cluster.push(app)}"}, store: {image: "${cluster.push(store)}"}`;
+      await cluster.ship('1', program, routed(), servers);
+      cluster.visit(5);
+      for (const name of ['shop_app', 'shop_store'])
+        cluster.report({ State: 'running', Listening: { Ports: [8000] } }, name);
+      cluster.visit(45);
+    }
+    assert.deepEqual([cluster.stored('store').Release!.State, runsBadApp()], ['open', false]);
   });
 
   itInFull('notices a crash without a task history', async () => {
