@@ -37,17 +37,27 @@ export function requireSeparateDirectories(view: View, service: Service): Servic
   return service;
 }
 
-/** About the repositories that a bad release of this service could destroy. A sidecar may need to write there, so it is not refused. */
+/** About the repositories that a bad release could destroy, once the service is written. A sidecar may need to write there, so it is not refused. */
 export function writableRepositoryWarnings(view: View, spec: ServiceSpec): string[] {
-  const mounts = (spec.TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap((mount) => {
+  const own = labelledRepositoriesOf(spec);
+  if (own.length === 0 && writableMountsOf(spec).length === 0) return [];
+  const others = [...view.list('Service')].flatMap(({ Spec }) => (Spec?.Name === spec.Name ? [] : Spec!));
+  const known = [...repositoryDirectories(view), ...others.flatMap(labelledRepositoriesOf)];
+  const added = own.filter((one) => !known.includes(one));
+  return [...exposuresOf(spec, [...own, ...known]), ...others.flatMap((other) => exposuresOf(other, added))];
+}
+
+const labelledRepositoriesOf = ({ Labels }: ServiceSpec) =>
+  [backupLabels.repository.read(Labels) ?? ''].filter(isFolder).map(cleanPath);
+
+const writableMountsOf = ({ TaskTemplate }: ServiceSpec) =>
+  (TaskTemplate?.ContainerSpec?.Mounts ?? []).flatMap((mount) => {
     const path = hostPathOf(mount);
     return path === undefined || mount.ReadOnly ? [] : { path, target: cleanPath(mount.Target) };
   });
-  if (mounts.length === 0) return [];
-  const repositories = [backupLabels.repository.read(spec.Labels) ?? '', ...repositoryDirectories(view)].filter(
-    isFolder,
-  );
-  return mounts.flatMap(({ path, target }) => {
+
+function exposuresOf(spec: ServiceSpec, repositories: readonly string[]): string[] {
+  return writableMountsOf(spec).flatMap(({ path, target }) => {
     const repository = repositories.find((one) => containsPath(path, one));
     return repository
       ? `${spec.Name} can delete or replace the backup repository ${repository} through its mount at ${target}: make that mount read-only, or keep the repository outside ${path}`

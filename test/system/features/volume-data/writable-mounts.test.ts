@@ -365,6 +365,19 @@ describe('writable mounts without a plain named volume', () => {
     for (const mount of ['/srv/app,readonly', '/srv/app/uploads']) assert.doesNotMatch(await create(mount), warning);
   });
 
+  itInFull('get that warning before the first backup, whichever service comes first', async () => {
+    const create = async (flags: string) =>
+      (await api.shoal(`service create -d --no-resolve-image ${flags} lab/bb`)).err;
+    const writer = (name: string) => `--name ${name} --mount type=bind,target=/d,source=/srv/app`;
+    assert.doesNotMatch(await create(writer('first')), /can delete/);
+    const { text } = await deployApp(
+      [{ Type: 'volume', Source: 'shop_data', Target: '/data' }],
+      backupLabelsOf({ repository: '/srv/app/backups' }),
+    );
+    assert.match(text, /first can delete or replace/);
+    assert.match(await create(writer('second')), /second can delete or replace/);
+  });
+
   itInFull('are named as left out of a dump that stands for several volumes', async () => {
     api.backend.useDefaults('0.3');
     const mounts = [bind, { Type: 'volume', Source: 'shop_data', Target: '/data' }];
