@@ -94,14 +94,26 @@ function addressOf({ Facts: { serviceID, nodeID, managers, versions } }: Problem
   return managers || versions ? pageAddress('nodes') : undefined;
 }
 
-function Summary({ Nodes, NodesActive, Services, ServicesUp, TasksRunning, Stacks }: ClusterSummary) {
+function Summary({
+  Nodes,
+  NodesActive,
+  Services,
+  ServicesUp,
+  ServicesStopped = 0,
+  TasksRunning,
+  Stacks,
+}: ClusterSummary) {
+  const isAsPlanned = ServicesUp + ServicesStopped === Services;
   return (
     <ul class="summary">
       <Figure address={pageAddress('nodes')} title="Nodes" tone={NodesActive === Nodes ? 'good' : 'warning'}>
         {NodesActive} <small>of {Nodes} accept tasks</small>
       </Figure>
-      <Figure address={pageAddress('stacks')} title="Services" tone={ServicesUp === Services ? 'good' : 'warning'}>
-        {ServicesUp} <small>of {Services} are up</small>
+      <Figure address={pageAddress('stacks')} title="Services" tone={isAsPlanned ? 'good' : 'warning'}>
+        {ServicesUp}{' '}
+        <small>
+          of {Services} are up{ServicesStopped > 0 && `; ${ServicesStopped} stopped`}
+        </small>
       </Figure>
       <Figure address={pageAddress('nodes')} title="Tasks" tone="good">
         {TasksRunning.toLocaleString('en')} <small>running</small>

@@ -79,7 +79,7 @@ export class StatusBoard {
         Nodes: nodes.length,
         NodesActive: nodes.filter((node) => isSchedulable(node) && !isLowOnDisk(node)).length,
         Services: services.length,
-        ServicesUp: judgements.filter(({ health }) => health.IsUp).length - ServicesStopped,
+        ServicesUp: judgements.filter(({ health }, at) => health.IsUp && !isSuspended(services[at]!)).length,
         ...(ServicesStopped > 0 && { ServicesStopped }),
         TasksRunning: judgements.reduce((sum, { runningTasks }) => sum + runningTasks, 0),
         Stacks: new Set(services.flatMap(({ Spec }) => Spec?.Labels[stackLabel] || [])).size,
