@@ -72,9 +72,11 @@ export class DataCheck implements NodeFeature {
   }
 
   async #check({ ID }: Task, since_ms: number, mayRun: boolean): Promise<boolean> {
-    const [container] = await this.node.engine.list({ [labelNames.taskID]: ID });
-    return (
-      container !== undefined && (mayRun || container.phase !== 'running') && this.isUnchanged(container, since_ms)
-    );
+    const { engine } = this.node;
+    const [container] = await engine.list({ [labelNames.taskID]: ID });
+    if (container === undefined) throw new Error('its container is gone');
+    // The engine's list shows a container as running for a moment after the event of its end.
+    if (!mayRun && (await engine.inspect(container.id))?.phase === 'running') throw new Error('it runs again');
+    return this.isUnchanged(container, since_ms);
   }
 }
