@@ -58,6 +58,7 @@ export class CheckedDeployer {
     const dryRun = await this.shoal(...command, '--dry-run=json');
     assert.equal(store.index, index, 'the dry run changed something');
     const previews: ObjectPreview[] = dryRun.code === 0 ? JSON.parse(dryRun.out) : [];
+    const waiting = new Set([...store.list('Task')].filter(isWaiting).map(({ ServiceName }) => ServiceName));
     const recorder = new Recorder(this.cluster);
     const real = await this.shoal(...command);
     assert.ok(recorder.entries <= 1, `it took ${recorder.entries} entries`);
@@ -68,7 +69,7 @@ export class CheckedDeployer {
     const announced = announcedEffects(previews, dryRun.err);
     const [said, done] = [announced, happened].map((one) => [
       ...one.objects,
-      ...this.#withoutRaces(one),
+      ...this.#withoutRaces(one, waiting),
       ...one.warnings,
     ]);
     const [onlySaid, onlyDone] = [without(said!, done!), without(done!, said!)];
@@ -78,17 +79,20 @@ export class CheckedDeployer {
 
   /**
    * A new task that shares the namespaces of a service which is being updated joins the task that runs at that moment, and is replaced with it: time
-   * decides how often. Of a service that is changed together with that one, only the slots that are concerned are compared. Nodes are compared
+   * decides how often. Of a service that is changed together with that one, only the slots that are concerned are compared. If it is unchanged and
+   * had a task `waiting`, time decides whether that starts at all: a job that it depends on may end before or after the other service's gap. Nodes are compared
    * where all tasks are placed at once: else a choice depends on which other tasks have ended.
    */
-  #withoutRaces({ objects, tasks, overlaps, places }: Effects): string[] {
+  #withoutRaces({ objects, tasks, overlaps, places }: Effects, waiting: ReadonlySet<string>): string[] {
     const slots = new Set<string>();
     const certain = [...tasks, ...overlaps].filter((line) => {
-      const [, slot, name = ''] = /^\w+ ((.*)\.\w+)$/.exec(line) ?? [];
-      const owner = namespaceService(this.cluster.store.byName('Service', name)?.Spec?.Labels ?? {});
-      const isRacing = tasks.some((one) => one.startsWith(`stop ${owner}.`));
-      if (isRacing) slots.add(objects.some((one) => one.endsWith(` ${name}`)) ? `change ${slot}` : line);
-      return !isRacing;
+      const [, slot = '', name = ''] = /^\w+ (([^.]*)(?:\.\w+)?)$/.exec(line) ?? [];
+      const labels = this.cluster.store.byName('Service', name)?.Spec?.Labels ?? {};
+      if (!tasks.some((one) => one.startsWith(`stop ${namespaceService(labels)}.`))) return true;
+      const isChanged = objects.some((one) => one.endsWith(` ${name}`));
+      if (!isChanged && waiting.has(name) && dependenciesOf(labels).length > 0) return false;
+      if (slot !== name) slots.add(isChanged ? `change ${slot}` : line);
+      return slot === name;
     });
     const waitsForOthers = ({ Spec }: Service) =>
       dependenciesOf(Spec!.Labels).length > 0 || namespaceService(Spec!.Labels) !== undefined;
