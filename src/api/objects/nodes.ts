@@ -19,10 +19,11 @@ import {
 import { sendJSON, sendJSONList, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import { copyWarningsOfDrain, copyWarningsOfRemoval, requireNoStandbyToPromote } from '../volumes/copy-warnings.js';
-import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
+import { isDryRun, sendDryRun } from './dry-run.js';
 import { outOfSequenceError, propose } from './propose.js';
 import { resolveReference } from './resolve-reference.js';
 import { reviewChange } from './review-change.js';
+import { specChanges } from './spec-changes.js';
 
 export const nodeRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/nodes', access: 'viewers', handle: list },

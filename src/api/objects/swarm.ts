@@ -25,8 +25,9 @@ import {
 import { sendEmpty, sendJSON, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { ClusterEffects } from './cluster-effects.js';
-import { isDryRun, sendDryRun, specChanges } from './dry-run.js';
+import { isDryRun, sendDryRun } from './dry-run.js';
 import { reviewChange } from './review-change.js';
+import { specChanges } from './spec-changes.js';
 
 export const swarmRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/swarm', access: 'admins', handle: inspect },

@@ -10,7 +10,7 @@ import { isMovableName } from '../../model/service/image-name.js';
 import { describePin, imageNameOf, keyReference } from '../../model/service/image-pin.js';
 import type { RegistryFailure } from '../../model/service/registry-failure.js';
 import { runsCurrentImage } from '../../model/service/schedule-labels.js';
-import type { PreviewChange, Service, ServiceSpec } from '../../model/types.js';
+import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import type { Api, RequestContext } from '../http/request-context.js';
 import { booleanParameter } from '../http/request-context.js';
@@ -70,14 +70,6 @@ export function silenceWarnings(view: View, silent: ReadonlyMap<string, readonly
     const images = abbreviatedList([...silent.keys()].filter((image) => silent.get(image)!.includes(id)));
     return `node ${nameOfHolder(view, id)} did not respond: if it has a newer image ${images}, that image is not used`;
   });
-}
-
-/** For a dry run: that the same name now stands for another image, or is no longer pinned. */
-export function imagePinChanges(before: ServiceSpec | null, after: ServiceSpec | null): PreviewChange[] {
-  const [was, is] = [before, after].map((spec) => describePin(spec?.TaskTemplate?.ImagePin));
-  if (imageNameOf(before) !== imageNameOf(after) || !was || was === is) return [];
-  const show = (pin = '') => JSON.stringify(`${imageNameOf(after)} (${pin || 'as each node finds it'})`);
-  return [{ Field: 'TaskTemplate.ContainerSpec.Image', Before: show(was), After: show(is) }];
 }
 
 /** Whether an update leaves the tasks for whose different images the last one was paused. They have to be compared again before it is complete. */

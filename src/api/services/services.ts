@@ -37,13 +37,14 @@ import {
 } from '../http/request-context.js';
 import { sendJSON, sendJSONList, sendWarnings } from '../http/response.js';
 import type { Route } from '../http/router.js';
-import { isDryRun, sendDryRun, specChanges } from '../objects/dry-run.js';
+import { isDryRun, sendDryRun } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { dataLossChoice, reviewChange, reviewStackRemoval } from '../objects/review-change.js';
+import { imagePinChanges, specChanges } from '../objects/spec-changes.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
-import { imagePinChanges, keepsMixedImages, pinServiceImage } from './image-pins.js';
+import { keepsMixedImages, pinServiceImage } from './image-pins.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
 import { receivedRegistryAuth, updatedRegistryAuth } from './registry-auth.js';

@@ -1,5 +1,4 @@
-import { specChanges } from '../../../api/objects/dry-run.js';
-import { imagePinChanges } from '../../../api/services/image-pins.js';
+import { imagePinChanges, specChanges } from '../../../api/objects/spec-changes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { compareAsJSON, normaliseServiceSpec } from '../../../model/service/comparable-spec.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';

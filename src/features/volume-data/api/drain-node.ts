@@ -1,10 +1,11 @@
 import { JSONBody, readJSON } from '../../../api/http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { sendJSON } from '../../../api/http/response.js';
-import { isDryRun, specChanges } from '../../../api/objects/dry-run.js';
+import { isDryRun } from '../../../api/objects/dry-run.js';
 import { propose } from '../../../api/objects/propose.js';
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
 import { reviewChange } from '../../../api/objects/review-change.js';
+import { specChanges } from '../../../api/objects/spec-changes.js';
 import { copyWarningsOfDrain } from '../../../api/volumes/copy-warnings.js';
 import { previewChange, previewNodesOf } from '../../../manager/dry-run/preview.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
