@@ -7,7 +7,7 @@ ARG BASE=debian:bookworm-slim
 FROM ${BASE}
 # Networks between nodes are made with these; a base that has them already (deploy/make-base-image) is left as it is.
 RUN if command -v apt-get >/dev/null && { ! command -v nft || ! command -v conntrack || ! command -v wg; } >/dev/null; then \
-      apt-get update && apt-get install -y --no-install-recommends iproute2 nftables iptables conntrack wireguard-tools && rm -rf /var/lib/apt/lists/*; fi
+      apt-get update && apt-get install -y --no-install-recommends iproute2 nftables iptables conntrack wireguard-tools git openssh-client ca-certificates && rm -rf /var/lib/apt/lists/*; fi
 # The daemon flushes images with sync, which a base from deploy/make-base-image has only as part of BusyBox.
 RUN [ -e /bin/sync ] || [ ! -e /bin/busybox ] || busybox ln -s busybox /bin/sync
 ARG TARGETARCH

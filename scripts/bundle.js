@@ -28,6 +28,7 @@ const { metafile, outputFiles } = await build({
     'volume-restic': 'dist/src/features/volume-data/restic/program/restic-program.js', // runs restic in its container
     'volume-pause': 'dist/src/features/volume-data/machine/freeze/pause-program.js', // pauses the users of volumes
     'data-check': 'dist/src/features/releases/data-check/program.js', // finds the writes of a failed release
+    'git-runner': 'dist/src/features/git-deploy/program/git-program.js', // fetches a repository, and deploys it
     'host-paths': 'dist/src/features/host-paths/program.js', // inspects the sources of bind mounts
     'volume-swap': 'dist/src/features/volume-data/machine/swap-program.js', // renames the folders of volumes
   },

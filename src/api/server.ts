@@ -82,6 +82,11 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
     clock,
     random,
     access: new AccessControl({ backend, clock, random, log }),
+    serve(connection, grant) {
+      api.access.grants.set(connection, grant);
+      helperServer ??= createServer('token');
+      helperServer.emit('connection', connection);
+    },
     engines,
     registries: new RegistryLookups(engines.local.connect, clock),
     events: new EventLog(clock, options.newHistory),
@@ -99,36 +104,41 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
   const servers: http.Server[] = [];
   const calls: OpenCalls[] = [];
   const upgraded = new Set<Duplex>();
+  let helperServer: http.Server | undefined;
+
+  function createServer(access: AddressAccess, tls?: ApiTLS): http.Server {
+    const admission = new ConcurrencyLimit(api.limits.requests);
+    const silent = new IdleConnectionLimit(api.limits.idleConnections);
+    const pipelines = new PipelineLimit(api.limits.pipelined);
+    const server = newServer(api.limits, tls, (request, response) => {
+      silent.remove(request.socket);
+      if (!pipelines.tryAcquire(request.socket, response)) return;
+      const context = createRequestContext(api, request, response, access);
+      if (admission.tryAcquire(response)) void handleRequest(api, router, context, access);
+      else sendError(api, context, tooManyRequests());
+    });
+    server.on('connection', (socket) => silent.add(socket));
+    server.on('tlsClientError', (error, socket) => {
+      const refused: unknown = socket.authorizationError; // OpenSSL's code; the error itself is a hang-up then
+      const reason = refused ? `client certificate rejected: ${refused}` : messageOf(error);
+      options.log.warn('TLS handshake with an API client failed', { from: socket.remoteAddress, reason });
+      socket.destroy();
+    });
+    server.on('upgrade', (request: http.IncomingMessage, socket: Duplex, head: Buffer) => {
+      silent.remove(request.socket);
+      upgraded.add(socket);
+      socket.once('close', () => upgraded.delete(socket));
+      socket.on('error', () => socket.destroy());
+      if (admission.tryAcquire(socket)) void handleUpgrade(api, router, request, socket, head, access);
+      else socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
+    });
+    return server;
+  }
 
   return {
     async listen(address) {
       const tls = 'path' in address ? undefined : address.tls;
-      const admission = new ConcurrencyLimit(api.limits.requests);
-      const silent = new IdleConnectionLimit(api.limits.idleConnections);
-      const pipelines = new PipelineLimit(api.limits.pipelined);
-      const access = 'path' in address ? 'socket' : tls?.needsToken ? 'token' : 'open';
-      const server = newServer(api.limits, tls, (request, response) => {
-        silent.remove(request.socket);
-        if (!pipelines.tryAcquire(request.socket, response)) return;
-        const context = createRequestContext(api, request, response, access);
-        if (admission.tryAcquire(response)) void handleRequest(api, router, context, access);
-        else sendError(api, context, tooManyRequests());
-      });
-      server.on('connection', (socket) => silent.add(socket));
-      server.on('tlsClientError', (error, socket) => {
-        const refused: unknown = socket.authorizationError; // OpenSSL's code; the error itself is a hang-up then
-        const reason = refused ? `client certificate rejected: ${refused}` : messageOf(error);
-        options.log.warn('TLS handshake with an API client failed', { from: socket.remoteAddress, reason });
-        socket.destroy();
-      });
-      server.on('upgrade', (request: http.IncomingMessage, socket: Duplex, head: Buffer) => {
-        silent.remove(request.socket);
-        upgraded.add(socket);
-        socket.once('close', () => upgraded.delete(socket));
-        socket.on('error', () => socket.destroy());
-        if (admission.tryAcquire(socket)) void handleUpgrade(api, router, request, socket, head, access);
-        else socket.end('HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
-      });
+      const server = createServer('path' in address ? 'socket' : tls?.needsToken ? 'token' : 'open', tls);
       tls?.onRenewal?.((renewed) => (server as https.Server).setSecureContext({ ...renewed, minVersion }));
       servers.push(server);
       calls.push(new OpenCalls(server));

@@ -6,6 +6,7 @@ export { diskCommands } from './disk-usage/commands.js';
 export { doctorCommands } from './doctor/commands.js';
 export { downtimeCommands } from './downtime/commands.js';
 export { eventCommands } from './events/commands.js';
+export { gitCommands, gitStackCommands } from './git-deploy/commands.js';
 export { certificateCommands, routeCommands } from './https/commands.js';
 export { imageUpdateCommands } from './image-updates/commands.js';
 export { migrationCommands } from './migration/commands.js';

@@ -7,6 +7,7 @@ export { diskRoutes } from './disk-usage/routes.js';
 export { doctorRoutes } from './doctor/routes.js';
 export { downtimeRoutes } from './downtime/routes.js';
 export { eventHistoryRoutes } from './events/routes.js';
+export { gitRoutes } from './git-deploy/routes.js';
 export { httpsRoutes } from './https/routes.js';
 export { imageUpdateRoutes } from './image-updates/routes.js';
 export { composeTakeoverRoutes } from './migration/compose/routes.js';

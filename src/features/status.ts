@@ -6,6 +6,7 @@ export { dataGuardStatus } from './data-guard/status.js';
 export { defaultsStatus } from './defaults/status.js';
 export { diskStatus } from './disk-usage/status.js';
 export { downtimeStatus } from './downtime/status.js';
+export { gitStatus } from './git-deploy/status.js';
 export { hostPathsStatus } from './host-paths/status.js';
 export { httpsStatus } from './https/status.js';
 export { imageFallbackStatus } from './image-updates/lookups/status.js';

@@ -119,6 +119,8 @@ const features = {
   releases: 6,
   /** Traffic between nodes can pass through WireGuard. */
   'node-encryption': 6,
+  /** The store has the git repositories of stacks. */
+  'git-sources': 6,
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */

@@ -27,6 +27,8 @@ export interface HttpEntrance extends TrafficSource {
   /** For the node's description. */
   readonly state: NodeHttp | null;
   onStateChange: () => void;
+  /** A request with the right signature has arrived at one of `HttpSettings.Webhooks`. */
+  onWebhook?: (id: string) => void;
   /** With `isRestart` it serves on for the next daemon, for `restartWindow_ms` at most. */
   close(options?: { isRestart: boolean }): Promise<void>;
 }

@@ -83,6 +83,8 @@ export const kinds: { readonly [K in ObjectKind]: Kind<ObjectTypes[K]> } = {
   ComposeTakeover: { word: 'takeover', onlyByAdmins: 'seen' },
   Reservation: { word: 'reservation', onlyByAdmins: 'seen' },
   PasswordRotation: { word: 'password rotation', onlyByAdmins: 'seen' },
+  GitSource: { word: 'git source', stackOf: ({ ID }) => ID, onlyByAdmins: false },
+  GitLog: { word: 'log of a git run', stackOf: ({ Stack }) => Stack, onlyByAdmins: false },
   NodePaths: { word: 'report of host paths', onlyByAdmins: 'seen' },
 };
 

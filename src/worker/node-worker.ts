@@ -160,6 +160,7 @@ export class NodeWorker {
     if (options.kernel) options.kernel.wireGuard.onChange = () => this.#reportNode();
     if (options.hostNetwork) options.hostNetwork.onChange = () => this.#reportNode();
     if (options.httpEntrance) options.httpEntrance.onStateChange = () => this.#reportNode();
+    if (options.httpEntrance) options.httpEntrance.onWebhook = (ID) => this.#session.send({ WebhookReport: { ID } });
     this.#stopWatching = options.onTLSChange(() => {
       this.#session.retryNow();
       this.#reportNode();

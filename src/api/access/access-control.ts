@@ -25,6 +25,12 @@ const cookieName = '__Host-shoal-session';
 /** After that the dashboard asks for the token again. */
 const session_ms_max = 12 * 3_600_000;
 
+/** The rights of a connection that the daemon has opened itself: those of a token, but unless it is an admin's, only within one stack. */
+export interface ConnectionGrant {
+  tokenID: string;
+  stack: string;
+}
+
 /** Finds out who sends a request: by its access token or session, else by its connection. */
 export class AccessControl {
   private readonly failures = new FailureLimit();
@@ -33,6 +39,7 @@ export class AccessControl {
 
   /** Requests that are being answered, by the token that they came with. A connection may have several (pipelining). */
   private readonly requests = new Map<string, Set<{ connection: Duplex }>>();
+  readonly grants = new WeakMap<Duplex, ConnectionGrant>();
   private unwatch: (() => void) | undefined;
 
   constructor(private readonly parts: { backend: Backend; clock: Clock; random: Random; log: Logger }) {
@@ -78,6 +85,8 @@ export class AccessControl {
    * when a page of another site uses the session.
    */
   async identify(request: IncomingMessage, access: AddressAccess): Promise<Caller> {
+    const grant = this.grants.get(request.socket);
+    if (grant !== undefined) return this.callerOfGrant(grant);
     const bearer = /^Bearer +(\S+) *$/i.exec(request.headers.authorization ?? '')?.[1];
     // Where no token is needed, the header may have something that is meant for a proxy in between.
     if (bearer !== undefined && (access === 'token' || tokenIDOf(bearer) !== undefined)) {
@@ -109,6 +118,13 @@ export class AccessControl {
     for (const [nonce, end_ms] of this.closedSessions) if (end_ms < now_ms) this.closedSessions.delete(nonce);
     if (session !== undefined) this.closedSessions.set(session.nonce, session.end_ms);
     return cookieWith('', 0);
+  }
+
+  private async callerOfGrant({ tokenID, stack }: ConnectionGrant): Promise<Caller> {
+    const token = await this.findToken(tokenID);
+    if (token === undefined) throw new ShoalError('unauthorized', 'the access token was removed');
+    const caller = callerWith(this.checkExpiry(token));
+    return caller.role === 'admin' ? caller : { ...caller, stack };
   }
 
   private async verifyToken(text: string, client = ''): Promise<AccessToken> {

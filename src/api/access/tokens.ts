@@ -1,9 +1,9 @@
+import { buildGrantWarning } from '../../model/access/build-grant.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { isEnabled } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { validateAccessTokenSpec } from '../../model/validate/access-token.js';
-import { buildGrantWarning } from '../builds/build-requests.js';
 import { readRequiredJSON } from '../http/request-body.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
 import { sendEmpty, sendJSON } from '../http/response.js';

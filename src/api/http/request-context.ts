@@ -4,7 +4,7 @@ import { ShoalError } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
 import type { View } from '../../store/view.js';
-import type { AccessControl } from '../access/access-control.js';
+import type { AccessControl, ConnectionGrant } from '../access/access-control.js';
 import type { Caller } from '../access/caller.js';
 import type { Backend, ManagerBackend } from '../backend.js';
 import type { ReplicaHistory } from '../dashboard/replica-history.js';
@@ -28,6 +28,8 @@ export interface Api extends Runtime {
   metrics: MetricsRegistry;
   monitoring: Monitoring;
   access: AccessControl;
+  /** Serves the API on a connection to one of the daemon's helper programs. */
+  serve(connection: Duplex, grant: ConnectionGrant): void;
   /** What registries have said of images, by name and login, where several requests are to go by the same answers. */
   registryDigests?: Map<string, Promise<RegistryLookup>>;
   /** Where several requests have one answer: it gets the nodes that were silent about each image, and they warn of none. */

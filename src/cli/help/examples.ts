@@ -77,6 +77,9 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Add a label for placement constraints': 'shoal node update --label-add zone=west node2',
     'Put a node back into service after maintenance': 'shoal node update --availability active node2',
   },
+  'shoal git redeploy': {
+    "Replace the stack's variables, and deploy them": 'shoal git redeploy --env-file production.env shop',
+  },
   'shoal notify add': {
     'Send alerts to a Slack webhook': 'shoal notify add --format slack --url-file slack-url.txt chat',
     'Send a heartbeat to an uptime monitor': 'shoal notify add --format heartbeat --url-file monitor-url.txt uptime',
@@ -144,6 +147,7 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
     'Deploy images from a private registry': 'shoal stack deploy -c compose.yml --with-registry-auth shop',
     'Also remove services that are no longer in the file': 'shoal stack deploy -c compose.yml --prune shop',
     'Replace the running Docker Compose project': 'shoal stack deploy -c compose.yml --takeover shop',
+    'Deploy each new commit of a branch': 'shoal stack deploy --git git@example.com:team/shop.git#main --watch shop',
   },
   'shoal stack diff': {
     'Preview a deployment': 'shoal stack diff -c compose.yml shop',

@@ -6,7 +6,7 @@ export type HelpTopics = Readonly<Record<string, string>>;
 
 /** The commands that `shoal --help` lists. */
 export const commandTopics: HelpTopics = {
-  'Deploy applications': 'deploy stack service secret config volume network route certificate',
+  'Deploy applications': 'deploy stack git service secret config volume network route certificate',
   'Monitor and troubleshoot': 'status ps logs dashboard top events doctor notify',
   'Work with running services': 'exec run cp port-forward',
   'Manage the cluster': 'swarm node upgrade token system',
@@ -76,6 +76,12 @@ export const flagTopics: Readonly<Record<string, HelpTopics>> = {
     'Common options': 'file project-name env-file profile prune run-jobs takeover dry-run message',
     ...deployTopics,
   },
+  'shoal git redeploy': {
+    'Common options': 'env-file build run-jobs',
+    'Credentials and rights': 'git-* allow-builds reset-host-key with-registry-auth',
+    Confirmations: 'accept-*',
+    Progress: 'detach quiet wait-timeout',
+  },
   'shoal lab up': {
     'Common options': 'init defaults name disks',
     Software: 'engine* shared-engine userns installation daemon-flag no-daemon clock',
@@ -91,6 +97,7 @@ export const flagTopics: Readonly<Record<string, HelpTopics>> = {
   'shoal service update': serviceTopics,
   'shoal stack deploy': {
     'Common options': 'compose-file env-file profile prune run-jobs takeover dry-run message',
+    Git: 'git watch git-* allow-builds',
     ...deployTopics,
   },
   'shoal swarm init': swarmTopics,

@@ -9,7 +9,7 @@ import type {} from './problem-codes.js';
 export const downtimeStatus: FeatureStatus = {
   judge(found, { service }) {
     if (!isSuspended(service)) return found;
-    const health = { ...found.health, Update: undefined };
+    const health = { ...found.health, Update: undefined, IsStopped: true };
     const calm = { ...found, health, problems: [], notices: [], waiting: [], finalFailure: undefined };
     return atRest(calm, 'stopped', 'its stack is stopped');
   },

@@ -2,14 +2,12 @@ import { withMessageFlag } from '../../cli/base/change-message.js';
 import { entry, type FeatureCommands, shoalEntry } from '../../cli/base/command-line/command.js';
 import { withDataGuard } from '../../cli/base/data-loss.js';
 
+/** `stack deploy` is listed by git-deploy/, which adds its flags. */
 export const stackCommands: FeatureCommands = {
   group: 'stack',
   commands: [
     entry('config', 'Outputs the final config file, after doing merges and interpolations', () =>
       import('./cli/config.js').then((m) => m.stackConfig),
-    ),
-    entry(['deploy', 'up'], 'Deploy a new stack or update an existing stack', () =>
-      import('./cli/deploy.js').then((m) => withMessageFlag(withDataGuard(m.stackDeploy))),
     ),
     shoalEntry('diff', 'Show what deploying a stack would change, or compare two deployments', () =>
       import('./cli/diff.js').then((m) => m.stackDiff),

@@ -1,3 +1,4 @@
+import type { Duplex } from 'node:stream';
 import type { AcmeSteps } from '../../model/certificates/acme-steps.js';
 import type { Random } from '../../model/random.js';
 import type { TransactionInit } from '../../model/types.js';
@@ -12,6 +13,8 @@ export interface OutsideAccess {
   acme?: AcmeSteps | undefined;
   askWeb?: AskWeb | undefined;
   reachRegistry?: ((registry: string) => Promise<RegistryWay>) | undefined;
+  /** Starts the program that runs git. Resolves with its standard input and output; it ends when that is destroyed. */
+  startGit?: (() => Promise<Duplex>) | undefined;
 }
 
 export interface ControllerInputs extends OutsideAccess {

@@ -1,9 +1,11 @@
 import { ShoalError } from '../../model/errors.js';
 import type {
+  AccessTokenInit,
   BackupCheckInit,
   ClusterInit,
   ComposeTakeoverInit,
   DeploymentInit,
+  GitSourceInit,
   HttpCertificateInit,
   HttpKeysInit,
   NetworkInit,
@@ -25,9 +27,11 @@ import type {
 } from '../../model/types.js';
 
 interface Updatable {
+  AccessToken: AccessTokenInit;
   BackupCheck: BackupCheckInit;
   Cluster: ClusterInit;
   Deployment: DeploymentInit;
+  GitSource: GitSourceInit;
   HttpCertificate: HttpCertificateInit;
   HttpKeys: HttpKeysInit;
   Node: NodeInit;

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { settingSourcesOf } from '../../model/defaults/settings.js';
 import { isSchedulable } from '../../model/node/availability.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
-import { isSuspended } from '../../model/service/downtime.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { type ClusterSummary, type Problem, type StatusReport, worstFirst } from '../../model/status/report.js';
 import type { Cluster, Node, Service, Task } from '../../model/types.js';
@@ -73,13 +72,13 @@ export class StatusBoard {
       ...judgements.flatMap(({ notices }) => notices),
       ...featureStatuses.flatMap(({ notices }) => notices?.(view) ?? []),
     ];
-    const ServicesStopped = services.filter(isSuspended).length;
+    const ServicesStopped = judgements.filter(({ health }) => health.IsStopped).length;
     return {
       Summary: {
         Nodes: nodes.length,
         NodesActive: nodes.filter((node) => isSchedulable(node) && !isLowOnDisk(node)).length,
         Services: services.length,
-        ServicesUp: judgements.filter(({ health }, at) => health.IsUp && !isSuspended(services[at]!)).length,
+        ServicesUp: judgements.filter(({ health }) => health.IsUp && !health.IsStopped).length,
         ...(ServicesStopped > 0 && { ServicesStopped }),
         TasksRunning: judgements.reduce((sum, { runningTasks }) => sum + runningTasks, 0),
         Stacks: new Set(services.flatMap(({ Spec }) => Spec?.Labels[stackLabel] || [])).size,

@@ -32,6 +32,8 @@ export interface ServiceState {
   /** Up: `running`, `complete`, `stopped`, and what features add, such as `idle`. Not up: `starting`, `waiting`, `failing`, `failed`. */
   State: string;
   IsUp: boolean;
+  /** Its stack is stopped. */
+  IsStopped?: boolean;
   /** Replicas that are running or have completed; for a job, only completed tasks. */
   Ready: number;
   Desired: number;

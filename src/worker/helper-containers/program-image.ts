@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { createReadStream } from 'node:fs';
-import { readFile, stat } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
@@ -25,7 +25,8 @@ const programs = [
 ] as const;
 const importTimeout_ms = 300_000;
 
-export type HelperProgram = (typeof programs)[number];
+/** `git-runner` contains much of the client, so it has an image of its own. */
+export type HelperProgram = (typeof programs)[number] | 'git-runner';
 
 /** Changes whenever the files of the image do. */
 export const runtimeTag = () => `${installedBuild().Build}-${process.versions.node}`;
@@ -58,11 +59,13 @@ export class ProgramImage {
   }
 }
 
-/** `files`: those of this machine, by their paths in the image. */
+/** By the path in the image: the path of a file of this machine, or a content. */
+export type ImageFiles = ReadonlyMap<string, string | Buffer>;
+
 export function importHostFiles(
   engine: EngineAccess,
   name: string,
-  files: ReadonlyMap<string, string>,
+  files: ImageFiles,
   libraries: readonly string[],
 ): Promise<void> {
   return createHelperImage(engine.images, name, async (draft) => {
@@ -105,14 +108,23 @@ function externalBuiltins(): string[] {
 }
 
 /** The files of this machine, by their paths in the image. All that can be moved are below `prefix`. */
-export async function imageFiles(libraries: readonly string[], prefix = ''): Promise<Map<string, string>> {
+export async function imageFiles(
+  libraries: readonly string[],
+  prefix = '',
+  included: readonly HelperProgram[] = programs,
+): Promise<Map<string, string>> {
   const root = packageRoot();
-  const bundled = new Set(programs.map((program) => `${program}.cjs`));
+  const bundled = new Set(included.map((program) => `${program}.cjs`));
   for (const name of bundled) {
     const code = await readFile(join(root, 'dist/bundle', name), 'utf8');
     for (const [, chunk] of code.matchAll(/require\("\.\/([\w-]+\.cjs)"\)/g)) bundled.add(chunk!);
   }
-  const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`)];
+  const schemas = included.includes('git-runner') ? await readdir(join(root, 'proto')) : [];
+  const own = [
+    'package.json',
+    ...[...bundled].map((name) => `dist/bundle/${name}`),
+    ...schemas.filter((name) => name.endsWith('.proto')).map((name) => `proto/${name}`),
+  ];
   return new Map([
     [`${prefix}${home}/node`, process.execPath],
     [`${prefix}${home}/${bundledKoffi()}`, koffiBinary()],
@@ -128,10 +140,14 @@ function koffiBinary(): string {
 }
 
 /** The files get the present time, so the layer is a new one: the engine would reuse an equal layer that a power cut has damaged. */
-export async function pack(files: ReadonlyMap<string, string>, archive: tar.Pack): Promise<void> {
+export async function pack(files: ImageFiles, archive: tar.Pack): Promise<void> {
   for (const [name, source] of files) {
-    const { size } = await stat(source);
-    const entry = archive.entry({ name: name.slice(1), size, mode: 0o755 });
+    const header = { name: name.slice(1), mode: 0o755 };
+    if (typeof source !== 'string') {
+      archive.entry(header, source);
+      continue;
+    }
+    const entry = archive.entry({ ...header, size: (await stat(source)).size });
     await pipeline(createReadStream(source, { highWaterMark: 1024 * 1024 }), entry);
   }
   archive.finalize();

@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import { dialTCP, startTLS } from '../../../model/network/dial.js';
 import type { ClientTLS } from './client-tls.js';
 import type { HostAddress } from './host-address.js';
-import type { RemoteProgram, SSHDialer } from './ssh/ssh-dialer.js';
+import type { RemoteProgram } from './ssh/ssh-dialer.js';
 import type { SSHStream } from './ssh/ssh-stream.js';
 
 export interface TransportRequest extends ClientRequestArgs {
@@ -81,7 +81,10 @@ export function socketTransport(
   };
 }
 
-export type StreamDialer = Pick<SSHDialer, 'connect' | 'close'>;
+export interface StreamDialer {
+  connect(isUnattended?: boolean): Promise<Duplex & { setTimeout(idle_ms: number): unknown; ref(): unknown }>;
+  close(): void;
+}
 
 export function sshTransport(url: string, program: RemoteProgram, given?: StreamDialer): ClientTransport {
   let loading = given && Promise.resolve(given);

@@ -28,6 +28,7 @@ const limitation = optional(shape({ reason: text, subjects: listOf(text) }));
 const isReport = shape({
   answers: optional(amount),
   error: optional(text),
+  webhookID: optional(text),
   status: optional(
     shape({
       identity: optional(shape({ build: text, role: text, address: text, plainPort: amount, securePort: amount })),

@@ -53,6 +53,7 @@ const turnedOff: DesiredHttp = {
 export class ProcessEntrance implements HostEntrance {
   state: NodeHttp | null = null;
   onStateChange = () => {};
+  onWebhook = (_id: string) => {};
   /** Undefined until the managers have said: an adopted process serves on with what it has. */
   #desired: { http: DesiredHttp; backends: readonly Route[] } | undefined;
   #draining: readonly string[] = [];
@@ -205,7 +206,8 @@ export class ProcessEntrance implements HostEntrance {
     );
   }
 
-  #receive({ status, traffic, log }: ControlReport): void {
+  #receive({ status, traffic, log, webhookID }: ControlReport): void {
+    if (webhookID) this.onWebhook(webhookID);
     if (log) this.#log.write(log);
     if (status) this.#updateDraining();
     if (!traffic) return;

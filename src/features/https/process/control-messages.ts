@@ -52,6 +52,7 @@ export interface ControlReport {
   status?: ProcessStatus;
   traffic?: ProxyTraffic;
   log?: LogLines;
+  webhookID?: string;
 }
 
 export interface LogLines {

@@ -33,6 +33,7 @@ const service = new EntranceService({
   clock,
   lines,
   onDrained: () => report({ status: service.status }),
+  onWebhook: (webhookID) => report({ webhookID }),
   onEnd: end,
 });
 let stopAwaitingDaemon = clock.after(restartWindow_ms, () => process.exit());

@@ -22,6 +22,7 @@ export interface EntranceServiceOptions {
   clock: Clock;
   lines: LogBudget;
   onDrained(): void;
+  onWebhook?: ((id: string) => void) | undefined;
   /** It has retired. */
   onEnd(): void;
 }
@@ -127,6 +128,7 @@ export class EntranceService {
       clock,
       log: this.#log,
       logAccess: (line) => lines.add('access', line),
+      onWebhook: (id) => this.options.onWebhook?.(id),
       hasFailedPorts: () => this.#listeners.failedPorts.length > 0,
     });
   }

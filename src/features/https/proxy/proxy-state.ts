@@ -14,6 +14,8 @@ export interface ProxyOptions {
   log(message: string): void;
   /** Whether the process could not bind one of the node's HTTP ports. */
   hasFailedPorts?(): boolean;
+  /** A request with the right signature has arrived. */
+  onWebhook?(id: string): void;
   limits?: Partial<ProxyLimits>;
 }
 
@@ -34,6 +36,8 @@ export class ProxyState {
   clusterSources: readonly AddressBlock[] = [];
   /** Key authorizations by token. */
   challenges = new Map<string, string>();
+  /** Secrets by ID. */
+  webhooks = new Map<string, string>();
   logsAccess = false;
   streamDraining: ProxyConfiguration['settings']['StreamDraining'];
   retiredAt_ms: number | undefined;

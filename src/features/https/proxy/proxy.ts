@@ -68,6 +68,7 @@ class HttpProxy implements ConnectionServer {
     state.isTrusted = subnetTest(settings.TrustedProxies);
     state.clusterSources = blocksOf(settings.ClusterSources?.Subnets ?? []);
     state.challenges = new Map(settings.Challenges.map(({ Token, KeyAuthorization }) => [Token, KeyAuthorization]));
+    state.webhooks = new Map(Object.entries(settings.Webhooks?.Secrets ?? {}));
     state.logsAccess = settings.LogsAccess || settings.ArchivesAccess === true;
     state.streamDraining = settings.StreamDraining;
     this.tls.configure(certificates, settings);

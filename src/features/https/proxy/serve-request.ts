@@ -8,6 +8,8 @@ import type { Reply } from './reply.js';
 import { hostNameOf, normaliseTarget } from './routing/request-target.js';
 import type { RoutedRequest } from './routing/routed-request.js';
 import type { HostRouter } from './routing/router.js';
+import { webhookPath } from './webhook-path.js';
+import { serveWebhook } from './webhooks.js';
 
 const challengePath = '/.well-known/acme-challenge/';
 const idempotent = new Set(['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE', 'TRACE']);
@@ -31,6 +33,11 @@ export function serveRequest(reply: Reply, router: HostRouter): void {
     return;
   }
   if (isOverLimit(reply)) return;
+  const webhookID = routed.path.startsWith(webhookPath) && routed.path.slice(webhookPath.length);
+  if (webhookID && state.webhooks.has(webhookID)) {
+    serveWebhook(reply, webhookID, state.webhooks.get(webhookID)!);
+    return;
+  }
   const entry = router.find(routed, request.target);
   reply.entry = entry;
   // Before the middlewares, whose servers may be stopped too.

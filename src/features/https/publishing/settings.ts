@@ -5,7 +5,7 @@ import { complete } from '../../../model/encoding/codec.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { sendsEncrypted } from '../../../model/network/node-encryption.js';
 import { hasDrainLimits } from '../../../model/task/draining.js';
-import type { HttpCertificate, HttpSettings, Node, ProxyNode, Task } from '../../../model/types.js';
+import type { GitSource, HttpCertificate, HttpSettings, Node, ProxyNode, Task } from '../../../model/types.js';
 import { tunnelAddress } from '../../../network/kernel/identifiers.js';
 import { peerOf } from '../../../network/routes/network-table.js';
 import type { Change, Commit, View } from '../../../store/view.js';
@@ -22,6 +22,7 @@ export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy
   const taken = new Set([...view.list('Service')].flatMap(entrancePortsPublishedBy));
   const senders = httpClusterLabels.proxyProtocol.read(labels);
   const isStrict = hasAllowLists && settingOf('http-allow-lists', view.cluster()) === 'strict';
+  const watched = [...view.list('GitSource')].filter(({ Settings }) => Settings!.IsWatched);
   const shared = {
     ...(senders && { ProxyProtocol: { Subnets: senders } }),
     PlainPort: taken.has(plainPort) ? 0 : plainPort,
@@ -39,6 +40,7 @@ export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy
       ...(isStrict && { ClusterSources: { Subnets: clusterSourcesOf(view) } }),
       TicketKey: keys?.TicketKey,
       Challenges: [...view.list('HttpCertificate')].flatMap(({ Challenge }) => Challenge ?? []),
+      ...(watched.length > 0 && { Webhooks: { Secrets: Object.fromEntries(watched.map(webhookOf)) } }),
       ...(hasDrainLimits(view.cluster()) && { StreamDraining: { MovedTaskIDs: movedTaskIDs(view) } }),
     }),
     forward: complete('HttpSettings', { ...shared, Role: 'forward', Proxies: proxyNodes(view) }),
@@ -60,9 +62,13 @@ export function affectsHttpSettings({ changes }: Commit): boolean {
       ]);
     if (change.kind === 'Network') return differIn(change, sourcesOfNetwork);
     if (change.kind === 'HttpCertificate') return differIn(change, ({ Challenge }: HttpCertificate) => Challenge);
+    if (change.kind === 'GitSource')
+      return differIn(change, (source: GitSource) => source.Settings!.IsWatched && webhookOf(source));
     return change.kind === 'Cluster' || change.kind === 'HttpKeys';
   });
 }
+
+const webhookOf = ({ WebhookID, Secrets }: GitSource) => [WebhookID, Secrets!.WebhookSecret] as const;
 
 function movedTaskIDs(view: View): string[] {
   const tasks = [...view.list('Node')].flatMap(({ ID }) => [...view.allocationOf(ID).itemized]);

@@ -77,6 +77,7 @@ begin 'installing with apt'
 when_unlocked dpkg --force-confold --configure --pending || apt_install --fix-broken --no-install-recommends || true
 # On its own, because what it recommends can be a real-time kernel.
 apt_install --no-install-recommends $(if_available wireguard-tools) || fail
+apt_install --no-install-recommends $(if_available git) $(if_available openssh-client) $(if_available ca-certificates) || fail
 # The engine needs what it recommends, such as AppArmor's parser. Debian 13 has its client in a package of its own.
 apt_install ${needsEngine ? '--install-recommends docker.io $(if_available docker-cli)' : '--no-install-recommends'} ${uploadedPackage} || fail
 # Some images forbid packages to start their services.

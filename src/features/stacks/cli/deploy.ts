@@ -26,7 +26,7 @@ import {
   takeoverFlag,
   takeoverRequestOf,
 } from './apply/takeover.js';
-import { buildImages } from './build/build-images.js';
+import { type BuiltImage, buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
 import { sourceOf } from './deployment-source.js';
 import { printObjects } from './diff.js';
@@ -39,7 +39,7 @@ import { surroundingsOf } from './surroundings.js';
 // src/compose/ reads, validates and merges the compose files, and converts them into specifications; build/ builds images; apply/ sends it all to the
 // daemon, which decides what to change, and waits until the services run.
 
-const buildFlag = {
+export const buildFlag = {
   ...booleanFlag('build', 'Build the images of all services with "build", even if the images already exist'),
   isShoalOnly: true,
 };
@@ -47,11 +47,11 @@ const noBuildFlag = {
   ...booleanFlag('no-build', 'Do not build images, even if they are missing'),
   isShoalOnly: true,
 };
-const runJobsFlag = {
+export const runJobsFlag = {
   ...booleanFlag('run-jobs', 'Run jobs without a schedule again, even if nothing has changed'),
   isShoalOnly: true,
 };
-const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
+export const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
 /** Those that decide what is deployed. */
 export const lastingFlags = [...projectFlags, stackAuthFlag, buildFlag, newReadingFlag, noBuildFlag, resolveImageFlag];
 
@@ -89,7 +89,7 @@ export interface LoadedFiles {
   source: DeploymentSource;
 }
 
-/** What `shoal deploy` and `shoal stack deploy` differ in. */
+/** What `shoal deploy`, `shoal stack deploy` and a deployment from git differ in. */
 interface DeployTarget extends ProjectFiles {
   stack: string;
   defaultBuildMode: BuildMode;
@@ -99,6 +99,10 @@ interface DeployTarget extends ProjectFiles {
   check?(loaded: LoadedFiles): Promise<void>;
   /** As `check`, for the converted services. `kept`: with pruning, the names of the services that stay. */
   checkPlan?(plan: StackPlan, kept: readonly string[] | undefined): Promise<void>;
+  /** Changes the names of images, once it is known which are built. */
+  nameImages?(project: Project): Project;
+  /** In place of `buildImages`. */
+  build?(project: Project): Promise<ReadonlyMap<string, BuiltImage>>;
 }
 
 /** Resolves with whether the stack is meant to serve now: false after a dry run, or if it is stopped. */
@@ -118,7 +122,8 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
   const { project: selected, names, readings } = await loadSelectedProject(context, values, stack, target);
   const source = await sourceOf(context, selected.directory, target);
   await target.check?.({ project: selected, names, source });
-  const { project, present } = await chooseImages(context, stack, selected, buildMode);
+  const { project: chosen, present } = await chooseImages(context, stack, selected, buildMode);
+  const project = target.nameImages?.(chosen) ?? chosen;
   // Everything is read and validated before anything is built.
   const plan = await planStack(surroundingsOf(context), stack, withoutBuildSecrets(project, selected));
   project.notes.print(context, project.services);
@@ -138,7 +143,8 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
     return false;
   }
   context.client.claim?.({ Commit: await gitCommitOf(target.files, context.env) });
-  const images = await buildImages(context, stack, project, values.get(noProgressFlag) ?? false);
+  const images = await (target.build?.(project) ??
+    buildImages(context, stack, project, values.get(noProgressFlag) ?? false));
   const built = new Map(present);
   for (const [name, image] of images) built.set(stackServiceName(stack, name), image);
   const request = await completeRequest(context, stack, plan, { ...options, built });

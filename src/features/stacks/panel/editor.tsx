@@ -22,7 +22,7 @@ export function EditorPage({ path: [stack] }: { path: readonly string[] }) {
   );
 }
 
-const plainText = { spellcheck: false, autocapitalize: 'off', autocomplete: 'off', wrap: 'off' } as const;
+export const verbatimInput = { spellcheck: false, autocapitalize: 'off', autocomplete: 'off', wrap: 'off' } as const;
 
 function Editor({ edited }: { edited: string | undefined }) {
   const services = useCluster().list('services');
@@ -74,7 +74,7 @@ function Editor({ edited }: { edited: string | undefined }) {
           <span>
             Variables <span class="muted">in .env format</span>
           </span>
-          <textarea name="variables" rows={3} placeholder="NAME=value" {...plainText} />
+          <textarea name="variables" rows={3} placeholder="NAME=value" {...verbatimInput} />
         </label>
         <label class="choice">
           <input type="checkbox" name="prune" defaultChecked={edited !== undefined} />
@@ -126,7 +126,7 @@ function ComposeText({ initial }: { initial: string }) {
           value={text}
           onInput={(event) => setText(event.currentTarget.value)}
           onScroll={(event) => numbers.current?.style.setProperty('top', `${-event.currentTarget.scrollTop}px`)}
-          {...plainText}
+          {...verbatimInput}
         />
       </div>
     </div>

@@ -40,11 +40,19 @@ export async function followDeployment(
       `Skipping jobs: ${skipped.join(', ')}. What they have changed stays. To run them: shoal stack rollback --run-jobs --to ${RolledBackTo} ${stack}\n`,
     );
   }
-  if (values.get(detachFlag)) return;
-  const services = Steps.filter(
+  if (!values.get(detachFlag)) await waitForSteps(context, stack, Steps, values);
+}
+
+export async function waitForSteps(
+  context: CommandContext,
+  stack: string,
+  steps: readonly DeployStep[],
+  values: FlagValues,
+): Promise<void> {
+  const services = steps.filter(
     ({ Kind, Action, IsAlreadyBroken }) => Kind === 'service' && Action !== 'remove' && !IsAlreadyBroken,
   );
-  const idsOf = (steps: DeployStep[]) => steps.map(({ ID = '' }) => ID);
+  const idsOf = (some: DeployStep[]) => some.map(({ ID = '' }) => ID);
   await waitForStack(context, stack, idsOf(services), {
     ...waitOptionsOf(values),
     unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),

@@ -19,6 +19,9 @@ export interface BuildContext {
   dockerfile: string;
 }
 
+/** `names`: the paths in the directory, each after its parent. `added`: further files, with their contents. */
+type ContextFiles = Pick<BuildContext, 'dockerfile'> & { names: string[]; added: Record<string, string> };
+
 /**
  * Packs a directory without what its .dockerignore names. `dockerfile` is a path relative to it; `inline` is the content of one instead. Throws `CliError`
  * if a file cannot be read; errors of later ones end the archive.
@@ -29,6 +32,17 @@ export async function packBuildContext(
   inline: string | undefined,
   git = new GitFiles(process.env),
 ): Promise<BuildContext> {
+  const { names, added, dockerfile: name } = await listBuildContext(directory, dockerfile, inline, git);
+  return { archive: await pack(directory, new LinuxView(git, directory), names, added), dockerfile: name };
+}
+
+/** What `packBuildContext` packs. */
+export async function listBuildContext(
+  directory: string,
+  dockerfile: string,
+  inline: string | undefined,
+  git: GitFiles,
+): Promise<ContextFiles> {
   const path = resolve(directory, dockerfile);
   const inner = relative(directory, path); // absolute if it is on another drive
   const isInside = inline === undefined && !inner.startsWith('..') && !isAbsolute(inner);
@@ -43,8 +57,7 @@ export async function packBuildContext(
         [addedDockerfile]: content,
         '.dockerignore': `${ignoreFile?.replaceAll('\r\n', '\n') ?? ''}\n${addedDockerfile}\n`,
       };
-  const names = await listFiles(directory, isIgnored);
-  return { archive: await pack(directory, new LinuxView(git, directory), names, added), dockerfile: name };
+  return { names: await listFiles(directory, isIgnored), added, dockerfile: name };
 }
 
 async function readText(path: string, git: GitFiles): Promise<string> {

@@ -22,6 +22,9 @@ export interface BuiltImage {
   platform: { OS: string; Architecture?: string } | undefined;
 }
 
+/** The `cause` of the error of a failed build: the engine's own words, or none if the connection to it broke. */
+export class BuildFailure extends Error {}
+
 export const defaultDockerfile = 'Dockerfile';
 
 /** Builds the images of all services with `build`, on the engine of the daemon's node. Returns them by the name of their service in the file. */
@@ -163,15 +166,18 @@ class Build {
         for (const line of lines) output.add(line);
       }
     } catch (thrown) {
-      throw new CliError(`services.${name}.build: the connection broke before the build ended`, { cause: thrown });
+      throw new CliError(`services.${name}.build: the connection broke before the build ended`, {
+        cause: new BuildFailure('', { cause: thrown }),
+      });
     }
     output.add(rest);
     if (output.error === '') return output.imageID;
-    throw errorAt(
+    const error = errorAt(
       this.project.documents,
       ['services', name, 'build'],
       `${maskOutput(hidden.join(''), [])}services.${name}.build: the build failed: ${output.error}`,
     );
+    throw Object.assign(error, { cause: new BuildFailure(output.error) });
   }
 
   private async finish(id: string): Promise<BuiltImage> {

@@ -1,0 +1,52 @@
+import { useState } from 'preact/hooks';
+import { Dialog } from '../../dashboard/components/dialog.js';
+import { request } from '../../dashboard/data/api.js';
+import { useCluster } from '../../dashboard/data/live-connection.js';
+import { mayAct } from '../../dashboard/data/session.js';
+import type { FeaturePanels } from '../../dashboard/feature-panels.js';
+import { stackPath } from '../stacks/panel/requests.js';
+
+export const downtimePanels: FeaturePanels = {
+  StackAction: ({ stack }) => (stack !== undefined && mayAct('operate') ? <StopOrStart stack={stack} /> : null),
+};
+
+const effects = {
+  Stop: 'Its tasks stop, and visitors get the maintenance page. Its data, images and replica counts stay.',
+  Start: 'Its services start again, in the order of their dependencies.',
+};
+
+function StopOrStart({ stack }: { stack: string }) {
+  const services = useCluster().list('services');
+  const [asked, setAsked] = useState<keyof typeof effects>();
+  const [problem, setProblem] = useState('');
+  const action = services.some((one) => one.stack === stack && one.health.IsStopped) ? 'Start' : 'Stop';
+  const close = () => {
+    setAsked(undefined);
+    setProblem('');
+  };
+  const send = () =>
+    request('POST', stackPath(stack, asked!.toLowerCase())).then(close, (error: Error) => setProblem(error.message));
+  return (
+    <>
+      <button type="button" onClick={() => setAsked(action)}>
+        {action}
+      </button>
+      {asked && (
+        <Dialog
+          title={`${asked} ${stack}`}
+          onClose={close}
+          actions={
+            <button type="button" class="primary" onClick={send}>
+              {asked} the stack
+            </button>
+          }
+        >
+          <p>{effects[asked]}</p>
+          <p role="alert" class="problem">
+            {problem}
+          </p>
+        </Dialog>
+      )}
+    </>
+  );
+}

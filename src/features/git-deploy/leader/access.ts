@@ -1,0 +1,44 @@
+import { maskKnown, plainText, secretsWithin } from '../../../model/access/mask-output.js';
+import { tryParseJSON } from '../../../model/text.js';
+import type { GitSource } from '../../../model/types.js';
+import { proxyOf } from '../../../security/outbound-connection.js';
+import { usesSSH } from '../location.js';
+import type { GitAccess } from '../protocol.js';
+import { redeployCommand } from '../wording.js';
+
+const errorLength_max = 1_500;
+
+export function accessOf({ Settings, Secrets, KnownHosts }: GitSource): GitAccess {
+  const { URL: url } = Settings!;
+  const proxy = /^http/i.test(url) ? (proxyOf(new URL(url), {})?.href ?? '') : '';
+  return { url, login: Secrets!.Login, sshKey: Secrets!.SSHKey || Secrets!.DeployKey, knownHosts: KnownHosts, proxy };
+}
+
+export function secretsOfSource(source: GitSource): string[] {
+  const { Login, Variables, RegistryLogins } = source.Secrets!;
+  const logins = Object.values(Object(tryParseJSON(RegistryLogins))).map((one) => String(Object(one).password ?? ''));
+  return [
+    Login,
+    Login.replace(/^[^:]*:/, ''),
+    ...logins,
+    ...secretsWithin(Variables),
+    ...secretsWithin(accessOf(source).proxy),
+  ];
+}
+
+/** For the store. Guessing at secrets would garble a message such as `open api_key: no such file`. */
+export const errorTextOf = (source: GitSource, text: string): string =>
+  maskKnown(plainText(text), secretsOfSource(source)).slice(0, errorLength_max);
+
+/** What to check if the server cannot be read. Servers do not tell a missing repository from a private one. */
+export function adviceOnAccess(
+  { ID: stack, Settings, Secrets, KnownHosts }: GitSource,
+  isHostKeyChanged: boolean,
+): string {
+  if (isHostKeyChanged)
+    return `If the server's owner confirms the new key: ${redeployCommand(stack, '--reset-host-key')}`;
+  if (!usesSSH(Settings!.URL))
+    return `If the repository is private, store a${Secrets!.Login ? ' valid' : 'n'} access token: ${redeployCommand(stack, '--git-credentials TOKEN_FILE')}`;
+  if (KnownHosts === '' || Secrets!.SSHKey !== '') return '';
+  return `If the repository does not have it yet, add this read-only deploy key:\n${Secrets!.DeployPublicKey}`;
+}

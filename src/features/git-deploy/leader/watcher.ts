@@ -1,0 +1,144 @@
+import { exponentialDelay } from '../../../model/async/backoff.js';
+import { timestamp } from '../../../model/async/clock.js';
+import { messageOf } from '../../../model/errors.js';
+import { staysStopped } from '../../../model/service/downtime.js';
+import type { GitRun, GitSource } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+import { objectsOfStack } from '../../stacks/stack-objects.js';
+import { isRunOpen, openRunOf, sourceStateOf, withCancelledRuns } from '../runs.js';
+import { ActiveRun, withClaimedRun } from './active-run.js';
+import { type GitContext, updateSource } from './leader-context.js';
+import { Poller } from './poller.js';
+
+/** Nothing announces a change of leader, or that a wait is over. */
+const look_ms = 1_000;
+/** Builds share the leader's CPUs and memory with its tasks. */
+const runs_max = 2;
+const retry = { first_ms: 15_000, max_ms: 5 * 60_000 };
+/** A push must not interrupt the migration of the one before it. A deployment that takes longer may need the next push to end. */
+const rollout_ms_max = 10 * 60_000;
+
+/** On the leader: polls the repositories of stacks, and does their runs. It runs beside the API, which its runs use like any client. */
+export class GitWatcher {
+  /** By stack; undefined while a run is being claimed. */
+  readonly #runs = new Map<string, ActiveRun | undefined>();
+  readonly #unwatch: () => void;
+  #leadership: { poller: Poller; end: AbortController } | undefined;
+  #cancelLook = () => {};
+  #isStopped = false;
+
+  constructor(
+    readonly context: GitContext,
+    private readonly isLeader: () => boolean,
+  ) {
+    this.#unwatch = context.manager.watch(({ changes }) => {
+      if (changes.some(({ kind }) => kind === 'GitSource' || kind === 'Deployment')) this.#lookAfter(0);
+    });
+    this.#lookAfter(0);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#unwatch();
+    this.#cancelLook();
+    this.#resign();
+  }
+
+  #lookAfter(delay_ms: number): void {
+    this.#cancelLook();
+    if (!this.#isStopped) this.#cancelLook = this.context.clock.after(delay_ms, () => this.#look());
+  }
+
+  #resign(): void {
+    this.#leadership?.end.abort();
+    this.#leadership = undefined;
+    for (const run of this.#runs.values()) run?.abort();
+  }
+
+  #look(): void {
+    const { manager, clock } = this.context;
+    const sources = [...manager.view.list('GitSource')];
+    // A snapshot may bring sources without a commit that says so.
+    this.#lookAfter(sources.length === 0 ? 30 * look_ms : look_ms);
+    if (sources.length === 0 || !this.isLeader()) {
+      this.#resign();
+      return;
+    }
+    for (const [stack, run] of this.#runs) if (run && !run.findIn(manager.view.get('GitSource', stack))) run.abort();
+    const watched = sources.filter((source) => sourceStateOf(manager.view, source, clock.now()) === 'watching');
+    const isRequested = (source: GitSource) => Number(Boolean(openRunOf(source)?.Options));
+    for (const source of sources.sort((a, b) => isRequested(b) - isRequested(a))) this.#advance(source);
+    if (this.#leadership === undefined) {
+      const end = new AbortController();
+      this.#leadership = { end, poller: new Poller(this.context, end.signal, () => this.#lookAfter(0)) };
+    }
+    this.#leadership.poller.advance(watched);
+  }
+
+  #advance({ ID: stack }: GitSource): void {
+    const { context } = this;
+    const { view } = context.manager;
+    const source = view.get('GitSource', stack)!;
+    const next = (current: GitSource, state: View) =>
+      nextState(state, current, context.clock.now(), timestamp(context.clock));
+    const active = this.#runs.get(stack);
+    if (active && withoutUnwantedRuns(view, source, context.clock.now()) !== source) active.abort();
+    if (this.#runs.has(stack) || this.#runs.size >= runs_max || next(source, view) === undefined) return;
+    this.#runs.set(stack, undefined);
+    const work = async () => {
+      const claimed = await updateSource(context, stack, next);
+      if (!claimed || openRunOf(claimed)?.State !== 'running' || this.#leadership === undefined) return;
+      const run = new ActiveRun(context, claimed);
+      this.#runs.set(stack, run);
+      await run.complete();
+    };
+    work().then(
+      () => {
+        this.#runs.delete(stack);
+        this.#lookAfter(0);
+      },
+      (error) => {
+        context.log.warn('the state of a git run was not stored', { stack, error: messageOf(error) });
+        context.clock.after(retry.first_ms, () => this.#runs.delete(stack));
+      },
+    );
+  }
+}
+
+/** What nobody has asked for ends once the stack is no longer watched; so do the retries of any run. */
+function withoutUnwantedRuns(view: View, source: GitSource, now_ms: number): GitSource {
+  if (!source.Runs.some(isRunOpen)) return source;
+  const state = sourceStateOf(view, source, now_ms);
+  const reasons = {
+    paused: 'watching was paused',
+    manual: 'watching was turned off',
+    removed: 'the stack was removed',
+    revoked: 'its access token has expired or was removed',
+  };
+  if (state === 'watching') return source;
+  return withCancelledRuns(
+    source,
+    reasons[state],
+    ({ Options, State }) => !Options || State === 'retrying' || state === 'revoked',
+  );
+}
+
+/** The source after its next step; undefined if none is due. Call it only while this manager does no run of the source. */
+function nextState(view: View, source: GitSource, now_ms: number, now: string): GitSource | undefined {
+  const [wanted, run] = [withoutUnwantedRuns(view, source, now_ms), openRunOf(source)];
+  if (wanted !== source) return wanted;
+  if (run?.State === 'queued' && !run.Options && run.Commit === source.Commit)
+    return { ...source, Runs: source.Runs.filter((one) => one !== run) }; // the run before it has fetched that commit
+  return run && isDue(view, source, run, now_ms) ? withClaimedRun(view, source, run, now) : undefined;
+}
+
+function isDue(view: View, source: GitSource, { State, Options, Attempts, EndedAt }: GitRun, now_ms: number): boolean {
+  const hasPassed = (time: string, wait_ms: number) => Math.abs(now_ms - Date.parse(time)) >= wait_ms;
+  if (State === 'retrying')
+    return (
+      source.PollRequestedAt > EndedAt || hasPassed(EndedAt, exponentialDelay(Attempts, retry.first_ms, retry.max_ms))
+    );
+  const last = view.get('Deployment', source.DeploymentID);
+  if (State === 'running' || Options || last?.Outcome?.State !== 'pending') return true;
+  return hasPassed(last.CreatedAt, rollout_ms_max) || objectsOfStack(view, 'Service', source.ID).some(staysStopped);
+}

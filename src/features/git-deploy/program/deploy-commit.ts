@@ -1,0 +1,123 @@
+import { existsSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
+import { type Flag, FlagValues } from '../../../cli/base/command-line/flag.js';
+import type { CommandContext } from '../../../cli/base/context.js';
+import { findLocalProject } from '../../../cli/project/find-project.js';
+import { deployRequestOf, type StackPlan } from '../../../compose/convert/plan.js';
+import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
+import { type Project, resolveProjectPath } from '../../../compose/project.js';
+import { dataLossHeader } from '../../../model/volume/data-loss.js';
+import { getStackRoutes } from '../../https/cli/sites.js';
+import { detachFlag } from '../../stacks/cli/apply/follow.js';
+import { deployFiles, pruneFlag, runJobsFlag } from '../../stacks/cli/deploy.js';
+import { resolveImageFlag, stackAuthFlag } from '../../stacks/cli/image-flags.js';
+import { confirmDroppedHosts, servedHostsOf } from '../../stacks/cli/project/dropped-hosts.js';
+import { profileFlag } from '../../stacks/cli/project-flags.js';
+import { newReadingFlag } from '../../stacks/cli/readings/guard.js';
+import type { DeployJob } from '../protocol.js';
+import { redeployCommand } from '../wording.js';
+import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
+import type { DaemonConnection } from './daemon-connection.js';
+import type { RepositoryFiles } from './repository-files.js';
+
+/** Ends a deployment before it has changed anything. */
+export class UnchangedCommit extends Error {}
+
+/** Runs the ordinary deployment in the checkout, and resolves once the daemon has stored it. */
+export async function deployCommit(
+  context: CommandContext,
+  job: DeployJob,
+  files: RepositoryFiles,
+  daemon: DaemonConnection,
+): Promise<void> {
+  const { stack, options } = job;
+  let digests = new Map<string, string>();
+  await deployFiles(context, flagsOf(job), {
+    stack,
+    ...(await findComposeFiles(context, job, files)),
+    defaultBuildMode: 'sources',
+    commandWith: (flag) => `shoal deploy ${flag}`,
+    nameImages: (project) => withOwnImageNames(stack, project),
+    async checkPlan(plan, kept) {
+      refuseDecryptedConfigs(plan.project, files);
+      digests = await digestsOfBuilds(plan.project, files);
+      const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);
+      if (Digest === job.lastDigest) throw new UnchangedCommit();
+      await daemon.call('report', { Digest });
+      const isAccepted = options?.AcceptsDataLoss && ['', Digest].includes(options.AcceptedDigest);
+      context.client.setHeader!(dataLossHeader, isAccepted ? 'accept' : 'refuse');
+      const served = (await servedHostsOf(getStackRoutes(context, stack))) ?? [];
+      await confirmDroppedHosts(context, stack, {
+        served,
+        specs: plan.services.map(([spec]) => spec),
+        kept,
+        isDryRun: false,
+      });
+    },
+    async build(project) {
+      const known = options?.Builds ? {} : job.builds;
+      const beforeBuilding = () => daemon.call('requireBuilds');
+      const { images, builds } = await buildChangedImages(context, { stack, project, digests, known, beforeBuilding });
+      await daemon.call('report', { Builds: builds }); // also ends a run that another has replaced during its build
+      return images;
+    },
+  });
+}
+
+function flagsOf({ settings, options, RegistryLogins }: DeployJob): FlagValues {
+  const values = new FlagValues();
+  const set = (flag: Flag<boolean>, isSet = false) => values.set(flag, String(isSet));
+  set(detachFlag, true); // the leader records the outcome
+  set(pruneFlag, settings.Prunes);
+  set(stackAuthFlag, RegistryLogins !== '');
+  set(runJobsFlag, options?.RunsJobs);
+  set(newReadingFlag, options?.AcceptsNewReading);
+  // A tag that has moved must not restart a database because of a commit to another service.
+  values.set(resolveImageFlag, options?.Builds ? 'always' : 'changed');
+  for (const profile of settings.Profiles) values.set(profileFlag, profile);
+  return values;
+}
+
+/** By Compose's rules, but without parent directories, and without an override file, which usually has the settings of a laptop. */
+async function findComposeFiles(context: CommandContext, { stack, settings }: DeployJob, files: RepositoryFiles) {
+  const directory = join(files.root, settings.Directory);
+  const where = settings.Directory ? `the directory ${settings.Directory}` : 'the top of the repository';
+  files.requireInside(directory);
+  if (!existsSync(directory)) throw new Error(`the repository has no directory ${settings.Directory}`);
+  process.chdir(directory);
+  files.envFiles.add(join(directory, '.env'));
+  const named = settings.Files.length > 0 ? settings.Files : undefined;
+  const found = await findLocalProject(context, { name: stack, files: named }, directory);
+  if (found === undefined || (found.hasDefaultFiles && dirname(found.files[0]!) !== directory))
+    throw new Error(
+      `${where} has no Compose file. Name its directory (URL#REF:DIRECTORY), or the file (--compose-file)`,
+    );
+  files.envFiles.add(join(dirname(found.files[0]!), '.env'));
+  const skipped = found.hasDefaultFiles ? found.files.slice(1) : [];
+  for (const path of skipped)
+    context.err.write(`Skipping ${relative(directory, path)}. To use it, name all files with --compose-file\n`);
+  return {
+    files: found.files.filter((path) => !skipped.includes(path)),
+    envFiles: found.envFiles.length > 0 ? found.envFiles : undefined,
+  };
+}
+
+function refuseDecryptedConfigs(project: Project, { decryptedPaths }: RepositoryFiles): void {
+  for (const [name, { file }] of project.configs)
+    if (file && decryptedPaths.has(resolveProjectPath(file, project)))
+      throw new Error(
+        `configs.${name}: ${file} is encrypted, but the API shows the content of configs. List it in secrets`,
+      );
+}
+
+function digestsOfMounts({ project }: StackPlan, files: RepositoryFiles): unknown[] {
+  const mounts = [...project.services].flatMap(([name, service]) => bindMountsOf(project, name, service));
+  const paths = new Set(mounts.flatMap(({ Path }) => (Path ? resolve(project.directory, Path) : [])));
+  return [pathChoicesOf(project), ...Array.from(paths, (path) => files.digestOf(path))];
+}
+
+/** The usual `.env` is not committed. */
+export function adviceOnVariables({ stack, Variables }: DeployJob, { envFiles }: RepositoryFiles): string {
+  if (Variables !== '' || envFiles.size === 0 || [...envFiles].some(existsSync)) return '';
+  return `\nThe repository has no .env file. To store one with the stack: ${redeployCommand(stack, '--env-file .env')}`;
+}

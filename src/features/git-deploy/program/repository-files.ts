@@ -1,0 +1,84 @@
+import { createHash } from 'node:crypto';
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { messageOf } from '../../../model/errors.js';
+import { decodeText, fileErrorMessage } from '../../../model/text-files.js';
+import { isPathWithin } from '../../../model/volume/directories.js';
+import type { DeployJob } from '../protocol.js';
+import { decryptSops, isEncryptedBySops } from './sops.js';
+
+const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
+
+/** With the `code` that `fileErrorMessage` prints. */
+function fileError(path: string, code: string): Error {
+  return Object.assign(new Error(fileErrorMessage(path, { code })), { code });
+}
+
+/** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
+export class RepositoryFiles {
+  /** The values that were decrypted. */
+  readonly secrets = new Set<string>();
+  readonly decryptedPaths = new Set<string>();
+  /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
+  readonly envFiles = new Set<string>();
+
+  constructor(
+    readonly root: string,
+    private readonly job: Pick<DeployJob, 'Variables' | 'AgeIdentity' | 'AgeRecipient'>,
+  ) {}
+
+  /** Throws if the path, or a symbolic link in it, leads outside the repository. The path need not exist. */
+  requireInside(path: string): void {
+    let existing = path;
+    while (!existsSync(existing)) existing = dirname(existing);
+    if (!isPathWithin(realpathSync(existing), this.root)) throw fileError(path, 'is outside the repository');
+  }
+
+  async read(path: string): Promise<Buffer> {
+    const { Variables } = this.job;
+    if (Variables === '' || !this.envFiles.has(path)) return this.#readDecrypted(path);
+    const hasFile = statSync(path, { throwIfNoEntry: false })?.isFile();
+    return Buffer.from(hasFile ? `${decodeText(await this.#readDecrypted(path), path)}\n${Variables}` : Variables);
+  }
+
+  async #readDecrypted(path: string): Promise<Buffer> {
+    this.requireInside(path);
+    const stored = readStored(path);
+    if (!isEncryptedBySops(stored)) return stored;
+    const key = { identity: this.job.AgeIdentity, recipient: this.job.AgeRecipient };
+    const { content, secrets } = await decryptSops(stored, path, key).catch((error) => {
+      throw fileError(path, messageOf(error));
+    });
+    for (const secret of secrets) this.secrets.add(secret);
+    this.decryptedPaths.add(path);
+    return content;
+  }
+
+  /** Of a file or directory, without times. `names`: only these paths below it. */
+  digestOf(path: string, names?: readonly string[]): string {
+    this.requireInside(path);
+    if (!existsSync(path)) return '';
+    const [top, hash] = [realpathSync(path), createHash('sha256')];
+    for (const one of names?.map((name) => join(top, name)) ?? pathsBelow(top)) {
+      const stats = lstatSync(one);
+      const content = stats.isFile() ? readStored(one) : stats.isSymbolicLink() ? readlinkSync(one) : '';
+      hash.update(JSON.stringify([relative(top, one), stats.mode, content.length])).update(content);
+    }
+    return hash.digest('hex');
+  }
+}
+
+/** With the path itself. Symbolic links are not followed. */
+function pathsBelow(path: string): string[] {
+  const names = lstatSync(path).isDirectory() ? readdirSync(path).sort() : [];
+  return [path, ...names.flatMap((name) => pathsBelow(join(path, name)))];
+}
+
+function readStored(path: string): Buffer {
+  const content = readFileSync(path);
+  if (!content.subarray(0, lfsPointer.length).equals(lfsPointer)) return content;
+  throw fileError(
+    path,
+    'is stored in Git LFS, which is not supported; commit the file itself, or download it in the build',
+  );
+}

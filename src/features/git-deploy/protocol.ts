@@ -1,0 +1,65 @@
+import type { GitBuild, GitRun, GitRunOptions, GitRunState, GitSecrets, GitSettings } from '../../model/types.js';
+
+// The daemon and git-program.ts speak HTTP/2 over the program's standard input and output. So the engine stores no credentials, and the container
+// needs no socket of the node. The program opens a stream for each call, and for each connection to the API.
+
+export const programLimits = { checkout_MiB: 512, memory_MiB: 1024, git_ms: 10 * 60_000, run_ms: 60 * 60_000 };
+
+/** For build contexts, which pass through the engine twice. */
+export const window_bytes = 4 * 1024 ** 2;
+
+export interface GitAccess {
+  url: string;
+  login: string;
+  sshKey: string;
+  knownHosts: string;
+  /** The URL of an HTTP proxy, or ''. */
+  proxy: string;
+}
+
+export interface PollJob {
+  kind: 'poll';
+  access: GitAccess;
+  refs: string[];
+}
+
+export interface DeployJob extends Pick<GitSecrets, 'Variables' | 'AgeIdentity' | 'AgeRecipient' | 'RegistryLogins'> {
+  kind: 'deploy';
+  access: GitAccess;
+  stack: string;
+  settings: GitSettings;
+  options: GitRunOptions | undefined;
+  /** Nothing is deployed if the stack takes the same from this commit. '': it is deployed in any case. */
+  lastDigest: string;
+  builds: Record<string, GitBuild>;
+}
+
+/** What the program has found out so far. */
+export interface ProgramReport extends Partial<Pick<GitRun, 'Commit' | 'Author' | 'Subject' | 'Digest'>> {
+  KnownHosts?: string;
+  Builds?: Record<string, GitBuild>;
+}
+
+export interface ProgramResult {
+  state: Exclude<GitRunState, 'queued' | 'running' | 'cancelled'>;
+  error: string;
+  /** `access`: the server could not be read, perhaps for lack of credentials. */
+  cause?: 'access' | 'host-key' | undefined;
+  /** Of a poll: the commit of each ref, or '' if the repository lacks it. */
+  heads?: string[];
+}
+
+/** What the program may call, with a JSON argument. A call that throws rejects with the same message. */
+export interface DaemonCalls {
+  job(): Promise<PollJob | DeployJob>;
+  /** Whole lines. */
+  log(text: string): Promise<void>;
+  /** Rejects once the run is no longer wanted. */
+  report(report: ProgramReport): Promise<void>;
+  /** Rejects with advice unless the stack may build images. */
+  requireBuilds(): Promise<void>;
+  finish(result: ProgramResult): Promise<void>;
+}
+
+/** In place of a call's name: the stream is a connection to the API. */
+export const apiStream = 'api';
