@@ -11,6 +11,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   exec: () => import('./exec.js'),
   far: () => import('./converge/far-apart.js'),
   fleet: () => import('./fleet/run.js'),
+  git: () => import('./git.js'),
   https: () => import('./https/run.js'),
   idle: () => import('./idle.js'),
   images: () => import('./images.js'),

@@ -13,6 +13,7 @@ import { connectBufferedEngineSocket } from '../../src/daemon/host/buffered-engi
 import { connectEngineSocket } from '../../src/daemon/host/engine-socket.js';
 import { openBackup } from '../../src/manager/backup/open-backup.js';
 import { updateSwarm } from '../../src/manager/ca/update-swarm.js';
+import type { OutsideAccess } from '../../src/manager/controllers/controller.js';
 import { EventHistory } from '../../src/manager/event-store/event-history.js';
 import type { NodeUsageSource } from '../../src/manager/usage/node-usage-client.js';
 import { UsageMonitor } from '../../src/manager/usage/usage-monitor.js';
@@ -202,7 +203,11 @@ export class MemoryBackend implements Backend {
 
   private usageMonitor: UsageMonitor | undefined;
 
+  /** Set before `initCluster`. */
+  readonly outside: OutsideAccess = {};
+
   private readonly asManager: ManagerBackend = {
+    outside: this.outside,
     view: this.view,
     events: this.events,
     read: async () => {

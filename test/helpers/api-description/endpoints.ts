@@ -4,6 +4,7 @@ import type { Route } from '../../../src/api/http/router.js';
 import { routes } from '../../../src/api/routes.js';
 import { type Operation, response } from './operation.js';
 import { clusterOperations } from './operations/cluster.js';
+import { gitOperations } from './operations/git.js';
 import { monitoringOperations } from './operations/monitoring.js';
 import { serviceOperations } from './operations/services.js';
 import { volumeOperations } from './operations/volumes.js';
@@ -22,7 +23,13 @@ export const keyOf = ({ method, pattern }: Route) => `${method} ${pattern}`;
 /** All routes below /shoal/. Throws unless routes and descriptions correspond. */
 export function describeEndpoints(): Endpoint[] {
   const undescribed = new Set(routes.filter(({ pattern }) => pattern.startsWith('/shoal/')));
-  const groups = { ...monitoringOperations, ...serviceOperations, ...volumeOperations, ...clusterOperations };
+  const groups = {
+    ...monitoringOperations,
+    ...serviceOperations,
+    ...gitOperations,
+    ...volumeOperations,
+    ...clusterOperations,
+  };
   const endpoints = Object.entries(groups).flatMap(([group, operations]) =>
     Object.entries(operations).flatMap(([key, operation]) => {
       const matching = [...undescribed].filter((route) => keyOf(route).replace(/^HEAD/, 'GET') === key);

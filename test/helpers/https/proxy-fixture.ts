@@ -56,6 +56,7 @@ export class ProxyFixture {
   readonly clock = new ManualClock();
   readonly accessLines: string[] = [];
   readonly messages: string[] = [];
+  readonly webhooks: string[] = [];
   readonly proxy;
   readonly agent = new Agent({ keepAlive: true });
   /** As which client the next connections are handed over. */
@@ -80,6 +81,7 @@ export class ProxyFixture {
       limits,
       logAccess: (line) => accessLines.push(line()),
       log: (line) => messages.push(line),
+      onWebhook: (id) => this.webhooks.push(id),
     });
   }
 

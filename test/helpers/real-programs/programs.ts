@@ -17,6 +17,8 @@ const packages = {
   sqlite: 'sqlite=3',
   garage: 'garage=2',
   ntfy: 'ntfy=2',
+  gitea: 'gitea=1',
+  sops: 'go-sops=3',
   syft: 'syft=1',
   actionlint: 'actionlint=1',
 } as const;

@@ -235,6 +235,10 @@ function record(release: Release): void {
       file('wiki.conf', version);
       await shoal('stack deploy -c', wiki('"./data:/data", "./wiki.conf:/wiki.conf:ro"'), 'wiki');
     }
+    // Nothing listens there, so the run is retried, and logs its attempts.
+    await shoal(
+      `stack deploy -d --git https://${client}:9443/blog.git --watch --env-file ${file('blog.env', 'A=1')} blog`,
+    );
   }
 
   /** Saves what the release's own code reads from the stopped manager. */

@@ -1,6 +1,7 @@
 import { smallSpec } from '../../../helpers/api-fixture.js';
 import { ProjectCluster } from '../../../helpers/deployments/project-cluster.js';
 import { brokenImage, StackCluster } from '../../../helpers/deployments/stack-cluster.js';
+import { GitCluster } from '../../../helpers/git/git-cluster.js';
 import { buyCertificate } from '../../../helpers/https/bought-certificates.js';
 import { RouteCluster } from '../../../helpers/https/route-cluster.js';
 import { stackLabels } from '../../../helpers/reported-volumes.js';
@@ -37,6 +38,19 @@ export const serviceScenarios: Scenarios = {
     }
     await call('POST /shoal/services/web/pause?version=1', undefined, { status: 500 });
     await call(`POST /shoal/tasks/${[...cluster.store.list('Task')][0]!.ID}/stop`);
+  },
+
+  async git({ connect, defer }) {
+    const cluster = await new GitCluster(1).start();
+    defer(() => cluster.stop());
+    const call = connect({ socketPath: cluster.host.replace('unix://', '') });
+    cluster.tree.commit({ 'compose.yaml': 'services: {web: {image: app}}' });
+    await call('POST /shoal/stacks/shop/git', { Location: cluster.url, IsWatched: true });
+    await cluster.rest();
+    for (const path of ['git', 'stacks/shop/git', 'stacks/shop/git/log?run=1&offset=0'])
+      await call(`GET /shoal/${path}`);
+    for (const action of ['pause', 'resume']) await call(`POST /shoal/stacks/shop/git/${action}`);
+    await call('DELETE /shoal/stacks/shop/git');
   },
 
   async stacks({ use }) {

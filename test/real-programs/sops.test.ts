@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import fc from 'fast-check';
+import { parseAllDocuments } from 'yaml';
+import { generateStackKeys } from '../../src/features/git-deploy/api/credentials.js';
+import { decryptSops, isEncryptedBySops } from '../../src/features/git-deploy/program/sops.js';
+import { useSops } from '../helpers/git/sops.js';
+import { itInFull, scaled } from '../helpers/seeds.js';
+
+const yamlFile = `# about the file
+password: "yes"
+numbers: [1, -2.5, 9007199254740993, true, null, ""]
+nested:
+  # about the key
+  "a: b": |
+    two
+    lines
+  port_unencrypted: 5432
+  debug_unencrypted: false
+list:
+  # about the item
+  - {name: ü}
+---
+second: document
+`;
+
+describe('a file that the real SOPS has encrypted', () => {
+  const sops = useSops();
+  let key: { identity: string; recipient: string };
+  let otherRecipient: string;
+  before(async () => {
+    const [own, other] = await Promise.all(['shop', 'blog'].map(generateStackKeys));
+    key = { identity: own!.AgeIdentity!, recipient: own!.AgeRecipient! };
+    otherRecipient = other!.AgeRecipient!;
+  });
+  const encrypt = (name: string, content: string | Buffer, ...flags: string[]) =>
+    sops([...flags, '--encrypt', '--age', `${otherRecipient},${key.recipient}`], name, content);
+  /** By Shoal, and by SOPS. */
+  async function decryptions(name: string, content: string | Buffer, ...flags: string[]): Promise<[Buffer, Buffer]> {
+    const encrypted = encrypt(name, content, ...flags);
+    assert.deepEqual([isEncryptedBySops(encrypted), isEncryptedBySops(Buffer.from(content))], [true, false]);
+    const types = flags.filter((flag) => flag.includes('put-type'));
+    return [
+      (await decryptSops(encrypted, name, key)).content,
+      sops([...types, '--decrypt'], name, encrypted, key.identity),
+    ];
+  }
+
+  for (const [name, content, ...flags] of [
+    ['app.env', 'A=1\nEMPTY=\nQUOTED="a b=c #d"\nLINES=a\\nb\nOPEN_unencrypted=ü\n'],
+    ['windows.env', 'A=1\r\nB=2\r\n'],
+    ['.env.production', 'A=1\n', '--input-type=dotenv', '--output-type=dotenv'],
+    ['password.txt', 'ü secret\n'],
+    ['key.der', randomBytes(300)],
+    ['settings.json', '{"b": {"2": [1, 2.5, true, null, [], {}], "1": "\\"ü\\n"}, "data": "a"}'],
+  ] as [string, string | Buffer, ...string[]][])
+    it(`is decrypted to the same bytes as by SOPS: ${name}`, async () =>
+      assert.deepEqual(...(await decryptions(name, content, ...flags))));
+
+  for (const flags of [[], ['--encrypted-regex=^pass'], ['--encrypted-regex=^pass', '--mac-only-encrypted']])
+    it(`has the same values as by SOPS in YAML: ${flags.join(' ') || 'all encrypted'}`, async () => {
+      const valuesOf = (text: Buffer) =>
+        parseAllDocuments(String(text), { version: '1.1', intAsBigInt: true }).map((one) => one.toJS());
+      const [ours, theirs] = await decryptions('values.yaml', yamlFile, ...flags);
+      assert.deepEqual(valuesOf(ours), valuesOf(theirs));
+    });
+
+  itInFull('has the same values as by SOPS in generated JSON', () =>
+    fc.assert(
+      fc.asyncProperty(
+        fc.dictionary(fc.string({ minLength: 1 }), fc.oneof(fc.string(), fc.integer(), fc.array(fc.boolean())), {
+          minKeys: 1,
+        }),
+        async (tree) => {
+          const [ours, theirs] = await decryptions('values.json', JSON.stringify(tree));
+          assert.deepEqual(JSON.parse(String(ours)), JSON.parse(String(theirs)));
+        },
+      ),
+      { numRuns: scaled(15) },
+    ),
+  );
+
+  it('is read after git has changed its line endings, and without its comments', async () => {
+    const encrypted = String(encrypt('app.env', '# the password\nA=secret\n')).replaceAll('\n', '\r\n');
+    assert.deepEqual(await decryptSops(Buffer.from(encrypted), 'app.env', key), {
+      content: Buffer.from('A=secret\n'),
+      secrets: ['secret'],
+    });
+  });
+
+  it('is refused if it was edited by hand, is for another key, or is an INI file', async () => {
+    const encrypted = String(encrypt('app.env', 'A=1\nB=2\n'));
+    for (const edited of [encrypted.replace(/^B=.*\n/m, ''), encrypted.replace(/^B=/m, 'C='), `C=3\n${encrypted}`])
+      await assert.rejects(decryptSops(Buffer.from(edited), 'app.env', key), /was changed after SOPS had encrypted it/);
+    const foreign = sops(['--encrypt', '--age', otherRecipient], 'app.env', 'A=1\n');
+    await assert.rejects(decryptSops(foreign, 'app.env', key), new RegExp(`--add-age ${key.recipient}`));
+    const ini = encrypt('app.ini', '[db]\na = 1\n');
+    assert.ok(isEncryptedBySops(ini));
+    await assert.rejects(decryptSops(ini, 'app.ini', key), /is an INI file/);
+  });
+});

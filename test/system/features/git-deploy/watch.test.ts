@@ -1,0 +1,253 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
+import assert from 'node:assert/strict';
+import { brokenImage } from '../../../helpers/deployments/stack-cluster.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { GitCluster } from '../../../helpers/git/git-cluster.js';
+import { itInFull } from '../../../helpers/seeds.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
+
+const composeFile = (image: string, volume = 'data') => `services:
+  web: {image: "${image}", volumes: ["data:/data"]}
+  worker: {image: "worker:1"}
+volumes: {data: {name: shop_${volume}}}
+`;
+const stateless = (image: string) => ({
+  'compose.yaml': `services: {web: {image: "${image}"}, worker: {image: "worker:1"}}`,
+});
+
+describe('a stack that watches a git repository', () => {
+  let cluster: GitCluster;
+  beforeEach(async () => {
+    cluster = await new GitCluster(1).start();
+  });
+  afterEach(() => cluster.stop());
+
+  const watch = (flags = '') => cluster.shoal(`stack deploy --git ${cluster.url} --watch ${flags}shop`);
+  const image = (service = 'shop_web') => cluster.containerOf(service)?.Image.split('@')[0];
+  const versions = () => cluster.services().map(({ SpecVersion }) => SpecVersion);
+  const codes = async () => (await cluster.problems()).map(({ Code }) => Code);
+  const states = async () => (await cluster.runs()).map(({ State }) => State);
+  async function watchStateless() {
+    cluster.tree.commit(stateless('web:1'));
+    await watch();
+  }
+
+  it('deploys a pushed commit with its author, and changes only what the commit changes', async () => {
+    await watchStateless();
+    const [, worker] = versions();
+    cluster.pushes++; // every tag has moved
+    const commit = await cluster.push(stateless('web:2'), 'Fix the cart');
+    assert.deepEqual([image(), versions()[1]], ['web:2', worker]);
+    const history = await cluster.shoal('stack history shop');
+    assert.match(
+      history,
+      new RegExp(`token git:shop \\(Alice Ünal\\) .* succeeded +${commit.slice(0, 8)} +Fix the cart`),
+    );
+    assert.match(
+      await cluster.shoal('git ls'),
+      new RegExp(`shop .* watching +${commit.slice(0, 8)} +Alice Ünal +succeeded`),
+    );
+    assert.match(
+      await cluster.shoal('git logs shop'),
+      /Updating service shop_web.*\nRun 2 succeeded \(deployment 2\)/s,
+    );
+
+    const before = versions();
+    await cluster.push({ 'README.md': 'Read me' });
+    assert.deepEqual([versions(), await states()], [before, ['succeeded', 'succeeded', 'unchanged']]);
+  });
+
+  it('does not deploy a release again that was rolled back, until somebody asks', async () => {
+    await watchStateless();
+    const commit = await cluster.push(stateless(brokenImage), 'Break it');
+    const [problem] = await cluster.problems();
+    assert.equal(
+      problem?.Message,
+      `Stack shop has failed to deploy commit ${commit.slice(0, 8)} by Alice Ünal: Break it`,
+    );
+    assert.match(await cluster.shoal(argumentsIn(problem.Command)), /Run 2 failed/);
+    await cluster.push({ 'README.md': 'Read me' });
+    assert.deepEqual(
+      [image(), await states(), await codes()],
+      ['web:1', ['succeeded', 'failed', 'unchanged'], ['git-deployment-failed']],
+    );
+
+    cluster.isBroken = () => false;
+    await cluster.shoal(argumentsIn(problem.Remedy));
+    assert.deepEqual([image(), await codes()], [brokenImage, []]);
+  });
+
+  itInFull('polls once a minute for all stacks of a repository', async () => {
+    const stacks = ['a', 'b', 'c'];
+    cluster.tree.commit(
+      Object.fromEntries(stacks.map((name) => [`${name}/compose.yaml`, 'services: {web: {image: "web:1"}}'])),
+    );
+    for (const name of stacks) await cluster.shoal(`stack deploy -d --git ${cluster.url}#main:${name} --watch ${name}`);
+    await cluster.rest();
+    cluster.requests.length = 0;
+    while (cluster.requests.length === 0) await cluster.rest(1);
+    await cluster.rest(170);
+    assert.deepEqual(cluster.requests, Array(3).fill('/shop/info/refs'));
+    cluster.tree.commit({ 'b/compose.yaml': 'services: {web: {image: "web:2"}}' });
+    await cluster.rest(61);
+    assert.deepEqual(
+      stacks.map((name) => image(`${name}_web`)),
+      ['web:1', 'web:2', 'web:1'],
+    );
+  });
+
+  itInFull('deploys the last of several quick pushes, also after a force push', async () => {
+    await watchStateless();
+    const first = cluster.tree.git('rev-parse', 'HEAD');
+    for (const tag of [2, 3, 4]) {
+      cluster.tree.commit(stateless(`web:${tag}`));
+      cluster.sendWebhook();
+      await cluster.step();
+    }
+    await cluster.rest();
+    assert.equal(image(), 'web:4');
+    cluster.tree.git('reset', '--quiet', '--hard', first);
+    await cluster.push(stateless('web:5'));
+    assert.equal(image(), 'web:5');
+  });
+
+  itInFull('lets the migration of a push finish before it deploys the next one', async () => {
+    const withJob = (tag: number) => ({
+      'compose.yaml': `services: {migrate: {image: "app:${tag}", deploy: {mode: replicated-job}}}`,
+    });
+    cluster.tree.commit(withJob(1));
+    await watch();
+    cluster.keepsRunning = true;
+    for (const [tag, expected] of [
+      [2, 'deploying'],
+      [3, 'queued'],
+    ] as const) {
+      cluster.tree.commit(withJob(tag));
+      cluster.sendWebhook();
+      await eventually(async () => (await cluster.step().then(states))[tag - 1] === expected, expected);
+    }
+    for (let second = 0; second < 20; second++) await cluster.step();
+    assert.equal(image('shop_migrate'), 'app:2');
+    cluster.keepsRunning = false;
+    await cluster.rest();
+    assert.equal(image('shop_migrate'), 'app:3');
+  });
+
+  itInFull('reports a server that cannot be reached, backs off, and catches up by itself', async () => {
+    await watchStateless();
+    cluster.isServerDown = true;
+    cluster.tree.commit(stateless('web:2'));
+    cluster.requests.length = 0;
+    await cluster.rest(8 * 60);
+    assert.equal(cluster.requests.length, 3);
+    assert.match((await cluster.problems())[0]!.Details, /502/);
+    cluster.isServerDown = false;
+    await cluster.rest(8 * 60);
+    assert.deepEqual([image(), await codes()], ['web:2', []]);
+  });
+
+  itInFull('retries a run that cannot reach the server', async () => {
+    cluster.tree.commit(stateless('web:1'));
+    cluster.isServerDown = true;
+    const { code, err } = await cluster.tryShoal(`stack deploy --git ${cluster.url} --watch shop`);
+    assert.deepEqual([code, await codes()], [1, ['git-unreachable']]);
+    assert.match(err, /stack shop was not deployed: .*502.*Shoal keeps trying/s);
+    cluster.isServerDown = false;
+    await cluster.rest(20);
+    assert.deepEqual([image(), await codes(), await states()], ['web:1', [], ['succeeded']]);
+  });
+
+  itInFull('waits for a person before a commit loses data, who accepts only the loss that was shown', async () => {
+    cluster.tree.commit({ 'compose.yaml': composeFile('web:1') });
+    await watch();
+    await cluster.push({ 'compose.yaml': composeFile('web:2', 'other') });
+    const [problem] = await cluster.problems();
+    assert.deepEqual([image(), problem?.Code], ['web:1', 'git-deployment-blocked']);
+    assert.match(problem!.Details, /shop_data/);
+    cluster.tree.commit({ 'compose.yaml': composeFile('web:3', 'third') });
+    assert.equal((await cluster.tryShoal(argumentsIn(problem!.Command))).code, 1);
+    await cluster.shoal(argumentsIn(problem!.Command));
+    assert.deepEqual([image(), await codes()], ['web:3', []]);
+  });
+
+  itInFull('shows a manual change as drift until a commit touches the stack', async () => {
+    await watchStateless();
+    await cluster.shoal('service update -d --env-add DEBUG=1 shop_worker');
+    assert.match((await cluster.problems())[0]!.Message, /drifted from git: shop_worker changed/);
+    await cluster.push(stateless('web:2'));
+    assert.deepEqual([cluster.containerOf('shop_worker')!.Env, await codes()], [[], []]);
+    await cluster.shoal('stack rollback --to 1 shop');
+    await cluster.rest(61);
+    const [drift] = await cluster.problems();
+    assert.deepEqual([image(), drift?.Code], ['web:1', 'git-drift']);
+    await cluster.shoal(argumentsIn(drift!.Command));
+    assert.deepEqual([image(), await codes()], ['web:2', []]);
+  });
+
+  itInFull('deploys nothing while it is paused, and the latest commit afterwards', async () => {
+    await watchStateless();
+    await cluster.shoal('git pause shop');
+    await cluster.push(stateless('web:2'));
+    const [notice] = await cluster.problems();
+    assert.deepEqual([image(), notice?.Code], ['web:1', 'git-paused']);
+    await cluster.shoal(argumentsIn(notice!.Command));
+    await cluster.rest();
+    assert.equal(image(), 'web:2');
+  });
+
+  itInFull(
+    'is not brought back by a push after it was removed, and keeps its keys until it is disconnected',
+    async () => {
+      await watchStateless();
+      const key = await cluster.shoal('git inspect --format {{.AgeRecipient}} shop');
+      const networkRemoved = () => cluster.step().then(() => !cluster.store.byName('Network', 'shop_default'));
+      await Promise.all([cluster.shoal('stack rm shop'), eventually(networkRemoved, 'its network is removed')]);
+      await cluster.push(stateless('web:2'));
+      assert.deepEqual(cluster.services(), []);
+      assert.match(await cluster.shoal('git ls'), /removed/);
+      await cluster.shoal('git redeploy shop');
+      assert.deepEqual([image(), await cluster.shoal('git inspect --format {{.AgeRecipient}} shop')], ['web:2', key]);
+      await cluster.shoal('git rm shop');
+      assert.deepEqual(
+        ['GitSource', 'GitLog', 'AccessToken'].map((kind) => cluster.store.count(kind as 'GitLog')),
+        [0, 0, 0],
+      );
+      assert.equal(image(), 'web:2');
+    },
+  );
+
+  itInFull('finishes a run under the next leader, without repeating a deployment that was stored', async () => {
+    await watchStateless();
+    const { backend } = cluster.api;
+    for (const [tag, isOver] of [
+      ['web:2', () => cluster.store.get('GitSource', 'shop')!.Runs.at(-1)!.Author !== ''],
+      [brokenImage, () => image() === brokenImage],
+    ] as const) {
+      cluster.tree.commit(stateless(tag));
+      const count = cluster.store.get('GitSource', 'shop')!.Runs.length;
+      let hasFailed = false;
+      const unwatch = cluster.store.watch(() => {
+        if (hasFailed || cluster.store.get('GitSource', 'shop')!.Runs.length === count || !isOver()) return;
+        hasFailed = true;
+        for (const isManager of [false, true]) backend.isManager = isManager;
+      });
+      cluster.sendWebhook();
+      await cluster.rest();
+      unwatch();
+      assert.ok(hasFailed);
+    }
+    assert.deepEqual(
+      [image(), await states(), cluster.store.count('Deployment')],
+      ['web:2', ['succeeded', 'succeeded', 'failed'], 3],
+    );
+  });
+
+  itInFull('keeps five runs with their logs, however many commits do not touch it', async () => {
+    await watchStateless();
+    for (const tag of [2, 3, 4, 5, 6]) await cluster.push(stateless(`web:${tag}`));
+    for (const text of ['a', 'b']) await cluster.push({ 'README.md': text });
+    const numbers = (await cluster.runs()).map((run) => run.Number);
+    assert.deepEqual(numbers, [3, 4, 5, 6, 8]);
+    assert.deepEqual([...new Set(Array.from(cluster.store.list('GitLog'), ({ Run }) => Run))], numbers);
+  });
+});
