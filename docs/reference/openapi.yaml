@@ -30,6 +30,7 @@ tags:
   - name: Stacks
   - name: Commands, files and ports of tasks
   - name: HTTP routes and certificates
+  - name: Deployments from git
   - name: Volumes
   - name: Volume backups
   - name: Settings and defaults
@@ -2303,6 +2304,199 @@ paths:
       responses:
         "200":
           description: Success, without a body
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/git:
+    get:
+      operationId: listGitSources
+      tags:
+        - Deployments from git
+      summary: List the stacks that are deployed from git
+      description: "Required role: view."
+      x-required-role: view
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  $ref: "#/components/schemas/GitStatus"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/git:
+    get:
+      operationId: getGitSource
+      tags:
+        - Deployments from git
+      summary: Get a stack's repository, keys, webhook and latest runs
+      description: "Required role: view."
+      x-required-role: view
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/GitStatus"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+    post:
+      operationId: deployFromGit
+      tags:
+        - Deployments from git
+      summary: Deploy the latest commit, optionally with new settings
+      description: 'Send `{"Location": "URL#REF:DIRECTORY"}` the first time, and `{}` to deploy again. Required role: operate.'
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/GitRequestInput"
+      responses:
+        "202":
+          description: The run is queued
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/GitResult"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+    delete:
+      operationId: removeGitSource
+      tags:
+        - Deployments from git
+      summary: Disconnect a stack from git, and delete its keys and variables
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: Success
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/git/log:
+    get:
+      operationId: getGitLog
+      tags:
+        - Deployments from git
+      summary: Get the log of a run
+      description: "Required role: view."
+      x-required-role: view
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+        - name: run
+          in: query
+          description: "Number of the run (default: the latest one whose commit touched the stack)"
+          schema:
+            type: integer
+        - name: offset
+          in: query
+          description: "`Offset` of the previous response, to get only what follows"
+          schema:
+            type: integer
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/GitLogPage"
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/git/pause:
+    post:
+      operationId: pauseGitSource
+      tags:
+        - Deployments from git
+      summary: Stop deploying new commits
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: Success
+        "401":
+          $ref: "#/components/responses/Unauthorized"
+        "403":
+          $ref: "#/components/responses/Forbidden"
+        default:
+          $ref: "#/components/responses/Error"
+  /shoal/stacks/{name}/git/resume:
+    post:
+      operationId: resumeGitSource
+      tags:
+        - Deployments from git
+      summary: Deploy new commits again
+      description: "Required role: operate."
+      x-required-role: operate
+      parameters:
+        - name: name
+          in: path
+          description: Name of the stack
+          required: true
+          schema:
+            type: string
+      responses:
+        "204":
+          description: Success
         "401":
           $ref: "#/components/responses/Unauthorized"
         "403":
@@ -5768,6 +5962,190 @@ components:
           $ref: "#/components/schemas/NamedGenericResourceInput"
         DiscreteResourceSpec:
           $ref: "#/components/schemas/DiscreteGenericResourceInput"
+    GitLogPage:
+      type: object
+      properties:
+        Text:
+          type: string
+        Offset:
+          type: integer
+          format: int64
+          description: for the next request
+        Run:
+          $ref: "#/components/schemas/GitRunStatus"
+        Steps:
+          type: array
+          description: of its deployment
+          items:
+            $ref: "#/components/schemas/DeployStep"
+      required:
+        - Text
+        - Offset
+    GitRequestInput:
+      type: object
+      properties:
+        Location:
+          type: string
+          description: URL#REF:DIRECTORY; required the first time
+        Files:
+          type: array
+          description: "with Location: the Compose files"
+          items:
+            type: string
+        Profiles:
+          type: array
+          description: with Location
+          items:
+            type: string
+        IsWatched:
+          type: boolean
+        Prunes:
+          type: boolean
+          description: at first true
+        Credentials:
+          type: string
+          description: "TOKEN, USER:TOKEN or a private SSH key; empty: none"
+        Variables:
+          type: string
+          description: in .env format
+        RegistryLogins:
+          type: string
+          description: JSON, as `auths` in Docker's config.json
+        Role:
+          type: string
+          description: "operate | admin: the rights of the runs; needs the admin role"
+        AllowsBuilds:
+          type: boolean
+          description: needs the admin role
+        ResetsHostKey:
+          type: boolean
+        Options:
+          $ref: "#/components/schemas/GitRunOptionsInput"
+    GitResult:
+      type: object
+      properties:
+        Run:
+          type: integer
+          format: int64
+          description: its number
+        Warnings:
+          type: array
+          items:
+            type: string
+    GitRunOptionsInput:
+      type: object
+      properties:
+        Builds:
+          type: boolean
+          description: also the images whose sources are unchanged
+        RunsJobs:
+          type: boolean
+        AcceptsNewReading:
+          type: boolean
+        AcceptsDataLoss:
+          type: boolean
+    GitRunStatus:
+      type: object
+      properties:
+        Number:
+          type: integer
+          format: int64
+        State:
+          type: string
+          description: queued | running | retrying | blocked | failed | cancelled | unchanged | deployed | deploying | succeeded | superseded
+        StartedAt:
+          type: string
+        Commit:
+          type: string
+        Author:
+          type: string
+        Subject:
+          type: string
+        Error:
+          type: string
+        Deployment:
+          type: integer
+          format: int64
+          description: its number in the stack's history
+    GitSettings:
+      type: object
+      properties:
+        IsWatched:
+          type: boolean
+        Prunes:
+          type: boolean
+        URL:
+          type: string
+        Ref:
+          type: string
+          description: "a branch, tag or commit; empty: the default branch"
+        Directory:
+          type: string
+          description: of the project, relative to the repository
+        Files:
+          type: array
+          description: "relative to Directory; none: found by Compose's rules"
+          items:
+            type: string
+        Profiles:
+          type: array
+          items:
+            type: string
+      required:
+        - IsWatched
+        - Prunes
+    GitStatus:
+      type: object
+      properties:
+        AllowsBuilds:
+          type: boolean
+        Runs:
+          type: array
+          description: the oldest first
+          items:
+            $ref: "#/components/schemas/GitRunStatus"
+        Stack:
+          type: string
+        Settings:
+          $ref: "#/components/schemas/GitSettings"
+        State:
+          type: string
+          description: watching | manual | paused | removed | revoked
+        Error:
+          type: string
+          description: why the repository cannot be reached
+        Token:
+          type: string
+          description: the name of the access token whose rights the runs have
+        Role:
+          type: string
+        DeployKey:
+          type: string
+          description: the public key, if the repository is read with the generated one
+        HostKeys:
+          type: array
+          description: the fingerprints of the pinned keys
+          items:
+            type: string
+        AgeRecipient:
+          type: string
+        WebhookURL:
+          type: string
+          description: empty if the stack is not watched, or the cluster has no HTTP route
+        WebhookSecret:
+          type: string
+          description: only for those who may change the variables
+        Variables:
+          type: string
+          description: only for those who may change them
+        DriftedServices:
+          type: array
+          description: those that were changed outside git
+          items:
+            type: string
+      required:
+        - AllowsBuilds
+        - Runs
     GlobalJobInput:
       type: object
       properties: {}
@@ -8073,6 +8451,9 @@ components:
           description: "RFC 3339: when it next starts tasks by itself."
         Update:
           $ref: "#/components/schemas/UpdateReport"
+        IsStopped:
+          type: boolean
+          description: Its stack is stopped.
       required:
         - Shortages
         - ID
@@ -8320,6 +8701,9 @@ components:
           description: Replicas that are running or have completed; for a job, only completed tasks.
         Desired:
           type: number
+        IsStopped:
+          type: boolean
+          description: Its stack is stopped.
       required:
         - ID
         - Name
