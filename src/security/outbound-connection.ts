@@ -3,6 +3,7 @@ import { request } from 'node:http';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { messageOf } from '../model/errors.js';
+import { defaultProxyOf } from '../model/network/default-proxy.js';
 import { dialTCP, startTLS } from '../model/network/dial.js';
 import { bareHostOf, portOfURL, proxyCredentials } from '../model/network/proxy-settings.js';
 
@@ -14,14 +15,7 @@ export interface WebConnectionOptions {
   proxyTLS?: ConnectionOptions;
 }
 
-let defaultProxy: (target: URL) => URL | undefined = () => undefined;
-
-/** For the whole process, like the environment that it follows, so that no caller can forget the proxy. */
-export function setDefaultProxy(select: typeof defaultProxy): void {
-  defaultProxy = select;
-}
-
-export const proxyOf = (target: URL, { proxy = defaultProxy(target) }: WebConnectionOptions): URL | null =>
+export const proxyOf = (target: URL, { proxy = defaultProxyOf(target) }: WebConnectionOptions): URL | null =>
   proxy ?? null;
 
 export function proxyAuthorization(proxy: URL): Record<string, string> {

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatDNSCredentials } from '../../src/features/https/acme/dns-credentials.js';
 import { legoImageLabel, resolverLabels } from '../../src/features/https/acme/labels.js';
-import { setDefaultProxy } from '../../src/security/outbound-connection.js';
+import { setDefaultProxy } from '../../src/model/network/default-proxy.js';
 import { type Knot, startKnot, startServer, tsigSecret } from '../helpers/acme/knot.js';
 import { localLego } from '../helpers/acme/local-lego.js';
 import { usePebble } from '../helpers/acme/use-pebble.js';

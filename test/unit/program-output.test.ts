@@ -12,6 +12,7 @@ const exempt = {
     'worker/engine/run-command',
     'worker/engine/container-evidence',
     'features/https/acme/lego/lego-program',
+    'features/git-deploy/program/git-command',
   ],
   'a stream that a user has asked for': [
     'model/encoding/log-parser',
@@ -37,6 +38,7 @@ const exempt = {
     'network/tools/persistent-shell',
     'features/cluster-upgrade/receiver/install-unit',
     'features/migration/import/helper-image',
+    'features/git-deploy/container/git-image',
   ],
 };
 

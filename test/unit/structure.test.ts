@@ -321,6 +321,7 @@ describe('the structure of the sources', () => {
       'daemon/sockets/remount-program',
       'features/project-files/installer/program',
       'features/stacks/pasted/reader-program',
+      'features/git-deploy/program/git-program',
       'features/host-paths/program',
       'features/releases/data-check/program',
       'features/https/process/entrance-program',

@@ -1,3 +1,4 @@
+import { specChanges } from '../../manager/dry-run/spec-changes.js';
 import { waitsOnLoss } from '../../manager/volumes/lost-data.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
@@ -23,7 +24,6 @@ import { isDryRun, sendDryRun } from './dry-run.js';
 import { outOfSequenceError, propose } from './propose.js';
 import { resolveReference } from './resolve-reference.js';
 import { reviewChange } from './review-change.js';
-import { specChanges } from './spec-changes.js';
 
 export const nodeRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/nodes', access: 'viewers', handle: list },

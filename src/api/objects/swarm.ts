@@ -1,5 +1,6 @@
 import { networkInterfaces } from 'node:os';
 import * as clusterWrites from '../../features/cluster-writes.js';
+import { specChanges } from '../../manager/dry-run/spec-changes.js';
 import { hostCollision, tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
 import { adoptCommand, parseDefaultsVersion } from '../../model/defaults/versions.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
@@ -27,7 +28,6 @@ import type { Route } from '../http/router.js';
 import type { ClusterEffects } from './cluster-effects.js';
 import { isDryRun, sendDryRun } from './dry-run.js';
 import { reviewChange } from './review-change.js';
-import { specChanges } from './spec-changes.js';
 
 export const swarmRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/swarm', access: 'admins', handle: inspect },

@@ -1,4 +1,5 @@
 import { serviceRules } from '../../features/service-writes.js';
+import { imagePinChanges, specChanges } from '../../manager/dry-run/spec-changes.js';
 import { updateInProgress } from '../../manager/reconcile/policy.js';
 import { isOutOfSequence, updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { withUnsetUpdateKeys } from '../../manager/services/release.js';
@@ -41,7 +42,6 @@ import { isDryRun, sendDryRun } from '../objects/dry-run.js';
 import { outOfSequenceError, propose } from '../objects/propose.js';
 import { resolveReference } from '../objects/resolve-reference.js';
 import { dataLossChoice, reviewChange, reviewStackRemoval } from '../objects/review-change.js';
-import { imagePinChanges, specChanges } from '../objects/spec-changes.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
 import { keepsMixedImages, pinServiceImage } from './image-pins.js';

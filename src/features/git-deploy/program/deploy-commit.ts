@@ -119,5 +119,5 @@ function digestsOfMounts({ project }: StackPlan, files: RepositoryFiles): unknow
 /** The usual `.env` is not committed. */
 export function adviceOnVariables({ stack, Variables }: DeployJob, { envFiles }: RepositoryFiles): string {
   if (Variables !== '' || envFiles.size === 0 || [...envFiles].some(existsSync)) return '';
-  return `\nThe repository has no .env file. To store one with the stack: ${redeployCommand(stack, '--env-file .env')}`;
+  return `\nIf the project needs a .env file, which the repository lacks, store it with the stack: ${redeployCommand(stack, '--env-file .env')}`;
 }

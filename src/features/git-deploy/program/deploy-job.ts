@@ -34,9 +34,8 @@ export async function runDeployJob(job: DeployJob, git: GitCommand, daemon: Daem
     return { state: 'deployed', error: '' };
   } catch (error) {
     if (error instanceof UnchangedCommit) return { state: 'unchanged', error: '' };
-    const isOfVariables =
-      error instanceof ComposeError && !buildFailureOf(error) && /\.env\b|variable/.test(error.message);
-    const advice = isOfVariables ? adviceOnVariables(job, files) : adviceOnRights(job, error);
+    const isOfFiles = error instanceof ComposeError && !buildFailureOf(error);
+    const advice = isOfFiles ? adviceOnVariables(job, files) : adviceOnRights(job, error);
     return {
       state: stateAfter(error),
       error: output.clean(error instanceof DaemonError ? error.answer : messageOf(error)) + advice,

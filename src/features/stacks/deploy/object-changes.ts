@@ -1,4 +1,4 @@
-import { imagePinChanges, specChanges } from '../../../api/objects/spec-changes.js';
+import { imagePinChanges, specChanges } from '../../../manager/dry-run/spec-changes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { compareAsJSON, normaliseServiceSpec } from '../../../model/service/comparable-spec.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';

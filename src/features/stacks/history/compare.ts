@@ -1,4 +1,4 @@
-import { specChanges } from '../../../api/objects/spec-changes.js';
+import { specChanges } from '../../../manager/dry-run/spec-changes.js';
 import { concealLabels, concealService } from '../../../model/access/conceal.js';
 import { concealPair } from '../../../model/access/secret-text.js';
 import { complete } from '../../../model/encoding/codec.js';
