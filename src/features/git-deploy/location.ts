@@ -17,8 +17,10 @@ const invalidRef = /^[-+/]|[\s\p{Cc}~^:?*[\\]|\.\.|@\{/u;
 const refusal = (problem: string) => new ShoalError('invalid-argument', problem);
 
 /** Whether the URL names a server. Local paths and git's other transports would reach the machine that runs git. */
-export const isGitURL = (url: string): boolean => url.length <= 1_000 && urlForm.test(url);
+export const isGitURL = (url: string): boolean =>
+  url.length <= 1_000 && urlForm.test(url) && (!usesHTTP(url) || URL.canParse(url));
 
+export const usesHTTP = (url: string): boolean => /^https?:\/\//i.test(url);
 export const usesSSH = (url: string): boolean => !/^(?:https?|git):\/\//i.test(url);
 export const isClearTextURL = (url: string): boolean => /^(?:http|git):\/\//i.test(url);
 export const isCommitID = (ref: string): boolean => /^(?:[\da-f]{40}|[\da-f]{64})$/.test(ref);

@@ -1,4 +1,5 @@
 import { isOneOf } from '../../model/collections.js';
+import { settingOf } from '../../model/defaults/settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import type { AccessToken, GitRun, GitRunOutcome, GitRunStatus, GitSource, GitSourceState } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
@@ -33,6 +34,19 @@ export const openRunOf = ({ Runs }: GitSource): GitRun | undefined => Runs.find(
 /** The run that decided what the stack has now, or why it lacks a commit. */
 export const lastAttemptOf = ({ Runs }: GitSource): GitRun | undefined =>
   Runs.findLast(({ State }) => isOneOf(State, ['deployed', 'failed', 'blocked']));
+
+/** Of the last attempt. '' if a later run may have deployed its commit just before it was cancelled. */
+export function lastDigestOf(source: GitSource): string {
+  const { Number: last = 0, Digest = '' } = lastAttemptOf(source) ?? {};
+  return source.Runs.some((run) => run.Number > last && run.State === 'cancelled' && run.Digest !== '') ? '' : Digest;
+}
+
+/** Nobody reads the warnings of a run, and no node has its checkout. */
+export function findUnsafeSettings(view: View): string | undefined {
+  const cluster = view.cluster();
+  if (settingOf('data-loss', cluster) === 'refuse' && settingOf('project-paths', cluster) === 'stack') return undefined;
+  return 'deployments from git need the 0.5 defaults, which protect data. To adopt them: shoal swarm update --defaults latest';
+}
 
 /** Commits that touch nothing of the stack must not push out the others. */
 export function withNewRun(source: GitSource, fields: Pick<Partial<GitRun>, 'Commit' | 'Options'>): GitSource {

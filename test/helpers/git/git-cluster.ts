@@ -123,6 +123,8 @@ export class GitCluster extends StackCluster {
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [path = '', query = ''] = request.url!.split('?');
     this.requests.push(path);
+    if (path.startsWith('/moved/'))
+      return void response.writeHead(301, { location: `${this.url}/info/refs?${query}` }).end();
     if (this.isServerDown) return void response.writeHead(502).end();
     const env = {
       PATH: process.env.PATH,

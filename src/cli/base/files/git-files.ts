@@ -17,6 +17,11 @@ const indexLine = /^(?:(\d+) \w+ \d\t)?i\/(\S*) +w\/(\S*) +attr\/([^\t]*)\t(.*)$
 /** Under sudo, git must not leave an index that belongs to root, nor start the repository's file monitor. */
 export const gitOptions = ['--no-optional-locks', '-c', 'core.fsmonitor=false'];
 
+/** For the whole process. Git would take committed files that look like a bare repository for one, and run the commands in its settings. */
+export function confineGitTo(workTree: string): void {
+  gitOptions.push(`--git-dir=${join(workTree, '.git')}`, `--work-tree=${workTree}`);
+}
+
 /** Without the variables that name another repository in a hook. */
 export const gitEnvironment = ({ GIT_DIR, GIT_WORK_TREE, GIT_INDEX_FILE, ...env }: CommandContext['env']) => env;
 

@@ -15,7 +15,7 @@ import { fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
 import { isClearTextURL, parseGitLocation, pathInRepository } from '../location.js';
 import { removeLogsOfFormerRuns } from '../run-logs.js';
-import { lastAttemptOf, withCancelledRuns, withNewRun } from '../runs.js';
+import { findUnsafeSettings, lastAttemptOf, withCancelledRuns, withNewRun } from '../runs.js';
 import { generateStackKeys, readGitCredentials } from './credentials.js';
 import { requireSource } from './describe-source.js';
 import { authorizeSourceChange, mayChangeVariables, planRights } from './source-rights.js';
@@ -38,12 +38,14 @@ export async function requestRun(
     const view = await manager.read();
     if (!isEnabled('git-sources', view.cluster()))
       throw new ShoalError('failed-precondition', 'deployments from git need shoal 0.5.0 or newer on all managers');
+    const obstacle = findUnsafeSettings(view);
+    if (obstacle) throw new ShoalError('failed-precondition', obstacle);
     const stored = request.Location === undefined ? requireSource(view, stack) : view.get('GitSource', stack);
     const { Location, Credentials, RegistryLogins, ResetsHostKey, IsWatched, Prunes, Variables } = request;
     if (ResetsHostKey || [Location, Credentials, RegistryLogins, IsWatched, Prunes].some((one) => one !== undefined))
       authorizeSourceChange(caller, view, stack, 'changing the repository, credentials or settings');
     if (stored && Variables !== undefined && !mayChangeVariables(caller, view, stored))
-      requireRole(caller, 'admin', 'changing the variables of deployments that have the role admin');
+      requireRole(caller, 'admin', 'changing the variables of deployments that may build or have the role admin');
 
     const changed = withRequest(stored ?? (await newSource(api, stack)), request);
     const { TokenID, operations, warnings } = planRights(caller, view, changed, request, api.random);

@@ -22,8 +22,9 @@ export function authorizeSourceChange(caller: Caller, view: View, stack: string,
 }
 
 /** Variables can become any part of a Compose file. */
-export function mayChangeVariables({ role = 'view' }: Caller, view: View, source: GitSource): boolean {
-  return hasRole(role, tokenOfSource(view, source)?.Spec?.Role === 'admin' ? 'admin' : 'operate');
+export function mayChangeVariables({ role = 'view', allowsBuilds }: Caller, view: View, source: GitSource): boolean {
+  const { Role, AllowsBuilds } = tokenOfSource(view, source)?.Spec ?? {};
+  return hasRole(role, Role === 'admin' || (AllowsBuilds && !allowsBuilds) ? 'admin' : 'operate');
 }
 
 interface SourceRights {
@@ -68,6 +69,11 @@ export function planRights(
     ],
     warnings: [
       ...(Role === 'admin' ? ['whoever can push to the repository now has root access to every node'] : []),
+      ...(Role === 'admin' && source.Secrets!.Variables !== ''
+        ? [
+            'the stored variables now apply with the role admin, although operators could change them. Check them in the dashboard, or replace them with --env-file',
+          ]
+        : []),
       ...(AllowsBuilds && !isAdmin ? [buildGrantWarning] : []),
     ],
   };

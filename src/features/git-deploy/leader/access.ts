@@ -2,7 +2,7 @@ import { maskKnown, plainText, secretsWithin } from '../../../model/access/mask-
 import { defaultProxyOf } from '../../../model/network/default-proxy.js';
 import { tryParseJSON } from '../../../model/text.js';
 import type { GitSource } from '../../../model/types.js';
-import { usesSSH } from '../location.js';
+import { usesHTTP, usesSSH } from '../location.js';
 import type { GitAccess } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 
@@ -10,7 +10,7 @@ const errorLength_max = 1_500;
 
 export function accessOf({ Settings, Secrets, KnownHosts }: GitSource): GitAccess {
   const { URL: url } = Settings!;
-  const proxy = /^http/i.test(url) ? (defaultProxyOf(new URL(url))?.href ?? '') : '';
+  const proxy = usesHTTP(url) ? (defaultProxyOf(new URL(url))?.href ?? '') : '';
   return { url, login: Secrets!.Login, sshKey: Secrets!.SSHKey || Secrets!.DeployKey, knownHosts: KnownHosts, proxy };
 }
 
@@ -21,7 +21,7 @@ export function secretsOfSource(source: GitSource): string[] {
     Login,
     Login.replace(/^[^:]*:/, ''),
     ...logins,
-    ...secretsWithin(Variables),
+    ...Variables.split('\n').flatMap(secretsWithin),
     ...secretsWithin(accessOf(source).proxy),
   ];
 }

@@ -8,7 +8,7 @@ import type { View } from '../../../store/view.js';
 import { deploymentsOf } from '../../stacks/history/entries.js';
 import { userDeploymentsOf } from '../../stacks/history/rollback-target.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
-import { lastAttemptOf, openRunOf, ownTokenName, tokenOfSource, withChangedRun } from '../runs.js';
+import { findUnsafeSettings, lastDigestOf, openRunOf, ownTokenName, tokenOfSource, withChangedRun } from '../runs.js';
 import { redeployCommand } from '../wording.js';
 import { accessOf, adviceOnAccess, errorTextOf, secretsOfSource } from './access.js';
 import { type GitContext, storeGitChanges, updateSource } from './leader-context.js';
@@ -16,7 +16,7 @@ import { RunLogWriter } from './run-log-writer.js';
 import { ProgramEnded, runProgram } from './run-program.js';
 
 /** A container also ends with its engine, but a commit that exhausts its memory would do so for ever. */
-const attemptsAfterCrash_max = 3;
+const crashes_max = 3;
 const knownHostsLength_max = 16_384;
 
 /** Marks the source's next run as running. A run that was interrupted keeps its beginning. */
@@ -34,12 +34,14 @@ export class ActiveRun {
   readonly #abort = new AbortController();
   readonly #log: RunLogWriter;
   readonly #run: GitRun;
+  #crashes: number;
 
   constructor(
     private readonly context: GitContext,
     private readonly source: GitSource,
   ) {
     this.#run = openRunOf(source)!;
+    this.#crashes = this.#run.Crashes;
     this.#log = new RunLogWriter(context, { stack: source.ID, number: this.#run.Number }, secretsOfSource(source));
   }
 
@@ -66,11 +68,18 @@ export class ActiveRun {
 
   async #runProgram(): Promise<ProgramResult> {
     const { context, source } = this;
+    const obstacle = findUnsafeSettings(context.manager.view);
+    if (obstacle) return { state: 'failed', error: obstacle };
+    let isJobTaken = false;
     if (this.#run.Attempts > 1) this.#log.add(`Attempt ${this.#run.Attempts}\n`);
     try {
       const { state, error, cause } = await runProgram(await context.startGit(), {
         calls: {
-          job: async () => this.#job(),
+          job: async () => {
+            if (isJobTaken) throw new Error('the job was handed over'); // before the program has read anything of the repository
+            isJobTaken = true;
+            return this.#job();
+          },
           log: async (text) => this.#log.add(String(text)),
           report: (report) => this.#record(report),
           requireBuilds: () => this.#requireBuilds(),
@@ -82,7 +91,8 @@ export class ActiveRun {
       const known = (['retrying', 'blocked', 'unchanged', 'deployed'] as const).find((one) => one === state);
       return { state: known ?? 'failed', error: String(error), cause };
     } catch (error) {
-      const isLast = error instanceof ProgramEnded && this.#run.Attempts >= attemptsAfterCrash_max;
+      if (error instanceof ProgramEnded) this.#crashes++;
+      const isLast = this.#crashes >= crashes_max;
       return { state: isLast ? 'failed' : 'retrying', error: `cannot run git: ${messageOf(error)}` };
     }
   }
@@ -97,7 +107,7 @@ export class ActiveRun {
       stack,
       settings: Settings!,
       options,
-      lastDigest: options ? '' : (lastAttemptOf(this.source)?.Digest ?? ''),
+      lastDigest: options ? '' : lastDigestOf(this.source),
       builds: Builds,
       ...{ Variables, AgeIdentity, AgeRecipient, RegistryLogins },
     };
@@ -153,6 +163,7 @@ export class ActiveRun {
     const fields = {
       State,
       Error: error,
+      Crashes: this.#crashes,
       Options,
       EndedAt: timestamp(this.context.clock),
       DeploymentID: deployment?.ID ?? '',

@@ -39,6 +39,8 @@ export async function deployCommit(
     commandWith: (flag) => `shoal deploy ${flag}`,
     nameImages: (project) => withOwnImageNames(stack, project),
     async checkPlan(plan, kept) {
+      if (plan.services.length === 0)
+        throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
       refuseDecryptedConfigs(plan.project, files);
       digests = await digestsOfBuilds(plan.project, files);
       const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);

@@ -1,5 +1,6 @@
 import { finished } from 'node:stream/promises';
 import { DaemonError } from '../../../cli/base/errors.js';
+import { confineGitTo } from '../../../cli/base/files/git-files.js';
 import { ComposeError } from '../../../compose/errors.js';
 import { messageOf } from '../../../model/errors.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
@@ -17,6 +18,7 @@ import { RepositoryFiles } from './repository-files.js';
 
 /** Fetches the head, and deploys it. Rejects if the repository cannot be read. */
 export async function runDeployJob(job: DeployJob, git: GitCommand, daemon: DaemonConnection): Promise<ProgramResult> {
+  confineGitTo(git.repository);
   const files = new RepositoryFiles(checkoutOf(git), job);
   const output = new RunOutput(daemon, files);
   let commit: ProgramReport;
@@ -80,5 +82,11 @@ function stateAfter(error: unknown): ProgramResult['state'] {
     return [502, 503, 504].includes(error.status) ? 'retrying' : 'failed';
   }
   const text = buildFailureOf(error)?.message;
-  return text === '' || (text && classifyFailure(0, text).kind === 'unreachable') ? 'retrying' : 'failed';
+  return text === undefined ? 'failed' : isNetworkFailure(text) ? 'retrying' : 'failed';
+}
+
+function isNetworkFailure(text: string): boolean {
+  const transient =
+    /TLS handshake timeout|i\/o timeout|connection reset|toomanyrequests|429 Too Many|50[234] (?:Bad|Service|Gateway)/;
+  return text === '' || transient.test(text) || classifyFailure(0, text).kind === 'unreachable';
 }

@@ -92,7 +92,10 @@ function gitSettings({ url, login, proxy }: GitAccess, sshFile: string): string 
     '[gc]\nauto = 0\n[maintenance]\nauto = false\n[fetch]\nunpackLimit = 1\nrecurseSubmodules = no',
     `[http]\nlowSpeedLimit = 1\nlowSpeedTime = 60\nproxy = ${quoted(proxy)}`,
     // Submodules on the same server get it too. Sent at once, it saves the request that the server would refuse.
-    ...(login ? [`[http ${quoted(new URL(url).origin)}]\nextraHeader = ${quoted(authorization)}`] : []),
+    // Git would also send it to the target of a redirect.
+    ...(login
+      ? [`[http ${quoted(new URL(url).origin)}]\nfollowRedirects = false\nextraHeader = ${quoted(authorization)}`]
+      : []),
     '',
   ].join('\n');
 }
@@ -100,6 +103,8 @@ function gitSettings({ url, login, proxy }: GitAccess, sshFile: string): string 
 /** Without the general advice of git and ssh, which names files of the container. */
 function causeIn(output: string): string {
   if (output.includes('terminal prompts disabled')) return 'the server needs credentials, or has refused them';
+  if (/returned error: 30[1278]/.test(output))
+    return 'the server redirects this URL, and the token is not passed on. Use the current clone URL, which usually ends in .git';
   const isGeneral = /^(?:$|Please make sure|and the repository exists|fatal: Could not read from remote)/;
   const lines = output.split(/\r?\n/).filter((line) => !isGeneral.test(line.trim()));
   return lines.slice(0, lines_max).join('; ').replaceAll('fatal: ', '');

@@ -1,7 +1,8 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { GitCommand } from '../../../../src/features/git-deploy/program/git-command.js';
 import { GitCluster } from '../../../helpers/git/git-cluster.js';
 import type { TreeChanges } from '../../../helpers/git/work-tree.js';
 import { itInFull } from '../../../helpers/seeds.js';
@@ -119,6 +120,47 @@ describe('a deployment from git', () => {
     assert.deepEqual(cluster.services(), []);
   });
 
+  itInFull('runs no command from files that look like a bare repository', async () => {
+    const [marker, inner] = [join(cluster.api.folder, 'marker'), cluster.newRepository('inner')];
+    inner.commit({ ...web(), '.gitattributes': '* filter=x' });
+    const names = readdirSync(join(inner.directory, '.git'), { recursive: true, withFileTypes: true });
+    const paths = names.filter((one) => one.isFile()).map((one) => join(one.parentPath, one.name));
+    const commit = cluster.tree.commit({
+      ...Object.fromEntries(paths.map((path) => [`app/${path.split('/.git/')[1]}`, readFileSync(path)])),
+      'app/config': `[core]\nrepositoryformatversion = 0\nbare = false\nworktree = .\n[filter "x"]\nclean = "touch ${marker}; cat"\n`,
+      'app/.gitattributes': '* filter=x',
+      'app/compose.yaml': web()['compose.yaml'],
+    });
+    await cluster.shoal(deploy('#:app'));
+    assert.ok(!existsSync(marker));
+    assert.ok((await cluster.shoal('stack history shop')).includes(commit.slice(0, 8)));
+  });
+
+  itInFull('sends no token to the target of a redirect', async () => {
+    cluster.tree.commit(web());
+    const access = {
+      url: cluster.url.replace('shop', 'moved'),
+      login: 'me:token',
+      sshKey: '',
+      knownHosts: '',
+      proxy: '',
+    };
+    const git = new GitCommand(mkdtempSync(join(cluster.api.folder, 'git-')), access);
+    await assert.rejects(git.run('ls-remote', access.url), /the server redirects this URL/);
+    assert.deepEqual(cluster.requests, ['/moved/info/refs']);
+  });
+
+  itInFull('needs the defaults that protect data, also if they are changed later', async () => {
+    cluster.tree.commit(web());
+    await cluster.shoal(deploy(' --watch'));
+    await cluster.shoal('swarm update --defaults 0.4 --yes');
+    await cluster.push(web('', 'web:2'));
+    assert.deepEqual([image(), (await cluster.runs()).at(-1)?.State], ['web:1', 'failed']);
+    await cluster.shoal([...argumentsIn(await refusal('git redeploy shop'), 'swarm update'), '--yes']);
+    await cluster.shoal('git redeploy shop');
+    assert.equal(image(), 'web:2');
+  });
+
   it('has only the rights of a token for its stack, until an admin grants more', async () => {
     cluster.tree.commit(web('volumes: ["/etc:/host"]'));
     const refused = await refusal();
@@ -165,8 +207,13 @@ describe('a deployment from git', () => {
         for (const line of [deploy('#other'), 'git rm shop', 'git redeploy --reset-host-key shop'])
           assert.match((await run(line)).err, /needs the role admin/);
         assert.equal((await run('git redeploy --env-file a.env shop', { 'a.env': 'A=1' })).code, 0);
-        await cluster.shoal('git redeploy --git-role admin shop');
-        assert.match((await run('git redeploy --env-file a.env shop', { 'a.env': 'A=2' })).err, /needs the role admin/);
+        for (const grant of ['--allow-builds', '--git-role admin']) {
+          await cluster.shoal(`git redeploy ${grant} shop`);
+          assert.match(
+            (await run('git redeploy --env-file a.env shop', { 'a.env': 'A=2' })).err,
+            /needs the role admin/,
+          );
+        }
         assert.deepEqual(variables(), ['A=1']);
       },
     );

@@ -1,5 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 import assert from 'node:assert/strict';
+import { withChangedRun } from '../../../../src/features/git-deploy/runs.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { brokenImage } from '../../../helpers/deployments/stack-cluster.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { GitCluster } from '../../../helpers/git/git-cluster.js';
@@ -182,6 +184,22 @@ describe('a stack that watches a git repository', () => {
     assert.deepEqual([image(), drift?.Code], ['web:1', 'git-drift']);
     await cluster.shoal(argumentsIn(drift!.Command));
     assert.deepEqual([image(), await codes()], ['web:2', []]);
+  });
+
+  itInFull('keeps its services if a commit has none', async () => {
+    await watchStateless();
+    await cluster.push({ 'compose.yaml': 'services: {}' });
+    assert.deepEqual([image(), await codes()], ['web:1', ['git-deployment-failed']]);
+  });
+
+  itInFull('deploys the revert of a commit whose run was cancelled after its deployment', async () => {
+    await watchStateless();
+    await cluster.push(stateless('web:2'));
+    const source = cluster.store.get('GitSource', 'shop')!;
+    const cancelled = withChangedRun(source, 2, { State: 'cancelled', DeploymentID: '' });
+    cluster.api.backend.commit({ Operations: [updateIfUnchanged('GitSource', cancelled)] });
+    await cluster.push(stateless('web:1'));
+    assert.equal(image(), 'web:1');
   });
 
   itInFull('deploys nothing while it is paused, and the latest commit afterwards', async () => {

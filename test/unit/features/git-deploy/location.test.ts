@@ -24,6 +24,8 @@ describe('the location of a project in git', () => {
       'ssh://-oProxyCommand=id/x',
       '-u@host:x',
       'host:-x',
+      'https://host:443443/shop',
+      'https://10.0.0.256/shop',
     ];
     for (const url of urls) assert.throws(() => parseGitLocation(url), /the repository must be a URL/, url);
     for (const ref of ['--upload-pack=id', '+main', 'a b'])
