@@ -135,6 +135,13 @@ describe('deployments from a real Gitea, on a real engine', function () {
       const fingerprint = (await run('ssh-keygen', ['-l', '-f', gitea.at('host-key.pub')])).split(' ')[1]!;
       assert.ok((await inspected('HostKeys', 'blog')).includes(fingerprint));
 
+      await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', gitea.at('unknown')]);
+      assert.match(
+        await refusal(`git redeploy --git-credentials ${gitea.at('unknown')} blog`),
+        /--git-credentials "" blog/,
+      );
+      await shoalOutput(host(), 'git', 'redeploy', '--git-credentials', '', 'blog');
+
       await gitea.stop();
       for (const name of ['host-key', 'host-key.pub']) rmSync(gitea.at(name));
       await gitea.start();

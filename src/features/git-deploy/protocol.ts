@@ -17,6 +17,9 @@ export interface GitAccess {
   proxy: string;
 }
 
+/** Why the repository cannot be read. */
+export type AccessCause = 'access' | 'host-key' | 'certificate';
+
 export interface PollJob {
   kind: 'poll';
   access: GitAccess;
@@ -44,7 +47,7 @@ export interface ProgramResult {
   state: Exclude<GitRunState, 'queued' | 'running' | 'cancelled'>;
   error: string;
   /** `access`: the server could not be read, perhaps for lack of credentials. */
-  cause?: 'access' | 'host-key' | undefined;
+  cause?: AccessCause | undefined;
   /** Of a poll: the commit of each ref, or '' if the repository lacks it. */
   heads?: string[];
 }

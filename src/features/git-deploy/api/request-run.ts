@@ -129,6 +129,6 @@ function optionsOf(
   return {
     ...options,
     AcceptedDigest: isReviewed ? last.Digest : '',
-    MayGrantBuilds: isAdmin && Location !== undefined && AllowsBuilds === undefined,
+    MayGrantBuilds: isAdmin && (Location !== undefined || source.DeploymentID === '') && AllowsBuilds === undefined,
   };
 }

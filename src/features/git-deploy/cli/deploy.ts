@@ -31,7 +31,7 @@ const gitFlag = textFlag(
 const watchFlag = booleanFlag('watch', 'Deploy each new commit of the git repository', own);
 const credentialsFlag = textFlag(
   'git-credentials',
-  'File with an access token, USER:TOKEN or a private SSH key for the git repository ("-" for stdin)',
+  'File with an access token, USER:TOKEN or a private SSH key for the git repository ("-" for stdin, "" for none)',
   { ...own, values: 'file', defaultText: 'a generated deploy key' },
 );
 const roleFlag = {
@@ -139,7 +139,7 @@ async function readRequest(context: CommandContext, values: FlagValues): Promise
     );
   }
   return {
-    Credentials: credentials === undefined ? undefined : await read(credentials),
+    Credentials: credentials && (await read(credentials)),
     Variables: envFiles && (await Promise.all(envFiles.map(read))).join('\n'),
     RegistryLogins: logins === false ? '' : logins,
     Role: values.get(roleFlag),

@@ -2,8 +2,8 @@ import { maskKnown, plainText, secretsWithin } from '../../../model/access/mask-
 import { defaultProxyOf } from '../../../model/network/default-proxy.js';
 import { tryParseJSON } from '../../../model/text.js';
 import type { GitSource } from '../../../model/types.js';
-import { usesHTTP, usesSSH } from '../location.js';
-import type { GitAccess } from '../protocol.js';
+import { isClearTextURL, usesHTTP, usesSSH } from '../location.js';
+import type { AccessCause, GitAccess } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 
 const errorLength_max = 1_500;
@@ -31,14 +31,17 @@ export const errorTextOf = (source: GitSource, text: string): string =>
   maskKnown(plainText(text), secretsOfSource(source)).slice(0, errorLength_max);
 
 /** What to check if the server cannot be read. Servers do not tell a missing repository from a private one. */
-export function adviceOnAccess(
-  { ID: stack, Settings, Secrets, KnownHosts }: GitSource,
-  isHostKeyChanged: boolean,
-): string {
-  if (isHostKeyChanged)
+export function adviceOnAccess({ ID: stack, Settings, Secrets, KnownHosts }: GitSource, cause: AccessCause): string {
+  const { URL: url } = Settings!;
+  if (cause === 'host-key')
     return `If the server's owner confirms the new key: ${redeployCommand(stack, '--reset-host-key')}`;
-  if (!usesSSH(Settings!.URL))
+  if (cause === 'certificate')
+    return "If the server has its own CA, copy the CA's certificate to /usr/local/share/ca-certificates/ on every manager, and run update-ca-certificates there";
+  if (isClearTextURL(url)) return 'If the repository is private, deploy it by its HTTPS or SSH URL';
+  if (!usesSSH(url))
     return `If the repository is private, store a${Secrets!.Login ? ' valid' : 'n'} access token: ${redeployCommand(stack, '--git-credentials TOKEN_FILE')}`;
-  if (KnownHosts === '' || Secrets!.SSHKey !== '') return '';
+  if (KnownHosts === '') return '';
+  if (Secrets!.SSHKey !== '')
+    return `The stack uses the SSH key that you have stored. To use its generated deploy key instead: ${redeployCommand(stack, '--git-credentials ""')}`;
   return `If the repository does not have it yet, add this read-only deploy key:\n${Secrets!.DeployPublicKey}`;
 }

@@ -152,7 +152,7 @@ export class ActiveRun {
       : result.state === 'retrying' && !source.Settings!.IsWatched
         ? 'failed'
         : result.state;
-    const advice = result.cause ? adviceOnAccess(source, result.cause === 'host-key') : '';
+    const advice = result.cause ? adviceOnAccess(source, result.cause) : '';
     const error = deployment ? '' : [errorTextOf(source, result.error), advice].filter(Boolean).join('\n');
     // What a person has agreed to while waiting does not hold for the commit that a later attempt finds.
     const Options = run.Options && {

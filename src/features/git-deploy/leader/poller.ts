@@ -87,7 +87,7 @@ export class Poller {
     for (const source of sources) {
       const [{ URL, Ref }, failure] = [source.Settings!, failures.get(source)];
       if (heads === undefined && state.failures < failures_min) continue;
-      const advice = failure?.cause ? adviceOnAccess(source, failure.cause === 'host-key') : '';
+      const advice = failure?.cause ? adviceOnAccess(source, failure.cause) : '';
       const text = heads ? '' : [errorTextOf(source, failure?.error ?? ''), advice].filter(Boolean).join('\n');
       const change = (current: GitSource) =>
         current.Settings!.URL === URL && current.Settings!.Ref === Ref && !current.IsPaused

@@ -1,10 +1,11 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { type Flag, FlagValues } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { findLocalProject } from '../../../cli/project/find-project.js';
 import { deployRequestOf, type StackPlan } from '../../../compose/convert/plan.js';
 import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
+import { ComposeError } from '../../../compose/errors.js';
 import { type Project, resolveProjectPath } from '../../../compose/project.js';
 import { dataLossHeader } from '../../../model/volume/data-loss.js';
 import { getStackRoutes } from '../../https/cli/sites.js';
@@ -15,7 +16,7 @@ import { confirmDroppedHosts, servedHostsOf } from '../../stacks/cli/project/dro
 import { profileFlag } from '../../stacks/cli/project-flags.js';
 import { newReadingFlag } from '../../stacks/cli/readings/guard.js';
 import type { DeployJob } from '../protocol.js';
-import { redeployCommand } from '../wording.js';
+import { adviceOnLocation, redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
 import type { RepositoryFiles } from './repository-files.js';
@@ -41,6 +42,7 @@ export async function deployCommit(
     async checkPlan(plan, kept) {
       if (plan.services.length === 0)
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
+      if (adviceOnVariables(job, files) !== '') refuseUnsetVariables(plan.project);
       refuseDecryptedConfigs(plan.project, files);
       digests = await digestsOfBuilds(plan.project, files);
       const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);
@@ -85,14 +87,20 @@ async function findComposeFiles(context: CommandContext, { stack, settings }: De
   const directory = join(files.root, settings.Directory);
   const where = settings.Directory ? `the directory ${settings.Directory}` : 'the top of the repository';
   files.requireInside(directory);
-  if (!existsSync(directory)) throw new Error(`the repository has no directory ${settings.Directory}`);
+  const stats = statSync(directory, { throwIfNoEntry: false });
+  if (!stats?.isDirectory()) {
+    const problem = stats
+      ? `${settings.Directory} is a file: name its directory, and the file with --compose-file`
+      : `the repository has no directory ${settings.Directory}`;
+    throw new Error(`${problem}.\n${adviceOnLocation(stack)}`);
+  }
   process.chdir(directory);
   files.envFiles.add(join(directory, '.env'));
   const named = settings.Files.length > 0 ? settings.Files : undefined;
   const found = await findLocalProject(context, { name: stack, files: named }, directory);
   if (found === undefined || (found.hasDefaultFiles && dirname(found.files[0]!) !== directory))
     throw new Error(
-      `${where} has no Compose file. Name its directory (URL#REF:DIRECTORY), or the file (--compose-file)`,
+      `${where} has no Compose file. Name its directory, or the file with --compose-file.\n${adviceOnLocation(stack)}`,
     );
   files.envFiles.add(join(dirname(found.files[0]!), '.env'));
   const skipped = found.hasDefaultFiles ? found.files.slice(1) : [];
@@ -102,6 +110,15 @@ async function findComposeFiles(context: CommandContext, { stack, settings }: De
     files: found.files.filter((path) => !skipped.includes(path)),
     envFiles: found.envFiles.length > 0 ? found.envFiles : undefined,
   };
+}
+
+/** On a laptop, the `.env` that is not committed gives them their values, such as a database's password. */
+function refuseUnsetVariables({ documents }: Project): void {
+  const names = new Set(documents.flatMap(({ unset }) => unset.map(({ variable }) => variable)));
+  if (names.size > 0)
+    throw new ComposeError(
+      `variables are not set: ${[...names].join(', ')}. If one may be empty, write it as \${NAME:-}.`,
+    );
 }
 
 function refuseDecryptedConfigs(project: Project, { decryptedPaths }: RepositoryFiles): void {

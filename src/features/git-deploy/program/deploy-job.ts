@@ -3,11 +3,12 @@ import { DaemonError } from '../../../cli/base/errors.js';
 import { confineGitTo } from '../../../cli/base/files/git-files.js';
 import { ComposeError } from '../../../compose/errors.js';
 import { messageOf } from '../../../model/errors.js';
+import { abbreviatedList } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { classifyFailure } from '../../../model/service/registry-failure.js';
 import { BuildFailure } from '../../stacks/cli/build/build-images.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
-import { describeCommit, missingRefText, redeployCommand } from '../wording.js';
+import { adviceOnLocation, describeCommit, missingRefText, redeployCommand } from '../wording.js';
 import { checkOut, checkoutOf, fetchHead } from './checkout.js';
 import { createRunContext, RunOutput } from './client-context.js';
 import type { DaemonConnection } from './daemon-connection.js';
@@ -47,10 +48,13 @@ export async function runDeployJob(job: DeployJob, git: GitCommand, daemon: Daem
   }
 }
 
-async function fetchCommit({ access, settings }: DeployJob, git: GitCommand, daemon: DaemonConnection) {
+async function fetchCommit({ access, settings, stack }: DeployJob, git: GitCommand, daemon: DaemonConnection) {
   try {
     const [head] = await findHeads(git, access.url, [settings.Ref]);
-    if (!head?.commit) throw new RepositoryError(missingRefText(settings.Ref));
+    if (!head?.commit) {
+      const branches = head?.branches.length ? `Its branches: ${abbreviatedList(head.branches)}` : 'It has no branches';
+      throw new RepositoryError(`${missingRefText(settings.Ref)}. ${branches}.\n${adviceOnLocation(stack)}`);
+    }
     await daemon.call('report', { Commit: head.commit });
     const commit = await fetchHead(git, access.url, head);
     await daemon.call('report', commit);

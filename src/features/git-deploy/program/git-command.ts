@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { quoteShellWord } from '../../../model/shell-words.js';
-import { type GitAccess, programLimits } from '../protocol.js';
+import { type AccessCause, type GitAccess, programLimits } from '../protocol.js';
 
 /** Repositories with many pull requests list that many refs. */
 const output_bytes_max = 64 * 1024 ** 2;
@@ -12,7 +12,14 @@ const lines_max = 4;
 /** A failure that another attempt would have too. */
 export class RepositoryError extends Error {}
 
-export class HostKeyError extends Error {}
+export class AccessError extends Error {
+  constructor(
+    readonly kind: AccessCause,
+    message: string,
+  ) {
+    super(message);
+  }
+}
 
 const sshSettings = [
   'BatchMode yes',
@@ -73,9 +80,12 @@ export class GitCommand {
       if (statfsSync(this.repository).bavail === 0 || stderr.includes('No space left on device'))
         throw new RepositoryError(`the checkout is larger than the limit of ${programLimits.checkout_MiB} MiB`);
       if (stderr.includes('REMOTE HOST IDENTIFICATION HAS CHANGED'))
-        throw new HostKeyError(
+        throw new AccessError(
+          'host-key',
           `the server's host key has changed to ${/SHA256:[\w+/]+/.exec(stderr)?.[0] ?? 'another'}`,
         );
+      if (/certificate verification failed|SSL certificate problem/.test(stderr))
+        throw new AccessError('certificate', causeIn(stderr));
       throw new Error(
         killed ? `git took more than ${programLimits.git_ms / 60_000} minutes` : causeIn(stderr) || message,
       );

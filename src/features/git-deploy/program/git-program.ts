@@ -4,7 +4,7 @@
 import { messageOf } from '../../../model/errors.js';
 import type { ProgramResult } from '../protocol.js';
 import { DaemonConnection } from './daemon-connection.js';
-import { GitCommand, HostKeyError } from './git-command.js';
+import { AccessError, GitCommand } from './git-command.js';
 import { findHeads } from './refs.js';
 
 async function doJob(daemon: DaemonConnection, directory: string): Promise<ProgramResult> {
@@ -21,7 +21,7 @@ async function main(directory: string): Promise<void> {
     (error): ProgramResult => ({
       state: 'retrying',
       error: messageOf(error),
-      cause: error instanceof HostKeyError ? 'host-key' : 'access',
+      cause: error instanceof AccessError ? error.kind : 'access',
     }),
   );
   await daemon.call('finish', result);

@@ -28,7 +28,7 @@ export async function decryptSops(
   if (!(metadata instanceof Map)) throw new Error('has no valid metadata of SOPS');
   for (const document of documents) document.delete('sops');
   const cipher = new SopsCipher(
-    await decryptDataKey(metadata, key),
+    await decryptDataKey(metadata, name, key),
     String(metadata.get('mac_only_encrypted')) === 'true',
   );
   const plain = documents.map((document) => cipher.decryptTree(document, '')) as Documents;
@@ -61,13 +61,17 @@ function readDotenvTree(text: string): Map<unknown, Tree> {
   return tree.set('sops', metadata.set('age', age));
 }
 
-async function decryptDataKey(metadata: Map<unknown, Tree>, key: { identity: string; recipient: string }) {
+async function decryptDataKey(
+  metadata: Map<unknown, Tree>,
+  name: string,
+  key: { identity: string; recipient: string },
+) {
   const entry = [metadata.get('age')]
     .flat()
     .find((one) => one instanceof Map && one.get('recipient') === key.recipient);
   if (!(entry instanceof Map))
     throw new Error(
-      `is not encrypted for this stack; add its key with: sops rotate -i --add-age ${key.recipient} FILE`,
+      `is not encrypted for this stack; add its key with: sops rotate -i --add-age ${key.recipient} ${name}`,
     );
   const { armor, Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();

@@ -43,7 +43,10 @@ describe('a deployment from git', () => {
       await cluster.shoal(deploy(`#${ref}`));
       assert.equal(image(), expected);
     }
-    assert.match(await refusal(deploy('#master')), /the repository has no branch or tag master/);
+    assert.match(
+      await refusal(deploy('#master')),
+      /the repository has no branch or tag master. Its branches: main.*To change it: shoal stack deploy --git/s,
+    );
   });
 
   itInFull('merges the Compose files that it is given, and leaves out an override file otherwise', async () => {
@@ -59,6 +62,7 @@ describe('a deployment from git', () => {
     await cluster.shoal(deploy('#:app -c compose.yaml -c compose.override.yaml'));
     assert.deepEqual(variables(), ['A=1']);
     assert.match(await refusal(deploy('#:docs')), /the directory docs has no Compose file/);
+    assert.match(await refusal(deploy('#:compose.yaml')), /compose.yaml is a file/);
     assert.match(await refusal(deploy('#:missing')), /the repository has no directory missing/);
   });
 
@@ -71,6 +75,17 @@ describe('a deployment from git', () => {
     await cluster.shoal(deploy());
     assert.deepEqual(variables(), ['COLOUR=red', 'PASSWORD=a b#c', 'TAG=2']);
     assert.match(await cluster.shoal('git inspect shop'), /^Variables: +TAG, PASSWORD$/m);
+  });
+
+  itInFull('does not deploy empty values if .env was forgotten, and builds once it is stored', async () => {
+    cluster.tree.commit({
+      ...web('build: .\n    environment: ["A=${PASSWORD}", "B=${NOTE:-}"]'),
+      Dockerfile: 'FROM scratch',
+    });
+    const refused = await refusal();
+    assert.match(refused, /variables are not set: PASSWORD\./);
+    const { out } = await cluster.tryShoal(argumentsIn(refused, 'git redeploy'), { files: { '.env': 'PASSWORD=a' } });
+    assert.match(out, /may now build images/);
   });
 
   itInFull('checks out nested submodules, also by relative URLs and at older commits', async () => {
