@@ -76,12 +76,6 @@ export const flagTopics: Readonly<Record<string, HelpTopics>> = {
     'Common options': 'file project-name env-file profile prune run-jobs takeover dry-run message',
     ...deployTopics,
   },
-  'shoal git redeploy': {
-    'Common options': 'env-file build run-jobs',
-    'Credentials and rights': 'git-* allow-builds reset-host-key with-registry-auth',
-    Confirmations: 'accept-*',
-    Progress: 'detach quiet wait-timeout',
-  },
   'shoal lab up': {
     'Common options': 'init defaults name disks',
     Software: 'engine* shared-engine userns installation daemon-flag no-daemon clock',

@@ -70,7 +70,7 @@ Architecture: ${architecture}
 Maintainer: ${maintainerOf(changelog)}
 Installed-Size: ${size_KiB}
 Depends: libc6 (>= 2.28), libgcc-s1 | libgcc1, libstdc++6 (>= 8), init-system-helpers (>= 1.54), iproute2, nftables, iptables, conntrack
-Recommends: docker.io (>= 20.10) | docker-ce (>= 5:20.10) | moby-engine, wireguard-tools, git, openssh-client, ca-certificates
+Recommends: docker.io (>= 20.10) | docker-ce (>= 5:20.10) | moby-engine, wireguard-tools, git
 Suggests: bash-completion, wireguard-go
 Provides: wireguard-modules (= 1.0.0)
 Section: admin
