@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { Lab } from '../src/lab/lab.js';
@@ -88,7 +88,8 @@ async function measureIdleCost(lab: Lab, gitea: Gitea): Promise<void> {
       IsWatched: true,
     });
   for (const name of names) await outcomeOf(host, name, commit);
-  const init = processWith(['tini', `unix://${host.apiSocket}`]);
+  const daemon = processWith(['daemon', `unix://${host.apiSocket}`]);
+  const init = Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${daemon}/status`, 'utf8'))![1]);
   async function percentOfCore(): Promise<string> {
     await setTimeout(30_000);
     const before = processTreeUse(init).seconds;

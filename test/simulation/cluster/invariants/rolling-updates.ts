@@ -210,8 +210,14 @@ export class RollingUpdateInvariants {
 
 /** A task that has run on while its node was down is wanted again: nothing starts by that, and none that came after it stays. */
 function checkAdoption(view: View, index: number, task: Task): void {
+  // An update may replace it in the same entry. `checkTurn` judges whether that task may start beside it.
+  const isItsUpdate = (other: Task) => other.CreatedIndex === index && other.SpecVersion !== task.SpecVersion;
   const later = [...view.tasksOfService(task.ServiceID)].find(
-    (other) => slotOf(other) === slotOf(task) && other.CreatedIndex > task.CreatedIndex && shallRun(other),
+    (other) =>
+      slotOf(other) === slotOf(task) &&
+      other.CreatedIndex > task.CreatedIndex &&
+      shallRun(other) &&
+      !isItsUpdate(other),
   );
   assert.ok(later === undefined, `entry ${index}: ${task.Name} ${task.ID} is adopted beside ${later?.ID}`);
 }
