@@ -19,9 +19,9 @@ describe("with node encryption, a published port at another node's address", fun
       `service create --name ${name} --constraint node.hostname==${host.name} --update-monitor=1s ${flags} shoal/web:1`,
     );
   const curl = `curl -fsSk --noproxy '*' --max-time 5 -H 'Cookie: <request:peer>'`;
-  async function requestFrom(service: string, port: number): Promise<string> {
+  async function requestFrom(service: string, port: number, flags = ''): Promise<string> {
     const { namespace } = await containerOf(first, service);
-    return onHost(first, `nsenter --net=${namespace} ${curl} ${second.address}:${port}`);
+    return onHost(first, `nsenter --net=${namespace} ${curl} ${flags} ${second.address}:${port}`);
   }
 
   const node = (program: string) => quoteShellCommand([process.execPath, '-e', program]);
@@ -66,6 +66,9 @@ describe("with node encryption, a published port at another node's address", fun
         first,
         `--network net -l shoal.http.host=web.test --http-forward-auth http://${second.address}:8080`,
       ),
+      ...Object.entries({ first, second }).map(([name, { address }]) =>
+        create(`only-${name}`, first, `-l shoal.http.host=${name}.test --http-plain serve --http-allow ${address}`),
+      ),
       create('internal', first, '--network closed'),
       create('busy', first, '--detach -p 8082:80'),
     ]);
@@ -88,6 +91,50 @@ describe("with node encryption, a published port at another node's address", fun
     assertEncrypted(await captureBetweenHosts(lab(), async () => assert.match(await onHost(first, request), /^v1/)));
   });
 
+  const metricsOf = (host: Host) => onHost(host, `curl -sS --unix-socket ${host.apiSocket} http://shoal/shoal/metrics`);
+  const statusFor = (service: string, host: string) =>
+    requestFrom(service, 80, `--no-fail -o /dev/null -w '%{http_code}' -H 'Host: ${host}'`);
+  const isServedAt80 = async () => (await statusFor('bridged', 'first.test').catch(() => '')) === '200';
+
+  for (const role of ['forward', 'proxy']) {
+    it(`is reached through the tunnel at port 80 of the role ${role}, where allow lists see the client's node`, async () => {
+      await shoal(`node update --label-add shoal.http=${role} ${second.name}`);
+      // Only a proxy counts requests.
+      const hasRole = async () =>
+        (await isServedAt80()) && (role === 'forward' || (await metricsOf(second)).includes('first.test'));
+      await eventually(hasRole, 'the node has that role');
+      await eventually(
+        async () => (await onHost(first, 'nft list set ip shoal peer_proxies')).includes(second.address),
+        'the first node knows',
+      );
+      const requests = async () => {
+        for (const service of ['bridged', 'overlaid']) {
+          assert.equal(await statusFor(service, 'first.test'), '200');
+          assert.equal(await statusFor(service, 'second.test'), '403');
+        }
+      };
+      assertEncrypted(await captureBetweenHosts(lab(), requests));
+    });
+
+    it(`stays encrypted at port 80 of the role ${role} while that node's daemon restarts`, async () => {
+      async function restart(): Promise<void> {
+        await second.signalDaemon('SIGTERM');
+        await second.startDaemon();
+        await eventually(() => networkDifferences(second));
+        await eventually(isServedAt80, 'it serves');
+      }
+      const requests = async () => {
+        let isBack = false;
+        const restarted = restart().finally(() => {
+          isBack = true;
+        });
+        while (!isBack) await isServedAt80();
+        await restarted;
+      };
+      assertEncrypted(await captureBetweenHosts(lab(), requests));
+    });
+  }
+
   it('stays closed to an internal network', () => assert.rejects(requestFrom('internal', 8080), /curl: \((7|28)\)/));
 
   it('still leads to another program that has the port there', async () => {
@@ -105,6 +152,25 @@ describe("with node encryption, a published port at another node's address", fun
     await onHost(second, `iptables -I DOCKER-USER -s ${first.address} -p tcp --dport 8081 -j DROP`);
     await assertServedThroughTunnel();
     await assert.rejects(requestFrom('overlaid', 8081), /curl: \(28\)/);
+  });
+
+  it('passes DOCKER-USER at port 80 too, once a service has taken it from the proxy', async () => {
+    await shoal('service rm only-first only-second');
+    await shoal(
+      'service update --update-monitor=1s --label-rm shoal.http.host --label-rm shoal.http.forward-auth overlaid',
+    );
+    await create('plain', second, '-p 80:80');
+    await eventually(async () => (await requestFrom('overlaid', 80).catch(() => '')).startsWith('v1'), 'it serves');
+    await onHost(second, `iptables -I DOCKER-USER -s ${first.address} -p tcp --dport 80 -j DROP`);
+    await eventually(
+      () =>
+        requestFrom('overlaid', 80).then(
+          () => false,
+          (error) => /curl: \(28\)/.test(error.message),
+        ),
+      'it is dropped',
+    );
+    await onHost(second, 'iptables -D DOCKER-USER 1');
   });
 
   it("leads to the host's program if that node publishes at another address", async () => {

@@ -18,5 +18,10 @@ declare module '../../model/status/problem-codes.js' {
      * @fix Fix the cause that the message names, usually by installing `wireguard-tools`. The node keeps trying.
      */
     'node-encryption-failed': 'problem';
+    /**
+     * A service uses the host's network, or publishes a port in host mode or at a fixed address. Node encryption does not cover those connections.
+     * @fix Between nodes, use service names on an overlay network, or TLS.
+     */
+    'node-encryption-bypassed': 'notice';
   }
 }

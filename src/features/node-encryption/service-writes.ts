@@ -1,27 +1,29 @@
 import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { dataPathAddressOf } from '../../model/network/data-path.js';
-import { isLoopback } from '../../model/network/ip.js';
 import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
-import { isEverywhere } from '../../model/service/port-syntax.js';
-import type { PortConfig, ServiceSpec } from '../../model/types.js';
+import type { ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { hasDirectPort, isCovered, usesHostNetwork } from './coverage.js';
 
 export const nodeEncryptionRules: ServiceRules = {
   specWarnings: (spec, view) =>
-    sendsEncrypted(view.cluster()) ? [...directPortWarnings(spec, view), ...bypassWarnings(spec, view)] : [],
+    sendsEncrypted(view.cluster()) ? [...directAccessWarnings(spec, view), ...bypassWarnings(spec, view)] : [],
 };
 
 /** Clients may have a node's address from DNS or a file, where `bypassWarnings` cannot see it. */
-function directPortWarnings({ Name, EndpointSpec }: ServiceSpec, view: View): string[] {
-  const isDirect = (port: PortConfig) => !isCovered(port) && (isEverywhere(port) || !port.HostIPs.every(isLoopback));
-  if (!EndpointSpec?.Ports.some(isDirect) || [...view.list('Node')].length === 1) return [];
+function directAccessWarnings(spec: ServiceSpec, view: View): string[] {
+  if ([...view.list('Node')].length === 1) return [];
+  const { Name } = spec;
+  if (usesHostNetwork(spec))
+    return [
+      `${Name} uses the host's network, so its connections to and from other nodes bypass node encryption: use an overlay network, or TLS`,
+    ];
+  if (!hasDirectPort(spec)) return [];
   return [
     `${Name} publishes a port in host mode or at a fixed address, and connections to that address bypass node encryption: other services should use the name ${Name} on an overlay network, or TLS`,
   ];
 }
-
-const isCovered = (port: PortConfig) => port.PublishMode !== 'host' && isEverywhere(port);
 
 /** For a variable such as `DATABASE_URL=postgres://203.0.113.2:5432`. The rest of its value may be secret. */
 function bypassWarnings(spec: ServiceSpec, view: View): string[] {

@@ -10,11 +10,12 @@ import {
   sendsEncrypted,
   wireGuardProblemOf,
 } from '../../model/network/node-encryption.js';
-import { abbreviatedNodeList, nodeDisplayName } from '../../model/node/node-names.js';
+import { abbreviatedList, abbreviatedNodeList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Cluster, Node } from '../../model/types.js';
 import { wireGuardDevice } from '../../network/kernel/identifiers.js';
 import type { View } from '../../store/view.js';
+import { hasDirectPort, usesHostNetwork } from './coverage.js';
 import {
   cannotEncrypt,
   describeUnable,
@@ -35,7 +36,7 @@ const isOnlyNoted = (view: View) =>
 
 export const nodeEncryptionStatus = {
   problems: (view) => (isOnlyNoted(view) ? [] : findProblems(view)),
-  notices: (view) => (isOnlyNoted(view) ? findProblems(view) : []),
+  notices: (view) => (isOnlyNoted(view) ? findProblems(view) : bypassNotices(view)),
 } satisfies FeatureStatus;
 
 function findProblems(view: View): Problem[] {
@@ -49,6 +50,22 @@ function findProblems(view: View): Problem[] {
   const behind = nodesBehind(cluster, nodes);
   if (behind.length > 0) return [waitingProblem(behind)];
   return isWanted && !sendsEncrypted(cluster) ? [blockedProblem(cluster, nodes)] : [];
+}
+
+/** The warning at deployment is missed if the second node or the encryption came later. */
+function bypassNotices(view: View): Problem[] {
+  if (!sendsEncrypted(view.cluster())) return [];
+  const specs = [...view.list('Service')].flatMap(({ Spec }) => Spec ?? []);
+  const names = specs.filter((spec) => hasDirectPort(spec) || usesHostNetwork(spec)).map(({ Name }) => Name);
+  if (names.length === 0) return [];
+  return [
+    newProblem('node-encryption-bypassed', '', {
+      Severity: 'warning',
+      Message: `Node encryption does not cover all traffic of ${abbreviatedList(names.sort())}`,
+      Details: "The host's network, host-mode ports and ports at a fixed address are outside the tunnel.",
+      Remedy: 'Between nodes, use service names on an overlay network, or TLS.',
+    }),
+  ];
 }
 
 const waitingProblem = (nodes: readonly Node[]): Problem =>

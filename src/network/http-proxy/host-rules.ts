@@ -51,7 +51,7 @@ export function withInternalHostRules(rules: Ruleset, { address }: LocalProxy, i
   return { ...rules, sets, chains: new Map([...rules.chains, ...Object.entries(chains)]) };
 }
 
-/** With node encryption, other nodes forward their clients to this node's proxy through the tunnel. */
+/** With node encryption, other nodes reach this node's proxy through the tunnel: for their clients, and for their containers. */
 export function withForwardedClientRules(
   rules: Ruleset,
   { address }: LocalProxy,
@@ -59,7 +59,8 @@ export function withForwardedClientRules(
 ): Ruleset {
   if (!self?.NodeEncryption || address === undefined) return rules;
   const forwarded = `iifname "${tunnelDevice}" ${toProxy} ct original ip daddr ${oneOrSet(tunnelAddresses(self))}`;
-  const hook = 'type nat hook prerouting priority -105; policy accept';
+  // After peer-ports.ts: a service may have published the port.
+  const hook = 'type nat hook prerouting priority -102; policy accept';
   const chains = new Map(rules.chains)
     .set('forwarded_prerouting', { hook, rules: [`${forwarded} dnat to ${address}`] })
     .set('forwarded_input', filterChain('input', -10, `${forwarded} ${acceptPacket}`));

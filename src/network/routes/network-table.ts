@@ -264,6 +264,7 @@ export function peerOf(
       NodeEncryption: cluster.NodeEncryption,
       WireGuardKey: wireGuardKeyOf({ Description }) ?? '',
       ...(Description?.WireGuard?.PublishesElsewhere && { PublishesElsewhere: true }),
+      ...(Description?.Http?.Ports.includes(80) && { ServesPlainHttp: true }),
       ...(unpublished && { UnpublishedServices: { IDs: unpublished.Subjects } }),
     }),
     ...(ProxySubnet !== 'off' && { ProxySubnet }),

@@ -17,8 +17,8 @@ import { anyTunnel, filterChain, oneOrSet } from '../kernel/nft-expressions.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import { formatMark, type RuleChain, type Ruleset, setOf } from '../tools/nft-ruleset.js';
 
-// Containers and the HTTP proxy reach a published port at another node's address through the tunnel. That node still chooses the task: balancing here
-// would give a service the clients of a program that has the same port there.
+// Containers and the HTTP proxy reach a published port, or the proxy's port 80, at another node's address through the tunnel. That node still chooses
+// the task: balancing here would give a service the clients of a program that has the same port there.
 
 interface PeerPortInputs {
   topology: NetworkTopology;
@@ -112,20 +112,27 @@ function withSending(
       .flatMap((id) => published.filter(({ ServiceID }) => ServiceID === id))
       .map((route) => `${Address} . ${portOf(route)}`),
   );
+  const proxies = peers.filter(({ ServesPlainHttp }) => ServesPlainHttp).map(({ Address }) => Address);
   const sets = new Map(rules.sets)
+    .set('peer_proxies', setOf('ipv4_addr', proxies))
     .set('peer_addresses', setOf('ipv4_addr', [...elements.keys()]))
     .set('peer_tunnels', { kind: 'map', type: 'type ipv4_addr : ipv4_addr', elements })
     .set('peer_busy_ports', setOf(`ipv4_addr . ${portType}`, busy));
   // This node's own number says that another node chooses the task.
   const mark = formatMark(acceptMark + snatFlag + self.Number);
-  const redirect = `ip daddr @peer_addresses ${port} @peer_ports ip daddr . ${port} != @peer_busy_ports ct mark set ${mark} dnat to ip daddr map @peer_tunnels`;
+  const redirects = (client: string) =>
+    [
+      `ip daddr @peer_addresses ${port} @peer_ports ip daddr . ${port} != @peer_busy_ports`,
+      // `withForwardedClientRules` receives these.
+      'ip daddr @peer_proxies tcp dport 80',
+    ].map((target) => `${client} ${target} ct mark set ${mark} dnat to ip daddr map @peer_tunnels`);
   const fromContainers = natChain(
     'prerouting',
     `iifname ${anyTunnel} accept`,
     'iifname @internal iifname . ip saddr != @ways_out accept',
-    `iifname @containers ${redirect}`,
+    ...redirects('iifname @containers'),
   );
   const chains = new Map(rules.chains).set('peer_ports_prerouting', fromContainers);
-  if (httpProxy) chains.set('peer_ports_output', natChain('output', `meta skuid ${httpProxy.userID} ${redirect}`));
+  if (httpProxy) chains.set('peer_ports_output', natChain('output', ...redirects(`meta skuid ${httpProxy.userID}`)));
   return { ...rules, sets, chains };
 }

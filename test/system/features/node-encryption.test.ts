@@ -132,6 +132,19 @@ describe('node encryption', () => {
     }
   });
 
+  it("warns about a service on the host's network, and status lists all that bypass encryption without failing", async () => {
+    await start('203.0.113.');
+    settle();
+    const create = (flags: string) => cluster.shoal(`service create -d --no-resolve-image --replicas 0 ${flags} nginx`);
+    await create('--name web -p 8080:80');
+    assert.doesNotMatch((await cluster.shoal('status')).out, /does not cover/);
+    assert.match((await create('--name agent --network host')).err, /agent uses the host's network.*bypass node/);
+    await create('--name db -p mode=host,target=5432,published=5432');
+    const { code, out } = await cluster.shoal('status');
+    assert.match(out, /Node encryption does not cover all traffic of agent(,| and) db/);
+    assert.equal(code, 0, out);
+  });
+
   for (const prefix of ['10.0.0.', '100.64.0.', 'fd00::']) {
     it(`stays off without a warning at ${prefix}x`, async () => {
       await start(prefix);

@@ -30,12 +30,19 @@ export interface ReceptionOptions {
   silent_max?: number;
 }
 
+type ReceptionSettings = Pick<
+  HttpSettings,
+  'ForwardingKey' | 'TrustedProxies' | 'ProxyProtocol' | 'RequiresNonce' | 'TunnelClients'
+>;
+
 const firstBytes_ms = 10_000;
 
 /** Reads the first bytes of each connection, to learn the client's address from a PROXY header of a node or of a trusted proxy. */
 export class Reception {
   #key: Uint8Array = new Uint8Array();
   #trusted: readonly AddressBlock[] = [];
+  /** By tunnel address. Another node's containers count as that node, as they do without node encryption. */
+  #nodeAddresses: Readonly<Record<string, string>> = {};
   /** Until then a signature without a nonce counts. */
   #legacyUntil_ms = Number.NEGATIVE_INFINITY;
   /** What closes each of them, oldest first. */
@@ -44,12 +51,8 @@ export class Reception {
 
   constructor(private readonly options: ReceptionOptions) {}
 
-  configure({
-    ForwardingKey,
-    TrustedProxies,
-    ProxyProtocol,
-    RequiresNonce,
-  }: Pick<HttpSettings, 'ForwardingKey' | 'TrustedProxies' | 'ProxyProtocol' | 'RequiresNonce'>): void {
+  configure({ ForwardingKey, TrustedProxies, ProxyProtocol, RequiresNonce, TunnelClients }: ReceptionSettings): void {
+    this.#nodeAddresses = TunnelClients?.NodeAddresses ?? {};
     // An upgraded node reports its version before it has replaced its process.
     const graceEnd_ms = this.options.clock.monotonic() + restartWindow_ms;
     this.#legacyUntil_ms = RequiresNonce ? Math.min(this.#legacyUntil_ms, graceEnd_ms) : Number.POSITIVE_INFINITY;
@@ -68,7 +71,8 @@ export class Reception {
   receive(socket: Socket, isSecure: boolean): void {
     const { accept, log, clock, silent_max = 10_000 } = this.options;
     socket.on('error', ignore); // 'close' follows
-    const peer = unmappedIPv4(socket.remoteAddress ?? '');
+    const source = unmappedIPv4(socket.remoteAddress ?? '');
+    const peer = this.#nodeAddresses[source] ?? source;
     if (peer === '') return void socket.destroy();
     let bytes: Buffer | undefined;
     let nonce: Buffer | undefined;

@@ -3,10 +3,11 @@ import { isBeingMoved } from '../../../manager/reconcile/placement/rebalancing.j
 import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
+import { dataPathAddressOf } from '../../../model/network/data-path.js';
 import { sendsEncrypted } from '../../../model/network/node-encryption.js';
 import { hasDrainLimits } from '../../../model/task/draining.js';
 import type { GitSource, HttpCertificate, HttpSettings, Node, ProxyNode, Task } from '../../../model/types.js';
-import { tunnelAddress } from '../../../network/kernel/identifiers.js';
+import { tunnelAddress, tunnelAddresses } from '../../../network/kernel/identifiers.js';
 import { peerOf } from '../../../network/routes/network-table.js';
 import type { Change, Commit, View } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
@@ -23,11 +24,15 @@ export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy
   const senders = httpClusterLabels.proxyProtocol.read(labels);
   const isStrict = hasAllowLists && settingOf('http-allow-lists', view.cluster()) === 'strict';
   const watched = [...view.list('GitSource')].filter(({ Settings }) => Settings!.IsWatched);
+  const trusted = [...(httpClusterLabels.trustedProxies.read(labels) ?? [])];
+  // Only then: the map is sent to all nodes again whenever one joins.
+  const namesNodes = view.cluster()?.NodeEncryption && (hasAllowLists || trusted.length > 0 || senders);
   const shared = {
+    ...(namesNodes && { TunnelClients: { NodeAddresses: nodesByTunnelAddress(view) } }),
     ...(senders && { ProxyProtocol: { Subnets: senders } }),
     PlainPort: taken.has(plainPort) ? 0 : plainPort,
     SecurePort: taken.has(securePort) ? 0 : securePort,
-    TrustedProxies: [...(httpClusterLabels.trustedProxies.read(labels) ?? [])],
+    TrustedProxies: trusted,
     ForwardingKey: keys?.ForwardingKey,
     RequiresNonce: ![...view.list('Node')].some(forwardsWithoutNonce),
   };
@@ -58,6 +63,7 @@ export function affectsHttpSettings({ changes }: Commit): boolean {
         listens(node),
         proxyNode(node),
         sourcesOfNode(node),
+        [node.Number, dataPathAddressOf(node)],
         forwardsWithoutNonce(node),
       ]);
     if (change.kind === 'Network') return differIn(change, sourcesOfNetwork);
@@ -66,6 +72,11 @@ export function affectsHttpSettings({ changes }: Commit): boolean {
       return differIn(change, (source: GitSource) => source.Settings!.IsWatched && webhookOf(source));
     return change.kind === 'Cluster' || change.kind === 'HttpKeys';
   });
+}
+
+function nodesByTunnelAddress(view: View): Record<string, string> {
+  const peers = [...view.list('Node')].flatMap((node) => peerOf(node, view.cluster()) ?? []);
+  return Object.fromEntries(peers.flatMap((peer) => tunnelAddresses(peer).map((one) => [one, peer.Address])));
 }
 
 const webhookOf = ({ WebhookID, Secrets }: GitSource) => [WebhookID, Secrets!.WebhookSecret] as const;
