@@ -90,13 +90,23 @@ async function measureIdleCost(lab: Lab, gitea: Gitea): Promise<void> {
   for (const name of names) await outcomeOf(host, name, commit);
   const daemon = processWith(['daemon', `unix://${host.apiSocket}`]);
   const init = Number(/^PPid:\s*(\d+)/m.exec(readFileSync(`/proc/${daemon}/status`, 'utf8'))![1]);
-  async function percentOfCore(): Promise<string> {
-    await setTimeout(30_000);
+  async function measure(): Promise<string[]> {
+    await setTimeout(70_000); // the first poll starts its container
     const before = processTreeUse(init).seconds;
     await setTimeout(idle_s * 1000);
-    return `${((100 * (processTreeUse(init).seconds - before)) / idle_s).toFixed(2)} %`;
+    const { seconds, proportional_bytes } = processTreeUse(init);
+    return [
+      `${((100 * (seconds - before)) / idle_s).toFixed(2)} %`,
+      `${(proportional_bytes / 2 ** 20).toFixed(0)} MiB`,
+    ];
   }
-  const watching = await percentOfCore();
+  const watching = await measure();
   for (const name of names) await api(host, 'DELETE', `/shoal/stacks/${name}/git`);
-  printTable([`${stacks} stacks, watched`, 'not watched'], [[watching, await percentOfCore()]]);
+  printTable(
+    [`${stacks} stacks`, 'of a core', 'PSS'],
+    [
+      ['watched', ...watching],
+      ['not watched', ...(await measure())],
+    ],
+  );
 }

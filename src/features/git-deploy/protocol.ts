@@ -20,10 +20,10 @@ export interface GitAccess {
 /** Why the repository cannot be read. */
 export type AccessCause = 'access' | 'host-key' | 'certificate';
 
+/** The program polls whenever `awaitPoll` resolves, and ends with its first failure. */
 export interface PollJob {
   kind: 'poll';
   access: GitAccess;
-  refs: string[];
 }
 
 export interface DeployJob extends Pick<GitSecrets, 'Variables' | 'AgeIdentity' | 'AgeRecipient' | 'RegistryLogins'> {
@@ -46,8 +46,8 @@ export interface ProgramReport extends Partial<Pick<GitRun, 'Commit' | 'Author' 
 export interface ProgramResult {
   state: Exclude<GitRunState, 'queued' | 'running' | 'cancelled'>;
   error: string;
-  /** `access`: the server could not be read, perhaps for lack of credentials. */
-  cause?: AccessCause | undefined;
+  /** `access`: the server could not be read, perhaps for lack of credentials. `location`: the commit's ref, directory or file is missing. */
+  cause?: AccessCause | 'location' | undefined;
   /** Of a poll: the commit of each ref, or '' if the repository lacks it. */
   heads?: string[];
 }
@@ -55,6 +55,8 @@ export interface ProgramResult {
 /** What the program may call, with a JSON argument. A call that throws rejects with the same message. */
 export interface DaemonCalls {
   job(): Promise<PollJob | DeployJob>;
+  /** Takes the result of the last poll, if any. Resolves with the refs of the next one. */
+  awaitPoll(last?: ProgramResult): Promise<string[]>;
   /** Whole lines. */
   log(text: string): Promise<void>;
   /** Rejects once the run is no longer wanted. */

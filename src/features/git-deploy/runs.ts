@@ -1,9 +1,20 @@
 import { isOneOf } from '../../model/collections.js';
 import { settingOf } from '../../model/defaults/settings.js';
 import { complete } from '../../model/encoding/codec.js';
-import type { AccessToken, GitRun, GitRunOutcome, GitRunStatus, GitSource, GitSourceState } from '../../model/types.js';
+import { hasReason } from '../../model/reasons/reasons.js';
+import { isNetworkFailure } from '../../model/service/registry-failure.js';
+import type {
+  AccessToken,
+  GitRun,
+  GitRunOutcome,
+  GitRunStatus,
+  GitSource,
+  GitSourceState,
+  Service,
+} from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
 import { servicesChangedSince } from '../stacks/history/differences.js';
+import { userDeploymentsOf } from '../stacks/history/rollback-target.js';
 import { objectsOfStack } from '../stacks/stack-objects.js';
 
 // What follows from a GitSource. All of it is pure, and a new leader needs nothing else.
@@ -39,6 +50,19 @@ export const lastAttemptOf = ({ Runs }: GitSource): GitRun | undefined =>
 export function lastDigestOf(source: GitSource): string {
   const { Number: last = 0, Digest = '' } = lastAttemptOf(source) ?? {};
   return source.Runs.some((run) => run.Number > last && run.State === 'cancelled' && run.Digest !== '') ? '' : Digest;
+}
+
+/** The last attempt, if its release was rolled back because a node could not reach a registry, and nobody has changed the stack since. */
+export function findUnpulledRun(view: View, source: GitSource): GitRun | undefined {
+  const [run, whole] = [lastAttemptOf(source), wholeView(view)];
+  const deployment = run && whole.get('Deployment', run.DeploymentID);
+  if (deployment?.Outcome?.State !== 'failed' || !isNetworkFailure(deployment.Outcome.Message)) return undefined;
+  // The message alone may quote a program's own network error.
+  const lacksImage = ({ UpdateStatus }: Service) =>
+    UpdateStatus !== null && hasReason(UpdateStatus, 'image-unavailable');
+  if (!objectsOfStack(whole, 'Service', source.ID).some(lacksImage)) return undefined;
+  const isLatest = userDeploymentsOf(whole, source.ID).at(-1)?.ID === deployment.ID;
+  return isLatest && driftedServicesOf(view, source).length === 0 ? run : undefined;
 }
 
 /** Nobody reads the warnings of a run, and no node has its checkout. */

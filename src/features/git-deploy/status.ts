@@ -5,7 +5,7 @@ import type { GitSource } from '../../model/types.js';
 import { acceptLossFlagName } from '../../model/volume/data-loss.js';
 import type { View } from '../../store/view.js';
 import type {} from './problem-codes.js';
-import { driftedServicesOf, lastAttemptOf, openRunOf, runStatusOf, sourceStateOf } from './runs.js';
+import { driftedServicesOf, findUnpulledRun, lastAttemptOf, openRunOf, runStatusOf, sourceStateOf } from './runs.js';
 import { describeCommit, formatGitLocation, redeployCommand } from './wording.js';
 
 const watchedSources = (view: View) => [...view.list('GitSource')].filter(({ Settings }) => Settings!.IsWatched);
@@ -64,10 +64,13 @@ function commitProblem(view: View, source: GitSource): Problem | undefined {
       Remedy: 'Nothing was changed. Push a commit that keeps the data, or accept the loss:',
       Command: redeployCommand(stack, `--${acceptLossFlagName}`),
     });
+  const remedy = findUnpulledRun(view, source)
+    ? 'A node could not reach the registry, and Shoal keeps trying. To try now'
+    : 'Push a fix. If the cause is not in the commit';
   return newProblem('git-deployment-failed', subject, {
     ...words,
     Message: `Stack ${stack} has failed to deploy ${commit}`,
-    Remedy: `Push a fix. If the cause is not in the commit, run "${redeployCommand(stack)}". To read the log:`,
+    Remedy: `${remedy}, run "${redeployCommand(stack)}". To read the log:`,
     Command: `shoal git logs --run ${run.Number} ${stack}`,
   });
 }

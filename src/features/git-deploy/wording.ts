@@ -15,10 +15,6 @@ export function formatGitLocation({ URL = '', Ref = '', Directory = '' }: ApiTyp
 export const latestRunOf = ({ Runs = [] }: ApiType<GitStatus>): ApiType<GitRunStatus> | undefined =>
   Runs.findLast(({ State }) => State !== 'unchanged');
 
-/** A deployment that fails has still changed the location. */
-export const adviceOnLocation = (stack: string): string =>
-  `The stack keeps this location. To change it: shoal stack deploy --git URL#REF:DIRECTORY ${stack}`;
-
 export const missingRefText = (ref: string): string =>
   ref === '' ? 'the repository has no default branch' : `the repository has no branch or tag ${ref}`;
 

@@ -15,6 +15,13 @@ export function classifyFailure(status: number, text: string): RegistryFailure {
   return { kind: /dial tcp|Get "?\S+\/v2\/"?:/.test(message) ? 'unreachable' : 'failed', message };
 }
 
+/** Whether the error of a pull or build says that the registry could not be reached, or was overloaded. */
+export function isNetworkFailure(text: string): boolean {
+  const transient =
+    /TLS handshake timeout|i\/o timeout|connection reset|toomanyrequests|429 Too Many|50[234] (?:Bad|Service|Gateway)/;
+  return transient.test(text) || classifyFailure(0, text).kind === 'unreachable';
+}
+
 /** The names of local builds, such as `app`, lead to Docker Hub, which denies them or is out of reach. */
 export function isUsualForLocalImage({ kind }: RegistryFailure, image: string): boolean {
   return kind === 'missing' || (kind !== 'failed' && registryOf(image) === 'docker.io');

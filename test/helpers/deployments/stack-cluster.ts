@@ -45,6 +45,8 @@ export class StackCluster {
   keepsRunning = false;
   /** Whether nodes fail to pull it. */
   isUnavailable = (_image: string): boolean => false;
+  /** What they report then. */
+  pullError = '';
   /** In the registry. `path`: that of the request to the engine. */
   digestOf = (path: string): string | undefined =>
     `sha256:${createHash('sha256')
@@ -200,7 +202,13 @@ export class StackCluster {
     const Operations = [...this.store.list('Task')].flatMap((task): OperationInit[] => {
       const State = this.#nextState(task, endsRuns);
       const Reasons = State === 'rejected' ? [reason('image-unavailable', { image: '' })] : [];
-      const Status = { State, Reasons, Timestamp: Time, Image: this.imageOf(task) };
+      const Status = {
+        State,
+        Reasons,
+        Err: State === 'rejected' ? this.pullError : '',
+        Timestamp: Time,
+        Image: this.imageOf(task),
+      };
       return State ? [{ Action: 'observe', Task: { ID: task.ID, Status } }] : [];
     });
     Operations.push(...this.hostFiles.reports(this.store));

@@ -5,7 +5,7 @@ import { mkdtempSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { Duplex } from 'node:stream';
+import { Duplex, Transform } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { WebhookReceiver } from '../../../src/features/git-deploy/dispatcher.js';
@@ -22,9 +22,13 @@ import { type TreeChanges, WorkTree } from './work-tree.js';
 /** A `StackCluster` with the real git as client and as server, but without containers. Its clock stands still while git runs. */
 export class GitCluster extends StackCluster {
   readonly programs = new Set<ChildProcess>();
+  /** Those that do not just wait for their next poll. */
+  readonly #busy = new Set<ChildProcess>();
+  startedPrograms = 0;
   /** The paths of the git server's requests. */
   readonly requests: string[] = [];
   isServerDown = false;
+  onRequest = () => {};
   tree!: WorkTree;
   url = '';
   readonly #server = createServer((request, response) => void this.#serve(request, response));
@@ -51,8 +55,8 @@ export class GitCluster extends StackCluster {
 
   async step(): Promise<void> {
     await this.clock.advance(0);
-    await setTimeout(this.programs.size === 0 ? 1 : 20);
-    if (this.programs.size === 0) this.pass(1);
+    await setTimeout(this.#busy.size === 0 ? 1 : 20);
+    if (this.#busy.size === 0) this.pass(1);
   }
 
   tryShoal(line: string | string[], environment: CliEnvironment = {}, host = this.host): Promise<CliResult> {
@@ -76,7 +80,7 @@ export class GitCluster extends StackCluster {
     await eventually(async () => {
       do await this.step();
       while (this.clock.now() < end_ms);
-      return this.programs.size === 0 && !(await isBusy());
+      return this.#busy.size === 0 && !(await isBusy());
     }, 'all runs have ended');
   }
 
@@ -116,13 +120,26 @@ export class GitCluster extends StackCluster {
     const path = join(packageRoot(), 'dist/bundle/git-runner.cjs');
     const directory = mkdtempSync(join(this.api.folder, 'run-'));
     const program = spawn(process.execPath, ['--no-warnings', path, directory], { stdio: ['pipe', 'pipe', 'inherit'] });
-    this.programs.add(program.once('exit', () => this.programs.delete(program)));
-    return Duplex.from({ readable: program.stdout, writable: program.stdin }).once('close', () => program.kill());
+    this.startedPrograms++;
+    for (const set of [this.programs, this.#busy]) set.add(program.once('exit', () => set.delete(program)));
+    const watching = (text: string, onText: () => void) =>
+      new Transform({
+        transform(chunk: Buffer, _encoding, done) {
+          if (chunk.includes(text)) onText();
+          done(null, chunk);
+        },
+      });
+    const markBusy = () => this.programs.has(program) && this.#busy.add(program);
+    const writable = watching('{"result":[', markBusy);
+    writable.pipe(program.stdin.on('error', () => {}));
+    const readable = program.stdout.pipe(watching('"heads":[', () => this.#busy.delete(program)));
+    return Duplex.from({ readable, writable }).once('close', () => program.kill());
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const [path = '', query = ''] = request.url!.split('?');
     this.requests.push(path);
+    this.onRequest();
     if (path.startsWith('/moved/'))
       return void response.writeHead(301, { location: `${this.url}/info/refs?${query}` }).end();
     if (this.isServerDown) return void response.writeHead(502).end();

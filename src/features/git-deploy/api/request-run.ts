@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { requireRole } from '../../../api/access/permissions.js';
 import { limitedError } from '../../../api/access/volume-rules.js';
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
@@ -10,12 +11,12 @@ import { ShoalError } from '../../../model/errors.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { tryParseJSON } from '../../../model/text.js';
-import type { GitRequest, GitResult, GitRunOptions, GitSource } from '../../../model/types.js';
+import type { GitRequest, GitResult, GitRunOptions, GitSettings, GitSource } from '../../../model/types.js';
 import { fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
-import { isClearTextURL, parseGitLocation, pathInRepository } from '../location.js';
+import { isClearTextURL, locationOf, parseGitLocation, pathInRepository } from '../location.js';
 import { removeLogsOfFormerRuns } from '../run-logs.js';
-import { findUnsafeSettings, lastAttemptOf, withCancelledRuns, withNewRun } from '../runs.js';
+import { findUnsafeSettings, lastAttemptOf, openRunOf, withCancelledRuns, withNewRun } from '../runs.js';
 import { generateStackKeys, readGitCredentials } from './credentials.js';
 import { requireSource } from './describe-source.js';
 import { authorizeSourceChange, mayChangeVariables, planRights } from './source-rights.js';
@@ -49,7 +50,10 @@ export async function requestRun(
 
     const changed = withRequest(stored ?? (await newSource(api, stack)), request);
     const { TokenID, operations, warnings } = planRights(caller, view, changed, request, api.random);
-    const Options = optionsOf(changed, request, caller.role === 'admin');
+    const Options = {
+      ...optionsOf(changed, request, caller.role === 'admin'),
+      FormerSettings: formerSettingsOf(stored, changed),
+    };
     const source = withNewRun(withCancelledRuns({ ...changed, TokenID }, 'a later request has replaced it'), {
       Options,
     });
@@ -114,21 +118,26 @@ function withRequest(source: GitSource, request: GitRequest): GitSource {
       Variables: request.Variables ?? secrets.Variables,
       RegistryLogins: request.RegistryLogins ?? (isMoved ? '' : secrets.RegistryLogins),
     },
+    DeniesBuilds: request.AllowsBuilds === undefined ? source.DeniesBuilds : !request.AllowsBuilds,
     KnownHosts: ResetsHostKey ? '' : source.KnownHosts,
   };
 }
 
-function optionsOf(
-  source: GitSource,
-  { Options, Location, AllowsBuilds }: GitRequest,
-  isAdmin: boolean,
-): GitRunOptions {
+function optionsOf(source: GitSource, { Options, Location }: GitRequest, isAdmin: boolean): GitRunOptions {
   const [options, last] = [complete('GitRunOptions', Options ?? {}), lastAttemptOf(source)];
   // The owner has read what this commit would lose, and a later one may lose more.
   const isReviewed = options.AcceptsDataLoss && Location === undefined && last?.State === 'blocked';
   return {
     ...options,
     AcceptedDigest: isReviewed ? last.Digest : '',
-    MayGrantBuilds: isAdmin && (Location !== undefined || source.DeploymentID === '') && AllowsBuilds === undefined,
+    MayGrantBuilds: isAdmin && (Location !== undefined || source.DeploymentID === '') && !source.DeniesBuilds,
   };
+}
+
+/** Those with a location that has worked. Another URL has no way back: it may first need its deploy key, and the credentials are gone. */
+function formerSettingsOf(stored: GitSource | undefined, { Settings }: GitSource): GitSettings | null {
+  if (!stored?.DeploymentID) return null;
+  const former = openRunOf(stored)?.Options?.FormerSettings ?? stored.Settings!;
+  const isMoved = !isDeepStrictEqual(locationOf(former), locationOf(Settings!));
+  return isMoved && former.URL === Settings!.URL ? former : null;
 }

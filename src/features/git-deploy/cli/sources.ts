@@ -30,9 +30,15 @@ const listing: ListFormat<Status> = {
     },
     { name: 'Commit', header: 'COMMIT', value: (status) => shortCommit(latestRunOf(status)?.Commit) },
     { name: 'Author', header: 'AUTHOR', value: (status) => latestRunOf(status)?.Author ?? '' },
-    { name: 'Outcome', header: 'OUTCOME', value: (status) => latestRunOf(status)?.State ?? '' },
+    { name: 'Outcome', header: 'OUTCOME', value: describeOutcome },
   ],
 };
+
+/** Whoever has just pushed wants to see that the commit was found, even if it touches nothing of the stack. */
+function describeOutcome(status: Status): string {
+  const [outcome, last] = [latestRunOf(status)?.State ?? '', status.Runs?.at(-1)];
+  return last?.State === 'unchanged' ? `${outcome} (${shortCommit(last.Commit)} changed nothing)` : outcome;
+}
 
 export const gitLs: CommandSpec = {
   usage: '[OPTIONS]',

@@ -11,7 +11,7 @@ import { programLimits } from '../protocol.js';
 import { describeGitImage, type GitImage, gitImagePaths, gitImageUser } from './git-image.js';
 
 const directory = '/work';
-/** Describing it starts several programs, which would double the cost of a poll. */
+/** Describing it starts several programs, which would double the cost of a start. */
 const imageAge_ms_max = 10 * 60_000;
 const memory_bytes = programLimits.memory_MiB * 1024 ** 2;
 

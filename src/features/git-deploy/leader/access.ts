@@ -3,7 +3,7 @@ import { defaultProxyOf } from '../../../model/network/default-proxy.js';
 import { tryParseJSON } from '../../../model/text.js';
 import type { GitSource } from '../../../model/types.js';
 import { isClearTextURL, usesHTTP, usesSSH } from '../location.js';
-import type { AccessCause, GitAccess } from '../protocol.js';
+import type { AccessCause, GitAccess, ProgramResult } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 
 const errorLength_max = 1_500;
@@ -30,8 +30,19 @@ export function secretsOfSource(source: GitSource): string[] {
 export const errorTextOf = (source: GitSource, text: string): string =>
   maskKnown(plainText(text), secretsOfSource(source)).slice(0, errorLength_max);
 
+/** For the store: the error, and on a line of its own what to do. */
+export function describeFailure(source: GitSource, { error, cause }: ProgramResult): string {
+  const advice = cause === 'location' ? adviceOnLocation(source.ID) : cause && adviceOnAccess(source, cause);
+  const text = errorTextOf(source, String(error));
+  // `shoal status` joins the lines.
+  return advice ? `${text.replace(/\.?$/, '.')}\n${advice}` : text;
+}
+
+const adviceOnLocation = (stack: string) =>
+  `The stack keeps this location. To change it: shoal stack deploy --git URL#REF:DIRECTORY ${stack}`;
+
 /** What to check if the server cannot be read. Servers do not tell a missing repository from a private one. */
-export function adviceOnAccess({ ID: stack, Settings, Secrets, KnownHosts }: GitSource, cause: AccessCause): string {
+function adviceOnAccess({ ID: stack, Settings, Secrets, KnownHosts }: GitSource, cause: AccessCause): string {
   const { URL: url } = Settings!;
   if (cause === 'host-key')
     return `If the server's owner confirms the new key: ${redeployCommand(stack, '--reset-host-key')}`;

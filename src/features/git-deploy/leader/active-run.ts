@@ -3,14 +3,23 @@ import { buildGrantWarning } from '../../../model/access/build-grant.js';
 import { timestamp } from '../../../model/async/clock.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { messageOf } from '../../../model/errors.js';
-import type { GitRun, GitSource } from '../../../model/types.js';
+import type { GitRun, GitSettings, GitSource } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { deploymentsOf } from '../../stacks/history/entries.js';
 import { userDeploymentsOf } from '../../stacks/history/rollback-target.js';
+import { locationOf } from '../location.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
-import { findUnsafeSettings, lastDigestOf, openRunOf, ownTokenName, tokenOfSource, withChangedRun } from '../runs.js';
-import { redeployCommand } from '../wording.js';
-import { accessOf, adviceOnAccess, errorTextOf, secretsOfSource } from './access.js';
+import {
+  findUnsafeSettings,
+  lastDigestOf,
+  openRunOf,
+  ownTokenName,
+  tokenOfSource,
+  withCancelledRuns,
+  withChangedRun,
+} from '../runs.js';
+import { formatGitLocation, redeployCommand } from '../wording.js';
+import { accessOf, describeFailure, errorTextOf, secretsOfSource } from './access.js';
 import { type GitContext, storeGitChanges, updateSource } from './leader-context.js';
 import { RunLogWriter } from './run-log-writer.js';
 import { ProgramEnded, runProgram } from './run-program.js';
@@ -18,6 +27,8 @@ import { ProgramEnded, runProgram } from './run-program.js';
 /** A container also ends with its engine, but a commit that exhausts its memory would do so for ever. */
 const crashes_max = 3;
 const knownHostsLength_max = 16_384;
+
+type AttemptResult = ProgramResult & { crashes?: number };
 
 /** Marks the source's next run as running. A run that was interrupted keeps its beginning. */
 export function withClaimedRun(view: View, source: GitSource, run: GitRun, now: string): GitSource {
@@ -34,14 +45,12 @@ export class ActiveRun {
   readonly #abort = new AbortController();
   readonly #log: RunLogWriter;
   readonly #run: GitRun;
-  #crashes: number;
 
   constructor(
     private readonly context: GitContext,
     private readonly source: GitSource,
   ) {
     this.#run = openRunOf(source)!;
-    this.#crashes = this.#run.Crashes;
     this.#log = new RunLogWriter(context, { stack: source.ID, number: this.#run.Number }, secretsOfSource(source));
   }
 
@@ -66,7 +75,7 @@ export class ActiveRun {
     await this.#update((source, run, view) => this.#withResult(view, source, run, result));
   }
 
-  async #runProgram(): Promise<ProgramResult> {
+  async #runProgram(): Promise<AttemptResult> {
     const { context, source } = this;
     const obstacle = findUnsafeSettings(context.manager.view);
     if (obstacle) return { state: 'failed', error: obstacle };
@@ -91,9 +100,9 @@ export class ActiveRun {
       const known = (['retrying', 'blocked', 'unchanged', 'deployed'] as const).find((one) => one === state);
       return { state: known ?? 'failed', error: String(error), cause };
     } catch (error) {
-      if (error instanceof ProgramEnded) this.#crashes++;
-      const isLast = this.#crashes >= crashes_max;
-      return { state: isLast ? 'failed' : 'retrying', error: `cannot run git: ${messageOf(error)}` };
+      const crashes = this.#run.Crashes + Number(error instanceof ProgramEnded);
+      const state = crashes >= crashes_max ? 'failed' : 'retrying';
+      return { state, error: `cannot run git: ${messageOf(error)}`, crashes };
     }
   }
 
@@ -144,7 +153,9 @@ export class ActiveRun {
     );
   }
 
-  #withResult(view: View, source: GitSource, run: GitRun, result: ProgramResult): GitSource {
+  #withResult(view: View, source: GitSource, run: GitRun, result: AttemptResult): GitSource {
+    const former = result.cause === 'location' && run.Options?.FormerSettings;
+    if (former) return withFormerLocation(source, former, errorTextOf(source, result.error));
     const deployment = findDeploymentOf(view, source, run);
     // Nobody would see a later attempt for a stack that is not watched.
     const State = deployment
@@ -152,18 +163,17 @@ export class ActiveRun {
       : result.state === 'retrying' && !source.Settings!.IsWatched
         ? 'failed'
         : result.state;
-    const advice = result.cause ? adviceOnAccess(source, result.cause) : '';
-    const error = deployment ? '' : [errorTextOf(source, result.error), advice].filter(Boolean).join('\n');
     // What a person has agreed to while waiting does not hold for the commit that a later attempt finds.
     const Options = run.Options && {
       ...run.Options,
       MayGrantBuilds: false,
+      FormerSettings: State === 'retrying' ? run.Options.FormerSettings : null,
       AcceptsDataLoss: run.Options.AcceptedDigest !== '',
     };
     const fields = {
       State,
-      Error: error,
-      Crashes: this.#crashes,
+      Error: deployment ? '' : describeFailure(source, result),
+      Crashes: result.crashes ?? run.Crashes,
       Options,
       EndedAt: timestamp(this.context.clock),
       DeploymentID: deployment?.ID ?? '',
@@ -182,6 +192,13 @@ export class ActiveRun {
       return run && change(source, run, view);
     });
   }
+}
+
+/** The run is cancelled and has not failed, so the stack goes on as if nobody had asked for it. */
+function withFormerLocation(source: GitSource, former: GitSettings, error: string): GitSource {
+  const Settings = { ...source.Settings!, ...locationOf(former) };
+  const cause = `${error}\nThe stack stays at ${formatGitLocation(Settings)}`;
+  return withCancelledRuns({ ...source, Settings }, cause);
 }
 
 /** A leader may fail between the deployment and the end of its run. The next one must not deploy a commit again that was rolled back meanwhile. */

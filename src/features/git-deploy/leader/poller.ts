@@ -6,9 +6,9 @@ import { isCommitID, usesSSH } from '../location.js';
 import type { ProgramResult } from '../protocol.js';
 import { openRunOf, withChangedRun, withNewRun } from '../runs.js';
 import { missingRefText } from '../wording.js';
-import { accessOf, adviceOnAccess, errorTextOf } from './access.js';
+import { accessOf, describeFailure } from './access.js';
 import { type GitContext, updateSource } from './leader-context.js';
-import { runProgram } from './run-program.js';
+import { PollPrograms } from './poll-programs.js';
 
 export const pollInterval_ms = 60_000;
 const interval_ms_max = 10 * 60_000;
@@ -29,15 +29,19 @@ interface PolledRepository {
 /** Finds new commits, with one request for all stacks of a repository. A new leader begins with a poll of each. */
 export class Poller {
   readonly #repositories = new Map<string, PolledRepository>();
+  readonly #programs: PollPrograms;
 
   constructor(
     private readonly context: GitContext,
     private readonly signal: AbortSignal,
     private readonly onEnd: () => void,
-  ) {}
+  ) {
+    this.#programs = new PollPrograms(context, signal);
+  }
 
-  /** Starts the polls that are due. */
-  advance(watched: readonly GitSource[]): void {
+  /** Starts the polls that are due. Returns the time until the next one, unless a source changes or a poll ends before. */
+  advance(watched: readonly GitSource[]): number {
+    let next_ms = Number.POSITIVE_INFINITY;
     const now_ms = this.context.clock.monotonic();
     // A run that is being retried, or has not reached the server yet, asks by itself, and with its own credentials.
     const isPolled = (source: GitSource) => {
@@ -55,8 +59,12 @@ export class Poller {
       const wait_ms = isRequested
         ? interval_ms_min
         : exponentialDelay(state.failures + 1, pollInterval_ms, interval_ms_max);
-      if (state.isBusy || sources.length === 0 || now_ms - state.polledAt_ms < wait_ms) continue;
-      if ([...this.#repositories.values()].filter(({ isBusy }) => isBusy).length >= polls_max) return;
+      if (state.isBusy || sources.length === 0) continue;
+      if (now_ms < state.polledAt_ms + wait_ms) {
+        next_ms = Math.min(next_ms, state.polledAt_ms + wait_ms - now_ms);
+        continue;
+      }
+      if ([...this.#repositories.values()].filter(({ isBusy }) => isBusy).length >= polls_max) break;
       const requests = new Map(sources.map(({ ID, PollRequestedAt }) => [ID, PollRequestedAt]));
       Object.assign(state, { isBusy: true, polledAt_ms: now_ms, requests });
       void this.#poll(sources, state)
@@ -68,6 +76,7 @@ export class Poller {
           this.onEnd();
         });
     }
+    return next_ms;
   }
 
   /** The first credentials that work stand for all. That reveals no content, because each run fetches with its own. */
@@ -77,7 +86,7 @@ export class Poller {
     const healthyFirst = sources.toSorted((a, b) => a.PollFailure.length - b.PollFailure.length);
     for (const group of groupBy(healthyFirst, credentialsOf).values()) {
       const refs = [...new Set(sources.map(({ Settings }) => Settings!.Ref))];
-      const result = await this.#listHeads(group[0]!, refs);
+      const result = await this.#programs.poll(accessOf(group[0]!), refs);
       if (this.signal.aborted) return;
       if (Array.isArray(result.heads)) heads = new Map(refs.map((ref, at) => [ref, String(result.heads![at])]));
       if (heads !== undefined) break;
@@ -87,23 +96,12 @@ export class Poller {
     for (const source of sources) {
       const [{ URL, Ref }, failure] = [source.Settings!, failures.get(source)];
       if (heads === undefined && state.failures < failures_min) continue;
-      const advice = failure?.cause ? adviceOnAccess(source, failure.cause) : '';
-      const text = heads ? '' : [errorTextOf(source, failure?.error ?? ''), advice].filter(Boolean).join('\n');
+      const text = heads || !failure ? '' : describeFailure(source, failure);
       const change = (current: GitSource) =>
         current.Settings!.URL === URL && current.Settings!.Ref === Ref && !current.IsPaused
           ? withPollResult(current, heads?.get(Ref), text)
           : current;
       if (change(source) !== source) await updateSource(this.context, source.ID, change);
-    }
-  }
-
-  async #listHeads(source: GitSource, refs: string[]): Promise<ProgramResult> {
-    const { context, signal } = this;
-    const calls = { job: async () => ({ kind: 'poll' as const, access: accessOf(source), refs }) };
-    try {
-      return await runProgram(await context.startGit(), { calls, clock: context.clock, signal });
-    } catch (error) {
-      return { state: 'retrying', error: `cannot run git: ${messageOf(error)}` };
     }
   }
 }

@@ -5,16 +5,20 @@ import { staysStopped } from '../../../model/service/downtime.js';
 import type { GitRun, GitSource } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { objectsOfStack } from '../../stacks/stack-objects.js';
-import { isRunOpen, openRunOf, sourceStateOf, withCancelledRuns } from '../runs.js';
+import { findUnpulledRun, isRunOpen, openRunOf, sourceStateOf, withCancelledRuns, withChangedRun } from '../runs.js';
 import { ActiveRun, withClaimedRun } from './active-run.js';
 import { type GitContext, updateSource } from './leader-context.js';
 import { Poller } from './poller.js';
 
-/** Nothing announces a change of leader, or that a wait is over. */
+/** Nothing announces a change of leader, or that the wait of a run is over. */
 const look_ms = 1_000;
+/** While no run is open. It also finds the sources that a snapshot has brought, and the releases that are due to be tried again. */
+const idleLook_ms = 30_000;
 /** Builds share the leader's CPUs and memory with its tasks. */
 const runs_max = 2;
 const retry = { first_ms: 15_000, max_ms: 5 * 60_000 };
+/** Slower, because each attempt is a deployment in the stack's history. */
+const pullRetry = { first_ms: 60_000, max_ms: 60 * 60_000 };
 /** A push must not interrupt the migration of the one before it. A deployment that takes longer may need the next push to end. */
 const rollout_ms_max = 10 * 60_000;
 
@@ -26,15 +30,17 @@ export class GitWatcher {
   #leadership: { poller: Poller; end: AbortController } | undefined;
   #cancelLook = () => {};
   #isStopped = false;
+  /** Before that, only a commit or another role gives a reason to read all sources. */
+  #idleUntil_ms = 0;
 
   constructor(
     readonly context: GitContext,
     private readonly isLeader: () => boolean,
   ) {
     this.#unwatch = context.manager.watch(({ changes }) => {
-      if (changes.some(({ kind }) => kind === 'GitSource' || kind === 'Deployment')) this.#lookAfter(0);
+      if (changes.some(({ kind }) => kind === 'GitSource' || kind === 'Deployment')) this.#wake();
     });
-    this.#lookAfter(0);
+    this.#wake();
   }
 
   stop(): void {
@@ -42,6 +48,11 @@ export class GitWatcher {
     this.#unwatch();
     this.#cancelLook();
     this.#resign();
+  }
+
+  #wake(): void {
+    this.#idleUntil_ms = 0;
+    this.#lookAfter(0);
   }
 
   #lookAfter(delay_ms: number): void {
@@ -57,22 +68,25 @@ export class GitWatcher {
 
   #look(): void {
     const { manager, clock } = this.context;
-    const sources = [...manager.view.list('GitSource')];
-    // A snapshot may bring sources without a commit that says so.
-    this.#lookAfter(sources.length === 0 ? 30 * look_ms : look_ms);
-    if (sources.length === 0 || !this.isLeader()) {
+    const hasSources = manager.view.count('GitSource') > 0;
+    this.#lookAfter(hasSources ? look_ms : idleLook_ms);
+    if (!hasSources || !this.isLeader()) {
       this.#resign();
       return;
     }
+    if (this.#leadership && clock.monotonic() < this.#idleUntil_ms) return;
+    const sources = [...manager.view.list('GitSource')];
     for (const [stack, run] of this.#runs) if (run && !run.findIn(manager.view.get('GitSource', stack))) run.abort();
     const watched = sources.filter((source) => sourceStateOf(manager.view, source, clock.now()) === 'watching');
     const isRequested = (source: GitSource) => Number(Boolean(openRunOf(source)?.Options));
     for (const source of sources.sort((a, b) => isRequested(b) - isRequested(a))) this.#advance(source);
     if (this.#leadership === undefined) {
       const end = new AbortController();
-      this.#leadership = { end, poller: new Poller(this.context, end.signal, () => this.#lookAfter(0)) };
+      this.#leadership = { end, poller: new Poller(this.context, end.signal, () => this.#wake()) };
     }
-    this.#leadership.poller.advance(watched);
+    const untilPoll_ms = this.#leadership.poller.advance(watched);
+    const isIdle = this.#runs.size === 0 && !sources.some(openRunOf);
+    this.#idleUntil_ms = isIdle ? clock.monotonic() + Math.min(untilPoll_ms, idleLook_ms) : 0;
   }
 
   #advance({ ID: stack }: GitSource): void {
@@ -95,7 +109,7 @@ export class GitWatcher {
     work().then(
       () => {
         this.#runs.delete(stack);
-        this.#lookAfter(0);
+        this.#wake();
       },
       (error) => {
         context.log.warn('the state of a git run was not stored', { stack, error: messageOf(error) });
@@ -127,18 +141,33 @@ function withoutUnwantedRuns(view: View, source: GitSource, now_ms: number): Git
 function nextState(view: View, source: GitSource, now_ms: number, now: string): GitSource | undefined {
   const [wanted, run] = [withoutUnwantedRuns(view, source, now_ms), openRunOf(source)];
   if (wanted !== source) return wanted;
-  if (run?.State === 'queued' && !run.Options && run.Commit === source.Commit)
+  if (run === undefined) return withRetriedPull(view, source, now_ms);
+  if (run.State === 'queued' && !run.Options && run.Commit === source.Commit)
     return { ...source, Runs: source.Runs.filter((one) => one !== run) }; // the run before it has fetched that commit
-  return run && isDue(view, source, run, now_ms) ? withClaimedRun(view, source, run, now) : undefined;
+  return isDue(view, source, run, now_ms) ? withClaimedRun(view, source, run, now) : undefined;
 }
 
+/** Opens the last run again once its wait is over. Polls go on meanwhile, so that a push need not wait. */
+function withRetriedPull(view: View, source: GitSource, now_ms: number): GitSource | undefined {
+  const run = findUnpulledRun(view, source);
+  if (run === undefined || sourceStateOf(view, source, now_ms) !== 'watching') return undefined;
+  const wait_ms = exponentialDelay(run.Attempts, pullRetry.first_ms, pullRetry.max_ms);
+  if (!hasPassed(run.EndedAt, wait_ms, now_ms)) return undefined;
+  const FormerDeployment = view.get('Deployment', run.DeploymentID)!.Number;
+  return withChangedRun(source, run.Number, { State: 'retrying', DeploymentID: '', FormerDeployment });
+}
+
+const hasPassed = (time: string, wait_ms: number, now_ms: number) => Math.abs(now_ms - Date.parse(time)) >= wait_ms;
+
 function isDue(view: View, source: GitSource, { State, Options, Attempts, EndedAt }: GitRun, now_ms: number): boolean {
-  const hasPassed = (time: string, wait_ms: number) => Math.abs(now_ms - Date.parse(time)) >= wait_ms;
   if (State === 'retrying')
     return (
-      source.PollRequestedAt > EndedAt || hasPassed(EndedAt, exponentialDelay(Attempts, retry.first_ms, retry.max_ms))
+      source.PollRequestedAt > EndedAt ||
+      hasPassed(EndedAt, exponentialDelay(Attempts, retry.first_ms, retry.max_ms), now_ms)
     );
   const last = view.get('Deployment', source.DeploymentID);
   if (State === 'running' || Options || last?.Outcome?.State !== 'pending') return true;
-  return hasPassed(last.CreatedAt, rollout_ms_max) || objectsOfStack(view, 'Service', source.ID).some(staysStopped);
+  return (
+    hasPassed(last.CreatedAt, rollout_ms_max, now_ms) || objectsOfStack(view, 'Service', source.ID).some(staysStopped)
+  );
 }

@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, statSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { type Flag, FlagValues } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
@@ -16,9 +16,10 @@ import { confirmDroppedHosts, servedHostsOf } from '../../stacks/cli/project/dro
 import { profileFlag } from '../../stacks/cli/project-flags.js';
 import { newReadingFlag } from '../../stacks/cli/readings/guard.js';
 import type { DeployJob } from '../protocol.js';
-import { adviceOnLocation, redeployCommand } from '../wording.js';
+import { redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
+import { LocationError } from './git-command.js';
 import type { RepositoryFiles } from './repository-files.js';
 
 /** Ends a deployment before it has changed anything. */
@@ -92,16 +93,16 @@ async function findComposeFiles(context: CommandContext, { stack, settings }: De
     const problem = stats
       ? `${settings.Directory} is a file: name its directory, and the file with --compose-file`
       : `the repository has no directory ${settings.Directory}`;
-    throw new Error(`${problem}.\n${adviceOnLocation(stack)}`);
+    throw new LocationError(`${problem}.`);
   }
   process.chdir(directory);
   files.envFiles.add(join(directory, '.env'));
+  const missing = settings.Files.find((path) => !lstatSync(path, { throwIfNoEntry: false }));
+  if (missing !== undefined) throw new LocationError(`${where} has no file ${missing}.`);
   const named = settings.Files.length > 0 ? settings.Files : undefined;
   const found = await findLocalProject(context, { name: stack, files: named }, directory);
   if (found === undefined || (found.hasDefaultFiles && dirname(found.files[0]!) !== directory))
-    throw new Error(
-      `${where} has no Compose file. Name its directory, or the file with --compose-file.\n${adviceOnLocation(stack)}`,
-    );
+    throw new LocationError(`${where} has no Compose file. Name its directory, or the file with --compose-file.`);
   files.envFiles.add(join(dirname(found.files[0]!), '.env'));
   const skipped = found.hasDefaultFiles ? found.files.slice(1) : [];
   for (const path of skipped)

@@ -5,15 +5,15 @@ import { ComposeError } from '../../../compose/errors.js';
 import { messageOf } from '../../../model/errors.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
-import { classifyFailure } from '../../../model/service/registry-failure.js';
+import { isNetworkFailure } from '../../../model/service/registry-failure.js';
 import { BuildFailure } from '../../stacks/cli/build/build-images.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
-import { adviceOnLocation, describeCommit, missingRefText, redeployCommand } from '../wording.js';
+import { describeCommit, missingRefText, redeployCommand } from '../wording.js';
 import { checkOut, checkoutOf, fetchHead } from './checkout.js';
 import { createRunContext, RunOutput } from './client-context.js';
 import type { DaemonConnection } from './daemon-connection.js';
 import { adviceOnVariables, deployCommit, UnchangedCommit } from './deploy-commit.js';
-import { type GitCommand, RepositoryError } from './git-command.js';
+import { type GitCommand, LocationError, RepositoryError } from './git-command.js';
 import { findHeads } from './refs.js';
 import { RepositoryFiles } from './repository-files.js';
 
@@ -27,7 +27,7 @@ export async function runDeployJob(job: DeployJob, git: GitCommand, daemon: Daem
     commit = await fetchCommit(job, git, daemon);
   } catch (error) {
     if (!(error instanceof RepositoryError)) throw error;
-    return { state: 'failed', error: error.message };
+    return { state: 'failed', error: error.message, cause: causeOf(error) };
   }
   try {
     const context = await createRunContext(job, daemon, files, output);
@@ -42,18 +42,19 @@ export async function runDeployJob(job: DeployJob, git: GitCommand, daemon: Daem
     return {
       state: stateAfter(error),
       error: output.clean(error instanceof DaemonError ? error.answer : messageOf(error)) + advice,
+      cause: causeOf(error),
     };
   } finally {
     await finished(output.end());
   }
 }
 
-async function fetchCommit({ access, settings, stack }: DeployJob, git: GitCommand, daemon: DaemonConnection) {
+async function fetchCommit({ access, settings }: DeployJob, git: GitCommand, daemon: DaemonConnection) {
   try {
     const [head] = await findHeads(git, access.url, [settings.Ref]);
     if (!head?.commit) {
       const branches = head?.branches.length ? `Its branches: ${abbreviatedList(head.branches)}` : 'It has no branches';
-      throw new RepositoryError(`${missingRefText(settings.Ref)}. ${branches}.\n${adviceOnLocation(stack)}`);
+      throw new LocationError(`${missingRefText(settings.Ref)}. ${branches}.`);
     }
     await daemon.call('report', { Commit: head.commit });
     const commit = await fetchHead(git, access.url, head);
@@ -67,6 +68,8 @@ async function fetchCommit({ access, settings, stack }: DeployJob, git: GitComma
     if (KnownHosts !== access.knownHosts) await daemon.call('report', { KnownHosts });
   }
 }
+
+const causeOf = (error: unknown) => (error instanceof LocationError ? 'location' : undefined);
 
 function adviceOnRights({ stack }: DeployJob, error: unknown): string {
   if (!(error instanceof DaemonError && error.status === 403)) return '';
@@ -86,11 +89,5 @@ function stateAfter(error: unknown): ProgramResult['state'] {
     return [502, 503, 504].includes(error.status) ? 'retrying' : 'failed';
   }
   const text = buildFailureOf(error)?.message;
-  return text === undefined ? 'failed' : isNetworkFailure(text) ? 'retrying' : 'failed';
-}
-
-function isNetworkFailure(text: string): boolean {
-  const transient =
-    /TLS handshake timeout|i\/o timeout|connection reset|toomanyrequests|429 Too Many|50[234] (?:Bad|Service|Gateway)/;
-  return text === '' || transient.test(text) || classifyFailure(0, text).kind === 'unreachable';
+  return text === '' || isNetworkFailure(text ?? '') ? 'retrying' : 'failed';
 }

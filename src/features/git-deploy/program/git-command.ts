@@ -12,6 +12,9 @@ const lines_max = 4;
 /** A failure that another attempt would have too. */
 export class RepositoryError extends Error {}
 
+/** The repository lacks the ref, directory or Compose file. */
+export class LocationError extends RepositoryError {}
+
 export class AccessError extends Error {
   constructor(
     readonly kind: AccessCause,

@@ -11,8 +11,10 @@ async function doJob(daemon: DaemonConnection, directory: string): Promise<Progr
   const job = await daemon.call('job');
   const git = new GitCommand(directory, job.access);
   if (job.kind === 'deploy') return (await import('./deploy-job.js')).runDeployJob(job, git, daemon);
-  const heads = await findHeads(git, job.access.url, job.refs);
-  return { state: 'unchanged', error: '', heads: heads.map(({ commit }) => commit) };
+  for (let refs = await daemon.call('awaitPoll'); ; ) {
+    const heads = (await findHeads(git, job.access.url, refs)).map(({ commit }) => commit);
+    refs = await daemon.call('awaitPoll', { state: 'unchanged', error: '', heads });
+  }
 }
 
 async function main(directory: string): Promise<void> {

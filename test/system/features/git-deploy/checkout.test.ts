@@ -1,6 +1,10 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { GitCommand } from '../../../../src/features/git-deploy/program/git-command.js';
 import { GitCluster } from '../../../helpers/git/git-cluster.js';
@@ -43,10 +47,52 @@ describe('a deployment from git', () => {
       await cluster.shoal(deploy(`#${ref}`));
       assert.equal(image(), expected);
     }
+  });
+
+  itInFull('names the branches if the first ref is mistyped', async () => {
+    cluster.tree.commit(web());
     assert.match(
       await refusal(deploy('#master')),
       /the repository has no branch or tag master. Its branches: main.*To change it: shoal stack deploy --git/s,
     );
+  });
+
+  itInFull('says how to trust a server that has its own CA', async () => {
+    const [key, cert] = ['key', 'cert'].map((name) => join(cluster.api.folder, name)) as [string, string];
+    const subject = ['-subj', '/CN=git', '-addext', 'subjectAltName=IP:127.0.0.1'];
+    execFileSync(
+      'openssl',
+      ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', cert, ...subject],
+      { stdio: 'ignore' },
+    );
+    const server = createServer({ key: readFileSync(key), cert: readFileSync(cert) });
+    try {
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/shop`;
+      assert.match(
+        await refusal(`stack deploy --git ${url} shop`),
+        /certificate.*\.\nIf the server has its own CA.*update-ca-certificates/s,
+      );
+    } finally {
+      server.close();
+    }
+  });
+
+  it('grants no builds by itself once an admin has denied them', async () => {
+    cluster.tree.commit({ ...web('build: .'), Dockerfile: 'FROM scratch' });
+    for (const line of [deploy(' --allow-builds=false'), deploy(), 'git redeploy shop'])
+      assert.match(await refusal(line), /the commit has a build, which an admin must allow/, line);
+    await cluster.tryShoal('git redeploy --allow-builds shop');
+    assert.match(await cluster.shoal('git inspect shop'), /operate, with builds/);
+  });
+
+  itInFull('masks a secret that follows 20 KiB of other variables', async () => {
+    cluster.tree.commit(web('ports: ["${DB_PASSWORD}"]'));
+    const padding = Array.from({ length: 400 }, (_, at) => `NOTE_${at}=${'a'.repeat(45)}\n`).join('');
+    const files = { '.env': `${padding}DB_PASSWORD=correct-horse-7` };
+    const { out, err } = await cluster.tryShoal(deploy(' --env-file .env'), { files });
+    assert.match(err, /ports/);
+    assert.doesNotMatch(out + err + (await cluster.shoal('git logs shop')), /correct-horse-7/);
   });
 
   itInFull('merges the Compose files that it is given, and leaves out an override file otherwise', async () => {

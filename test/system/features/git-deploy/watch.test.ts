@@ -57,7 +57,85 @@ describe('a stack that watches a git repository', () => {
     const before = versions();
     await cluster.push({ 'README.md': 'Read me' });
     assert.deepEqual([versions(), await states()], [before, ['succeeded', 'succeeded', 'unchanged']]);
+    assert.match(await cluster.shoal('git ls'), /succeeded \(\w{8} changed nothing\)/);
   });
+
+  itInFull(
+    'keeps watching its location after a mistyped ref, directory or file, and repeats no failed commit',
+    async () => {
+      await watchStateless();
+      await cluster.push(stateless(brokenImage));
+      for (const typo of ['#mian', '#:ap', ' -c compose.yml']) {
+        const { code, err } = await cluster.tryShoal(`stack deploy --git ${cluster.url}${typo} shop`);
+        assert.deepEqual([code, err.trim().split('\n').at(-1)], [1, `The stack stays at ${cluster.url}`]);
+        await cluster.rest(61);
+      }
+      assert.equal(cluster.store.count('Deployment'), 2);
+      await cluster.push(stateless('web:2'));
+      assert.deepEqual([image(), await codes()], ['web:2', []]);
+    },
+  );
+
+  itInFull('tries a release again, less and less often, while its nodes cannot reach the registry', async () => {
+    await watchStateless();
+    cluster.isUnavailable = (name) => name.startsWith('web:2');
+    cluster.pullError = 'Get "https://registry.test/v2/": dial tcp 192.0.2.1:443: i/o timeout';
+    await cluster.push(stateless('web:2'));
+    assert.match((await cluster.problems())[0]!.Remedy, /Shoal keeps trying/);
+    await cluster.rest(6 * 60);
+    assert.deepEqual([image(), cluster.store.count('Deployment')], ['web:1', 4]);
+    cluster.isUnavailable = () => false;
+    await cluster.rest(5 * 60);
+    assert.deepEqual([image(), await states(), await codes()], ['web:2', ['succeeded', 'succeeded'], []]);
+  });
+
+  for (const [error, change] of [
+    ['manifest unknown', undefined],
+    ['503 Service Unavailable', 'service update -d --env-add DEBUG=1 shop_worker'],
+    ['503 Service Unavailable', 'git pause shop'],
+  ] as const)
+    itInFull(`does not try a release again after "${error}"${change ? ` and "${change}"` : ''}`, async () => {
+      await watchStateless();
+      cluster.isUnavailable = (name) => name.startsWith('web:2');
+      cluster.pullError = error;
+      await cluster.push(stateless('web:2'));
+      if (change) await cluster.shoal(change);
+      cluster.isUnavailable = () => false;
+      await cluster.rest(3 * 60);
+      assert.deepEqual([image(), await states()], ['web:1', ['succeeded', 'failed']]);
+    });
+
+  itInFull('gives a commit up after three crashes, however often the server was down before', async () => {
+    cluster.tree.commit(stateless('web:1'));
+    cluster.isServerDown = true;
+    await cluster.tryShoal(`stack deploy --git ${cluster.url} --watch shop`);
+    await cluster.rest(120);
+    const run = () => cluster.store.get('GitSource', 'shop')!.Runs[0]!;
+    const attempts = run().Attempts;
+    assert.ok(attempts > 3);
+    cluster.onRequest = () => {
+      for (const program of cluster.programs) program.kill('SIGKILL');
+    };
+    await eventually(async () => (await cluster.step().then(run)).State === 'failed', 'it has failed', 60_000);
+    assert.equal(run().Attempts, attempts + 3);
+  });
+
+  itInFull(
+    'polls in a new container once the last one has ended, and keeps none for a stack that is not watched',
+    async () => {
+      await watchStateless();
+      await cluster.rest(61);
+      assert.equal(cluster.programs.size, 1);
+      for (const program of cluster.programs) program.kill('SIGKILL');
+      await eventually(() => cluster.programs.size === 0, 'no program runs');
+      cluster.tree.commit(stateless('web:2'));
+      await cluster.rest(61);
+      assert.equal(image(), 'web:2');
+      await cluster.shoal('git pause shop');
+      await cluster.rest(91);
+      await eventually(() => cluster.programs.size === 0, 'no program runs');
+    },
+  );
 
   it('does not deploy a release again that was rolled back, until somebody asks', async () => {
     await watchStateless();
@@ -88,8 +166,9 @@ describe('a stack that watches a git repository', () => {
     await cluster.rest();
     cluster.requests.length = 0;
     while (cluster.requests.length === 0) await cluster.rest(1);
+    const started = cluster.startedPrograms;
     await cluster.rest(170);
-    assert.deepEqual(cluster.requests, Array(3).fill('/shop/info/refs'));
+    assert.deepEqual([cluster.requests, cluster.startedPrograms], [Array(3).fill('/shop/info/refs'), started]);
     cluster.tree.commit({ 'b/compose.yaml': 'services: {web: {image: "web:2"}}' });
     await cluster.rest(61);
     assert.deepEqual(
