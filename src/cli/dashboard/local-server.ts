@@ -1,4 +1,4 @@
-import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import { isFromOwnPage } from '../../model/access/own-page.js';
 import { messageOf } from '../../model/errors.js';
 import { withRawUpgrades } from '../../model/network/raw-upgrades.js';
+import { isSameSecret } from '../../model/same-secret.js';
 import type { ManagerConnections } from './connection.js';
 import { messagePage } from './message-page.js';
 
@@ -157,11 +158,6 @@ const pageHeaders = {
 
 function newSecret(): string {
   return randomBytes(32).toString('base64url');
-}
-
-function isSameSecret(given: string, expected: string): boolean {
-  const [a, b] = [Buffer.from(given), Buffer.from(expected)];
-  return a.length === b.length && timingSafeEqual(a, b);
 }
 
 function foreignNameRefusal({ headers: { host = '' } }: http.IncomingMessage): Refusal | undefined {

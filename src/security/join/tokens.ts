@@ -1,6 +1,7 @@
-import { createHash, timingSafeEqual, X509Certificate } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
 import { ShoalError } from '../../model/errors.js';
 import { type Random, systemRandom } from '../../model/random.js';
+import { isSameSecret } from '../../model/same-secret.js';
 
 // Docker's format (swarmkit ca/config.go GenerateJoinToken): 256 bits take 50 characters in base 36, 128 bits take 25.
 const digestLength = 50;
@@ -36,9 +37,7 @@ export function parseJoinToken(token: string): JoinToken {
   return { rootDigest: parts[1]!, secret: parts[2]! };
 }
 
-/** Compares tokens in constant time. */
+/** Compares tokens in constant time. A cluster without a token admits nobody. */
 export function isSameToken(given: string, expected: string): boolean {
-  if (expected === '') return false;
-  const digest = (text: string) => createHash('sha256').update(text).digest();
-  return timingSafeEqual(digest(given), digest(expected));
+  return expected !== '' && isSameSecret(given, expected);
 }

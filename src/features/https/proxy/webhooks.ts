@@ -1,4 +1,5 @@
-import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { createHmac } from 'node:crypto';
+import { isSameSecret } from '../../../model/same-secret.js';
 import type { Reply } from './reply.js';
 
 // A webhook only says that something may have changed, so its body is signed and discarded, never parsed.
@@ -8,10 +9,6 @@ const body_bytes_max = 5 * 1024 ** 2;
 const body_ms_max = 10_000;
 /** Requests with a wrong signature count only against their sender. */
 const rates = { client: { interval_ms: 1_000, burst: 30 }, webhook: { interval_ms: 2_000, burst: 10 } };
-
-const digestOf = (text: string) => createHash('sha256').update(text).digest();
-const isSame = (given: unknown, expected: string) =>
-  typeof given === 'string' && timingSafeEqual(digestOf(given), digestOf(expected));
 
 /** Checks the signatures of GitHub, Forgejo, Gitea and GitLab. `fields`: the headers, by lower-case name. */
 export class WebhookSignature {
@@ -38,11 +35,11 @@ export class WebhookSignature {
     const { fields } = this;
     const [hex, base64] = [this.#ofBody.digest('hex'), this.#ofMessage.digest('base64')];
     return (
-      isSame(fields['x-hub-signature-256'], `sha256=${hex}`) ||
-      isSame(fields['x-forgejo-signature'], hex) ||
-      isSame(fields['x-gitea-signature'], hex) ||
-      isSame(fields['x-gitlab-token'], this.secret) ||
-      `${fields['webhook-signature']}`.split(' ', 10).some((one) => isSame(one, `v1,${base64}`))
+      isSameSecret(fields['x-hub-signature-256'], `sha256=${hex}`) ||
+      isSameSecret(fields['x-forgejo-signature'], hex) ||
+      isSameSecret(fields['x-gitea-signature'], hex) ||
+      isSameSecret(fields['x-gitlab-token'], this.secret) ||
+      `${fields['webhook-signature']}`.split(' ', 10).some((one) => isSameSecret(one, `v1,${base64}`))
     );
   }
 }

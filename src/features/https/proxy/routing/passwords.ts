@@ -1,4 +1,5 @@
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
+import { isSameSecret } from '../../../../model/same-secret.js';
 import { hashKindOf, splitUserLine } from '../../routes/password-lines.js';
 import { clientKeyOf } from '../clients/shares.js';
 import { hashInThread } from './hashing-thread.js';
@@ -38,7 +39,7 @@ export class Passwords {
     if (user === undefined || hash === undefined || credentials.length > passwordLimits.credentials_bytes)
       return 'wrong';
     const conclude = (computed: string) =>
-      isSame(computed, hash) && this.hashes.has(user) ? this.remember(key, user) : 'wrong';
+      isSameSecret(computed, hash) && this.hashes.has(user) ? this.remember(key, user) : 'wrong';
     if (hashKindOf(hash) === 'sha1') return conclude(`{SHA}${createHash('sha1').update(password!).digest('base64')}`);
 
     const client = clientKeyOf(clientAddress);
@@ -58,9 +59,4 @@ export class Passwords {
     this.right.set(key, { user });
     return { user };
   }
-}
-
-function isSame(one: string, other: string): boolean {
-  const [a, b] = [Buffer.from(one), Buffer.from(other)];
-  return a.length === b.length && timingSafeEqual(a, b);
 }
