@@ -9,7 +9,7 @@ import { mayAct } from '../../../dashboard/data/session.js';
 import { buildGrantWarning } from '../../../model/access/build-grant.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { GitStatus } from '../../../model/types.js';
-import { verbatimInput } from '../../stacks/panel/editor.js';
+import { VariablesField, verbatimInput } from '../../stacks/panel/editor.js';
 import { deployingRole, stackPath } from '../../stacks/panel/requests.js';
 import { describeCommit, formatGitLocation, latestRunOf } from '../wording.js';
 import { isRunBusy, RunOutcome } from './outcome.js';
@@ -96,12 +96,7 @@ function SourceForm({ taken }: { taken: readonly string[] }) {
         </span>
         <input name="credentials" type="password" autocomplete="off" />
       </label>
-      <label>
-        <span>
-          Variables <span class="muted">in .env format</span>
-        </span>
-        <textarea name="variables" rows={3} placeholder="NAME=value" {...verbatimInput} />
-      </label>
+      <VariablesField />
       <label class="choice">
         <input type="checkbox" name="watch" defaultChecked />
         Deploy each new commit

@@ -70,12 +70,7 @@ function Editor({ edited }: { edited: string | undefined }) {
           </label>
         )}
         <ComposeText initial={exported} />
-        <label>
-          <span>
-            Variables <span class="muted">in .env format</span>
-          </span>
-          <textarea name="variables" rows={3} placeholder="NAME=value" {...verbatimInput} />
-        </label>
+        <VariablesField />
         <label class="choice">
           <input type="checkbox" name="prune" defaultChecked={edited !== undefined} />
           Remove services that are not in the file
@@ -98,6 +93,18 @@ function Editor({ edited }: { edited: string | undefined }) {
         />
       )}
     </>
+  );
+}
+
+/** The form has its text as `variables`. */
+export function VariablesField() {
+  return (
+    <label>
+      <span>
+        Variables <span class="muted">in .env format</span>
+      </span>
+      <textarea name="variables" rows={3} placeholder="NAME=value" {...verbatimInput} />
+    </label>
   );
 }
 
