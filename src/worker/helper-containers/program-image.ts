@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { createReadStream } from 'node:fs';
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
@@ -107,11 +107,15 @@ function externalBuiltins(): string[] {
   return defines.flatMap((define) => /^NODE_SHARED_BUILTIN_\w+_PATH=(.+)$/.exec(define)?.[1] ?? []);
 }
 
-/** The files of this machine, by their paths in the image. All that can be moved are below `prefix`. */
+/**
+ * The files of this machine, by their paths in the image. All that can be moved are below `prefix`.
+ * `packageFiles`: further files that the programs read, relative to the package root.
+ */
 export async function imageFiles(
   libraries: readonly string[],
   prefix = '',
   included: readonly HelperProgram[] = programs,
+  packageFiles: readonly string[] = [],
 ): Promise<Map<string, string>> {
   const root = packageRoot();
   const bundled = new Set(included.map((program) => `${program}.cjs`));
@@ -119,12 +123,7 @@ export async function imageFiles(
     const code = await readFile(join(root, 'dist/bundle', name), 'utf8');
     for (const [, chunk] of code.matchAll(/require\("\.\/([\w-]+\.cjs)"\)/g)) bundled.add(chunk!);
   }
-  const schemas = included.includes('git-runner') ? await readdir(join(root, 'proto')) : [];
-  const own = [
-    'package.json',
-    ...[...bundled].map((name) => `dist/bundle/${name}`),
-    ...schemas.filter((name) => name.endsWith('.proto')).map((name) => `proto/${name}`),
-  ];
+  const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`), ...packageFiles];
   return new Map([
     [`${prefix}${home}/node`, process.execPath],
     [`${prefix}${home}/${bundledKoffi()}`, koffiBinary()],
