@@ -1,7 +1,7 @@
 // Turns assigned tasks into containers. In: assignments, engine events. Out: engine calls, status reports.
 //
 //   agent.ts            routes assignments and events to one controller per task
-//   task-controller.ts  drives a task to its goal; task-step.ts decides the next step
+//   task-controller.ts  drives a task to its goal; task-step.ts decides the next step, step-loop.ts runs and retries the steps
 //   task-container.ts   makes the engine calls; ../container/container-config.ts determines the container's options
 //   outside-changes.ts  tells what others did to a container from what its task did; task-end.ts says what that means for the task
 //   local-restarter.ts  restarts tasks while the node has no manager; live-tasks.ts then says which serve

@@ -1,4 +1,3 @@
-import { Backoff } from '../../model/async/backoff.js';
 import { timestamp } from '../../model/async/clock.js';
 import { isOneOf } from '../../model/collections.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
@@ -15,7 +14,7 @@ import { RequestedDataCheck } from './data-check.js';
 import { OutsideChanges } from './outside-changes.js';
 import { asReported } from './restart-status.js';
 import { StatusReporter } from './status-reporter.js';
-import { StepFailures } from './step-failures.js';
+import { StepLoop } from './step-loop.js';
 import { TaskContainer } from './task-container.js';
 import type { TaskContext } from './task-context.js';
 import { endByError, explainError, explainFailedStart, interruption, type TaskEnd } from './task-end.js';
@@ -31,9 +30,6 @@ import {
   type TaskStep,
 } from './task-step.js';
 
-const retryFirst_ms = 500;
-const retry_ms_max = 30_000;
-
 /**
  * Drives one task from accepted to its end, one step at a time (task-step.ts decides which). It relies on what the engine shows, never on
  * what it remembers having done: after a call without an answer it inspects the container.
@@ -45,24 +41,18 @@ export class TaskController {
   private readonly dataCheck: RequestedDataCheck;
   private readonly outside: OutsideChanges;
   private readonly readiness: TaskReadiness;
+  private readonly loop: StepLoop;
   /** As the managers sent it last. */
   private assigned: Task;
   private goal: TaskGoal;
   private known: KnownContainer;
   /** Why the task cannot continue. */
   private failure: Explanation | undefined;
-  private paused: boolean;
-  private ended = false;
   private hasRunHooks = false;
   private mustReviewPorts = false;
-  private isLooping = false;
-  private loop: Promise<void> = Promise.resolve();
   /** Checks for events that arrived since the last inspect, or the wait before `running`, began. If one fails, the inspected state is older than the event. */
   private eventsDuringInspect: ((found: Container | undefined) => boolean)[] = [];
-  private cancelRetry: (() => void) | undefined;
   private readonly startAborted = new AbortController();
-  private readonly backoff: Backoff;
-  private readonly stepFailures = new StepFailures();
 
   /** `known`: undefined if the task cannot have a container yet. `paused`: the engine is unavailable. `isRestart`: see LocalRestarter. */
   constructor(
@@ -77,18 +67,23 @@ export class TaskController {
     this.readiness = new TaskReadiness(task, context, {
       onListening: (listening) => this.reporter.reportListening(listening),
       onProgress: (why) => this.reportProgress(why),
-      onPassed: () => this.startLoop(),
+      onPassed: () => this.loop.start(),
       onFailed: (why) => this.interrupt(why),
     });
     this.reporter = new StatusReporter(task.ID, task.Status ?? initialStatus, context);
     this.dataCheck = new RequestedDataCheck(context, this.reporter, () => this.interrupt(interruption('rollback')));
+    this.loop = new StepLoop(task.ID, context, start.paused, {
+      choose: () => this.chooseStep(),
+      run: (step) => this.runStep(step),
+      handleError: (step, error) => this.handleStepError(step, error),
+      showFailure: (lasting) => this.showStepFailure(lasting),
+      clearFailure: (wasShown) => this.clearStepFailure(wasShown),
+    });
     this.goal = goalOf(task);
     if (!shouldRun(this.goal)) this.beginToEnd();
     this.known = start.known;
-    this.paused = start.paused;
-    this.backoff = new Backoff(retryFirst_ms, retry_ms_max, context.random);
     if (!isFinal(this.status.State)) context.ports.add(task);
-    this.startLoop();
+    this.loop.start();
   }
 
   private get status(): TaskStatus {
@@ -114,15 +109,14 @@ export class TaskController {
 
   /** Whether the task has ended, the managers are not known to have heard so, and nothing is left to do for its container. */
   get isAtRest(): boolean {
-    const isIdle = !this.isLooping && !this.paused && this.cancelRetry === undefined;
-    return isIdle && isFinal(this.status.State) && !isFinal(this.assigned.Status?.State ?? '');
+    return this.loop.isIdle && isFinal(this.status.State) && !isFinal(this.assigned.Status?.State ?? '');
   }
 
   // ---------------------------------------------------------------- inputs
 
   interrupt(why: Explanation): void {
     this.failure ??= why;
-    this.startLoop();
+    this.loop.start();
   }
 
   update(task: Task): void {
@@ -146,16 +140,16 @@ export class TaskController {
   handleEvent(event: ContainerEvent): void {
     this.outside.recordEvent(event);
     if (event.kind === 'kill') return;
-    if (this.isLooping) this.eventsDuringInspect.push((found) => isConsistentWith(found, event));
+    if (this.loop.isRunning) this.eventsDuringInspect.push((found) => isConsistentWith(found, event));
     const container = this.known;
     if (container === undefined || container === 'unknown' || container.id !== event.id) return;
-    if (event.kind === 'start' && container.phase !== 'running' && !this.isLooping) this.known = 'unknown';
+    if (event.kind === 'start' && container.phase !== 'running' && !this.loop.isRunning) this.known = 'unknown';
     if (event.kind === 'health') this.known = { ...container, health: event.health };
     if (event.kind === 'die') {
       this.known = { ...container, phase: 'exited', started: true, exitCode: event.exitCode, health: '', pid: 0 };
     }
     if (event.kind === 'destroy') this.known = undefined;
-    this.startLoop();
+    this.loop.start();
   }
 
   /** Whether it is known if and how its container runs. */
@@ -165,38 +159,36 @@ export class TaskController {
 
   /** Compares with a full container list. If the summary differs from the known state, the container is inspected. */
   compareWithList(summary: ContainerSummary | undefined): void {
-    if (this.isLooping) this.eventsDuringInspect.push((found) => matchesSummary(found, summary));
+    if (this.loop.isRunning) this.eventsDuringInspect.push((found) => matchesSummary(found, summary));
     else if (!matchesSummary(this.known, summary)) this.known = 'unknown';
-    this.paused = false;
-    this.retry();
+    this.loop.resume();
   }
 
   /** A service wants one of the ports that lead to this task. */
   reviewPorts(): void {
     this.mustReviewPorts = true;
-    this.startLoop();
+    this.loop.start();
   }
 
   /** The engine is unavailable: do nothing until the next container list. */
   pause(): void {
-    this.paused = true;
+    this.loop.pause();
   }
 
   /** Stops the controller and leaves the container running. Resolves when no call is in progress. */
   async stop(): Promise<void> {
-    this.ended = true;
+    this.loop.end();
     this.startAborted.abort();
     this.readiness.end();
-    this.cancelRetry?.();
-    await this.loop;
+    await this.loop.finished;
   }
 
-  // ---------------------------------------------------------------- the loop
+  // ---------------------------------------------------------------- steps
 
   private setGoal(goal: TaskGoal): void {
     this.goal = laterGoal(this.goal, goal);
     if (!shouldRun(this.goal)) this.beginToEnd();
-    this.startLoop();
+    this.loop.start();
   }
 
   private updateChecks(): void {
@@ -208,36 +200,6 @@ export class TaskController {
     this.readiness.end();
     this.startAborted.abort();
     for (const feature of this.context.features) feature.recordEnding?.(this.task.ID);
-  }
-
-  private retry(): void {
-    this.cancelRetry?.();
-    this.cancelRetry = undefined;
-    this.startLoop();
-  }
-
-  private startLoop(): void {
-    if (this.isLooping || this.cancelRetry !== undefined) return;
-    this.isLooping = true;
-    this.loop = this.runSteps();
-  }
-
-  private async runSteps(): Promise<void> {
-    try {
-      while (!this.ended && !this.paused) {
-        const step = this.chooseStep();
-        if (step === 'wait') return this.clearStepFailures();
-        const began_ms = this.context.clock.monotonic();
-        try {
-          await this.runStep(step);
-          if (step !== 'inspect') this.clearStepFailures(); // an inspect follows every failure
-        } catch (error) {
-          if (!this.handleStepError(step, error, began_ms)) return;
-        }
-      }
-    } finally {
-      this.isLooping = false; // synchronously with the decision to stop, so that the next event starts a new loop
-    }
   }
 
   private checkHealth(): void {
@@ -316,7 +278,7 @@ export class TaskController {
         this.known = undefined;
         return;
       case 'release':
-        this.ended = true;
+        this.loop.end();
         return this.context.onReleased(this.task.ID);
       case 'wait':
         return;
@@ -342,8 +304,7 @@ export class TaskController {
   }
 
   /** Returns whether to continue immediately; otherwise the step is retried after a delay. */
-  private handleStepError(step: TaskStep, error: unknown, began_ms: number): boolean {
-    if (this.ended) return false;
+  private handleStepError(step: TaskStep, error: unknown): boolean {
     this.taskContainer.recordError(error);
     const refused = !(error instanceof ShoalError && error.code === 'unavailable');
     if (refused && (step === 'create' || step === 'start')) {
@@ -355,35 +316,24 @@ export class TaskController {
     this.known = 'unknown'; // the call may have taken effect
     if (step === 'post-start' && refused) this.failure = explainError(error, reason('hook-failed', {}));
     const isCancellable = step === 'create' || step === 'post-start'; // a pull, or a hook
-    if ((step === 'post-start' && refused) || (isCancellable && this.startAborted.signal.aborted)) return true;
-    const pause_ms = this.backoff.next_ms();
-    const what = { task: this.task.ID, step, error: messageOf(error), pause_ms: Math.round(pause_ms) };
-    this.context.log.warn('task step failed; retrying', what);
-    this.stepFailures.record(step, error, this.context.clock.monotonic() - began_ms);
-    this.showStepFailures();
-    this.cancelRetry = this.context.clock.after(pause_ms, () => this.retry());
-    return false;
+    return (step === 'post-start' && refused) || (isCancellable && this.startAborted.signal.aborted);
   }
 
-  private showStepFailures(): void {
-    const { lasting } = this.stepFailures;
-    if (lasting === undefined) return;
+  private showStepFailure(lasting: Explanation): void {
     this.reporter.reportWait(lasting);
     if (isFinal(this.status.State) || this.goal === 'removed' || this.goal === 'unassigned')
       this.context.cleanupFailures.set(containerName(this.task), lasting.text);
   }
 
-  private clearStepFailures(): void {
-    this.backoff.reset();
-    if (this.stepFailures.lasting) this.context.cleanupFailures.set(containerName(this.task), undefined);
-    this.stepFailures.reset();
+  private clearStepFailure(wasShown: boolean): void {
+    if (wasShown) this.context.cleanupFailures.set(containerName(this.task), undefined);
     if (hasReason(this.status, 'step-retried')) this.reporter.reportWait(this.routineWait(this.status.State));
   }
 
   /** The engine refuses to inspect a container whose files are damaged, but lists it. That is enough to end the task, unless it still serves. */
   private async findUninspectable(error: unknown): Promise<Container | undefined> {
     const isEnding = this.failure !== undefined || isFinal(this.status.State) || !shouldRun(this.goal);
-    if (codeOf(error) === 'unavailable' || !(isEnding || this.stepFailures.lasting)) throw error;
+    if (codeOf(error) === 'unavailable' || !(isEnding || this.loop.lastingFailure)) throw error;
     this.taskContainer.recordError(error);
     const listed = await this.taskContainer.findInList();
     if (isEnding) return listed;
@@ -414,7 +364,7 @@ export class TaskController {
     // Adopted, or its ports changed; or other services wait for its start, and not for its health.
     const mayHaveNews =
       state === 'running' ? await this.forwardPorts() : state === 'starting' && this.readiness.isAwaited(this.known);
-    const { lasting } = this.stepFailures;
+    const lasting = this.loop.lastingFailure;
     if (mayHaveNews && hasNewInformation(this.statusAt(state, lasting), this.status)) this.reportState(state, lasting);
   }
 
@@ -433,13 +383,13 @@ export class TaskController {
     if (known === 'unknown') return false;
     // The engine may have restarted meanwhile, and lost the container without an event.
     if (!this.eventsDuringInspect.every((agree) => agree(known))) this.known = 'unknown';
-    return this.known === known && known?.phase === 'running' && !this.ended && !isFinal(this.status.State);
+    return this.known === known && known?.phase === 'running' && !this.loop.hasEnded && !isFinal(this.status.State);
   }
 
   /** From this report on, other nodes send clients to the task. */
   private async reportRunning(): Promise<void> {
     await this.forwardPorts();
-    if (!this.ended && !this.paused && this.chooseStep() === 'report-running') this.reportState('running');
+    if (this.loop.mayContinue && this.chooseStep() === 'report-running') this.reportState('running');
   }
 
   private reportState(state: TaskState, why?: Explanation): void {
@@ -458,7 +408,7 @@ export class TaskController {
 
   /** What a task that is being prepared or started waits for: shown where its error would be. */
   private reportProgress(why: Explanation | undefined): void {
-    const { lasting } = this.stepFailures;
+    const lasting = this.loop.lastingFailure;
     if (isOneOf(this.status.State, ['preparing', 'starting']))
       this.reporter.reportWait(
         lasting?.text.endsWith(why?.text ?? '') ? lasting : (why ?? this.routineWait(this.status.State)),
@@ -479,7 +429,7 @@ export class TaskController {
     if (plain !== undefined) return this.reportEnd(plain);
     this.reporter.clearAddresses(); // the engine may take its time
     const end = await this.outside.findEnd(this.taskContainer.id, container);
-    if (!this.ended && !isFinal(this.status.State)) await this.reportEnd(end);
+    if (!this.loop.hasEnded && !isFinal(this.status.State)) await this.reportEnd(end);
     this.known = 'unknown'; // `docker restart` may have started it again meanwhile
   }
 
@@ -487,7 +437,7 @@ export class TaskController {
     if (!this.evidence.isNeeded(state, this.assigned)) return this.reportState(state, why);
     this.reporter.clearAddresses(); // the engine may take its time
     const status = await this.evidence.explain(this.statusAt(state, why), this.current);
-    if (!this.ended && !isFinal(this.status.State)) this.report(status);
+    if (!this.loop.hasEnded && !isFinal(this.status.State)) this.report(status);
   }
 
   private statusAt(state: TaskState, why = this.routineWait(state)): TaskStatus {
