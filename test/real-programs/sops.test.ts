@@ -4,8 +4,10 @@ import fc from 'fast-check';
 import { parseAllDocuments } from 'yaml';
 import { generateStackKeys } from '../../src/features/git-deploy/api/credentials.js';
 import { decryptSops, isEncryptedBySops } from '../../src/features/git-deploy/program/sops.js';
+import { GitCluster } from '../helpers/git/git-cluster.js';
 import { useSops } from '../helpers/git/sops.js';
 import { itInFull, scaled } from '../helpers/seeds.js';
+import { tokenClient } from '../helpers/token-client.js';
 
 const yamlFile = `# about the file
 password: "yes"
@@ -97,5 +99,40 @@ describe('a file that the real SOPS has encrypted', () => {
     const ini = encrypt('app.ini', '[db]\na = 1\n');
     assert.ok(isEncryptedBySops(ini));
     await assert.rejects(decryptSops(ini, 'app.ini', key), /is an INI file/);
+  });
+
+  it('is hidden from viewers and in the history once its values are variables of a service, whatever their names', async () => {
+    const cluster = await new GitCluster(1).start();
+    try {
+      const compose = (web: string) => ({ 'compose.yaml': `services: {web: {image: "web:1", ${web}}}` });
+      cluster.tree.commit(compose('environment: [PLAIN=7]'));
+      await cluster.shoal(`stack deploy --git ${cluster.url} --watch shop`);
+      const recipient = (await cluster.shoal('git inspect --format {{.AgeRecipient}} shop')).trim();
+      const encrypted = (text: string) => sops(['--encrypt', '--age', recipient], 'app.env', text);
+      for (const word of ['heron', 'stork'])
+        await cluster.push({
+          ...compose('env_file: app.env, environment: [PLAIN=7, "GREETING=hello $WHO"]'),
+          'app.env': encrypted(`PIN=7\nLICENCE="grey ${word}"\n`),
+          '.env': encrypted(`WHO='white ${word}'\n`),
+        });
+      const variables = ['GREETING=hello white stork', 'LICENCE=grey stork', 'PIN=7', 'PLAIN=7'];
+      assert.deepEqual(cluster.containerOf('shop_web')!.Env, variables);
+
+      const viewer = await tokenClient(cluster.api, (await cluster.shoal('token create --role view viewer')).trim());
+      const { out } = await cluster.tryShoal('service inspect shop_web', viewer, viewer.host);
+      const shown = ['GREETING=********', 'LICENCE=********', 'PIN=********', 'PLAIN=7'];
+      assert.deepEqual(JSON.parse(out)[0].Spec.TaskTemplate.ContainerSpec.Env, shown);
+      const changes = await cluster.shoal('stack diff --from 2 shop');
+      assert.match(changes, /LICENCE/);
+      assert.doesNotMatch(out + changes, /heron|stork/);
+
+      await cluster.push(compose('command: [serve, $WHO]'));
+      assert.match(
+        await cluster.shoal('git logs shop'),
+        /command or health check of shop_web contains a decrypted value/,
+      );
+    } finally {
+      await cluster.stop();
+    }
   });
 });

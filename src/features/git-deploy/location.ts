@@ -44,6 +44,3 @@ export function pathInRepository(directory: string, path: string): string {
     throw refusal(`${JSON.stringify(path)} is not a relative path within the repository`);
   return joined === '.' ? '' : joined;
 }
-
-/** What says where in its repository a stack is. */
-export const locationOf = ({ Ref, Directory, Files }: GitSettings) => ({ Ref, Directory, Files });

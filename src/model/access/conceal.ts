@@ -11,7 +11,9 @@ import type {
   Volume,
   VolumeDescription,
 } from '../types.js';
+import { cover } from './secret-forms.js';
 import { concealArguments, concealPair, concealValue, isSecretName } from './secret-text.js';
+import { secretVariablesLabel } from './secret-variables.js';
 
 // Specifications often have secrets where none belong: in the environment, in arguments and in labels. Who may only look gets them covered. Who may
 // change a service needs them, since an update sends the whole specification.
@@ -27,11 +29,18 @@ export function concealMountOptions(options: Readonly<Record<string, string>>): 
   return Object.fromEntries(Object.entries(options).map(([name, value]) => [name, conceal(name, value)]));
 }
 
+/** `containers`: those whose labels may say that the variable is secret. */
+export function concealVariable(pair: string, containers: readonly (ContainerSpec | null | undefined)[]): string {
+  const name = pair.split('=', 1)[0]!;
+  const isListed = containers.some((one) => secretVariablesLabel.read(one?.Labels)?.includes(name));
+  return isListed ? `${name}=${cover}` : concealPair(pair);
+}
+
 function concealContainer(container: ContainerSpec): ContainerSpec {
   const words = concealArguments([...container.Command, ...container.Args]);
   return {
     ...container,
-    Env: container.Env.map(concealPair),
+    Env: container.Env.map((pair) => concealVariable(pair, [container])),
     Command: words.slice(0, container.Command.length),
     Args: words.slice(container.Command.length),
     Labels: concealMap(container.Labels),

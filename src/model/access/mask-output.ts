@@ -4,6 +4,7 @@ import { splitPair } from '../text.js';
 import type { ContainerSpec } from '../types.js';
 import { cover } from './secret-forms.js';
 import { concealPair, concealValue, isSecretName } from './secret-text.js';
+import { secretVariablesLabel } from './secret-variables.js';
 
 /** Colours, cursor movements, window titles and other strings for the terminal. */
 const escapeSequence = /(?:\x1b\[|\x9b)[0-?]*[ -/]*[@-~]|\x1b[\]PX^_][^\x07\x1b\n]*(?:\x07|\x1b\\)|\x1b[()][0-~]/g;
@@ -71,7 +72,10 @@ export function secretsWithin(text: string): string[] {
 export function secretsInSpec(container: ContainerSpec | null | undefined): string[] {
   if (!container) return [];
   const { Env, Command, Args, Healthcheck, OptionLabels } = container;
-  const named = Env.map(splitPair).flatMap(([name, value]) => (isSecretName(name) ? value : []));
+  const listed = secretVariablesLabel.read(container.Labels) ?? [];
+  const named = Env.map(splitPair).flatMap(([name, value]) =>
+    isSecretName(name) || listed.includes(name) ? value : [],
+  );
   const commands = [[...Command, ...Args], Healthcheck?.Test ?? []].map((words) => words.join(' '));
   return [
     ...named.filter(isLongEnough),

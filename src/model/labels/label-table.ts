@@ -1,4 +1,5 @@
 import * as featureLabels from '../../features/labels.js';
+import { secretVariablesLabel } from '../access/secret-variables.js';
 import { firewallMatchLabel } from '../network/firewall-match.js';
 import { nodeEncryptionLabel } from '../network/node-encryption.js';
 import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
@@ -38,6 +39,7 @@ export const labelTable: readonly LabelRow[] = [
   ...portLabels,
   externalLinksLabel,
   exposeLabel,
+  secretVariablesLabel,
   dependsOnLabel,
   strategyLabel,
   priorityLabel,

@@ -14,7 +14,7 @@ import { tryParseJSON } from '../../../model/text.js';
 import type { GitRequest, GitResult, GitRunOptions, GitSettings, GitSource } from '../../../model/types.js';
 import { fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
-import { isClearTextURL, locationOf, parseGitLocation, pathInRepository } from '../location.js';
+import { isClearTextURL, parseGitLocation, pathInRepository } from '../location.js';
 import { removeLogsOfFormerRuns } from '../run-logs.js';
 import { findUnsafeSettings, lastAttemptOf, openRunOf, withCancelledRuns, withNewRun } from '../runs.js';
 import { generateStackKeys, readGitCredentials } from './credentials.js';
@@ -52,7 +52,7 @@ export async function requestRun(
     const { TokenID, operations, warnings } = planRights(caller, view, changed, request, api.random);
     const Options = {
       ...optionsOf(changed, request, caller.role === 'admin'),
-      FormerSettings: formerSettingsOf(stored, changed),
+      FormerSettings: formerSettingsOf(stored, changed, request),
     };
     const source = withNewRun(withCancelledRuns({ ...changed, TokenID }, 'a later request has replaced it'), {
       Options,
@@ -134,10 +134,12 @@ function optionsOf(source: GitSource, { Options, Location }: GitRequest, isAdmin
   };
 }
 
-/** Those with a location that has worked. Another URL has no way back: it may first need its deploy key, and the credentials are gone. */
-function formerSettingsOf(stored: GitSource | undefined, { Settings }: GitSource): GitSettings | null {
-  if (!stored?.DeploymentID) return null;
+/** To go back to after a typo. Not if the request has changed what must never apply to the former location: the repository, variables or rights. */
+function formerSettingsOf(stored: GitSource | undefined, changed: GitSource, request: GitRequest): GitSettings | null {
+  if (!stored?.DeploymentID || request.Role === 'admin' || request.AllowsBuilds) return null;
+  if (changed.Settings!.URL !== stored.Settings!.URL || changed.Secrets!.Variables !== stored.Secrets!.Variables)
+    return null;
   const former = openRunOf(stored)?.Options?.FormerSettings ?? stored.Settings!;
-  const isMoved = !isDeepStrictEqual(locationOf(former), locationOf(Settings!));
-  return isMoved && former.URL === Settings!.URL ? former : null;
+  const locationOf = ({ Ref, Directory, Files }: GitSettings) => [Ref, Directory, Files];
+  return isDeepStrictEqual(locationOf(former), locationOf(changed.Settings!)) ? null : former;
 }

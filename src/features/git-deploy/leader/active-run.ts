@@ -7,9 +7,9 @@ import type { GitRun, GitSettings, GitSource } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { deploymentsOf } from '../../stacks/history/entries.js';
 import { userDeploymentsOf } from '../../stacks/history/rollback-target.js';
-import { locationOf } from '../location.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
 import {
+  findUnpulledRun,
   findUnsafeSettings,
   lastDigestOf,
   openRunOf,
@@ -116,7 +116,7 @@ export class ActiveRun {
       stack,
       settings: Settings!,
       options,
-      lastDigest: options ? '' : lastDigestOf(this.source),
+      lastDigest: options || findUnpulledRun(this.context.manager.view, this.source) ? '' : lastDigestOf(this.source),
       builds: Builds,
       ...{ Variables, AgeIdentity, AgeRecipient, RegistryLogins },
     };
@@ -155,7 +155,7 @@ export class ActiveRun {
 
   #withResult(view: View, source: GitSource, run: GitRun, result: AttemptResult): GitSource {
     const former = result.cause === 'location' && run.Options?.FormerSettings;
-    if (former) return withFormerLocation(source, former, errorTextOf(source, result.error));
+    if (former) return withFormerSettings(source, former, errorTextOf(source, result.error));
     const deployment = findDeploymentOf(view, source, run);
     // Nobody would see a later attempt for a stack that is not watched.
     const State = deployment
@@ -195,8 +195,7 @@ export class ActiveRun {
 }
 
 /** The run is cancelled and has not failed, so the stack goes on as if nobody had asked for it. */
-function withFormerLocation(source: GitSource, former: GitSettings, error: string): GitSource {
-  const Settings = { ...source.Settings!, ...locationOf(former) };
+function withFormerSettings(source: GitSource, Settings: GitSettings, error: string): GitSource {
   const cause = `${error}\nThe stack stays at ${formatGitLocation(Settings)}`;
   return withCancelledRuns({ ...source, Settings }, cause);
 }

@@ -5,7 +5,7 @@ import { staysStopped } from '../../../model/service/downtime.js';
 import type { GitRun, GitSource } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { objectsOfStack } from '../../stacks/stack-objects.js';
-import { findUnpulledRun, isRunOpen, openRunOf, sourceStateOf, withCancelledRuns, withChangedRun } from '../runs.js';
+import { findUnpulledRun, isRunOpen, openRunOf, sourceStateOf, withCancelledRuns, withNewRun } from '../runs.js';
 import { ActiveRun, withClaimedRun } from './active-run.js';
 import { type GitContext, updateSource } from './leader-context.js';
 import { Poller } from './poller.js';
@@ -18,7 +18,7 @@ const idleLook_ms = 30_000;
 const runs_max = 2;
 const retry = { first_ms: 15_000, max_ms: 5 * 60_000 };
 /** Slower, because each attempt is a deployment in the stack's history. */
-const pullRetry = { first_ms: 60_000, max_ms: 60 * 60_000 };
+const pullRetry = { first_ms: 60_000, max_ms: 15 * 60_000 };
 /** A push must not interrupt the migration of the one before it. A deployment that takes longer may need the next push to end. */
 const rollout_ms_max = 10 * 60_000;
 
@@ -147,14 +147,13 @@ function nextState(view: View, source: GitSource, now_ms: number, now: string): 
   return isDue(view, source, run, now_ms) ? withClaimedRun(view, source, run, now) : undefined;
 }
 
-/** Opens the last run again once its wait is over. Polls go on meanwhile, so that a push need not wait. */
+/** Queues another run once the wait is over. Polls go on meanwhile, so that a push need not wait. */
 function withRetriedPull(view: View, source: GitSource, now_ms: number): GitSource | undefined {
-  const run = findUnpulledRun(view, source);
-  if (run === undefined || sourceStateOf(view, source, now_ms) !== 'watching') return undefined;
-  const wait_ms = exponentialDelay(run.Attempts, pullRetry.first_ms, pullRetry.max_ms);
-  if (!hasPassed(run.EndedAt, wait_ms, now_ms)) return undefined;
-  const FormerDeployment = view.get('Deployment', run.DeploymentID)!.Number;
-  return withChangedRun(source, run.Number, { State: 'retrying', DeploymentID: '', FormerDeployment });
+  const failed = source.Commit !== '' && findUnpulledRun(view, source);
+  if (!failed || sourceStateOf(view, source, now_ms) !== 'watching') return undefined;
+  const failures = source.Runs.filter(({ Digest }) => Digest === failed.Digest).length;
+  const wait_ms = exponentialDelay(failures, pullRetry.first_ms, pullRetry.max_ms);
+  return hasPassed(source.Runs.at(-1)!.EndedAt, wait_ms, now_ms) ? withNewRun(source, {}) : undefined;
 }
 
 const hasPassed = (time: string, wait_ms: number, now_ms: number) => Math.abs(now_ms - Date.parse(time)) >= wait_ms;

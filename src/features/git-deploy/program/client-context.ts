@@ -11,8 +11,6 @@ import type { DeployJob } from '../protocol.js';
 import type { DaemonConnection } from './daemon-connection.js';
 import type { RepositoryFiles } from './repository-files.js';
 
-/** Shorter values, such as `true`, occur in any text. */
-const secretLength_min = 6;
 const lineLength_max = 65_536;
 
 /** The run's log. It passes on whole lines, so that no secret is split. */
@@ -29,8 +27,7 @@ export class RunOutput extends Writable {
 
   /** Without decrypted values, and with paths from the top of the repository. */
   clean(text: string): string {
-    const secrets = [...this.files.secrets].filter(({ length }) => length >= secretLength_min);
-    return maskKnown(text, secrets).replaceAll(`${this.files.root}/`, '');
+    return maskKnown(text, this.files.secrets).replaceAll(`${this.files.root}/`, '');
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: (error?: Error) => void): void {

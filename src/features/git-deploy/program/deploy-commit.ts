@@ -7,6 +7,9 @@ import { deployRequestOf, type StackPlan } from '../../../compose/convert/plan.j
 import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
 import { ComposeError } from '../../../compose/errors.js';
 import { type Project, resolveProjectPath } from '../../../compose/project.js';
+import { secretVariablesLabel } from '../../../model/access/secret-variables.js';
+import type { ContainerSpec, ServiceSpec } from '../../../model/api-types.js';
+import { splitPair } from '../../../model/text.js';
 import { dataLossHeader } from '../../../model/volume/data-loss.js';
 import { getStackRoutes } from '../../https/cli/sites.js';
 import { detachFlag } from '../../stacks/cli/apply/follow.js';
@@ -45,6 +48,10 @@ export async function deployCommit(
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
       if (adviceOnVariables(job, files) !== '') refuseUnsetVariables(plan.project);
       refuseDecryptedConfigs(plan.project, files);
+      for (const [spec] of plan.services) {
+        labelDecryptedVariables(spec.TaskTemplate!.ContainerSpec!, files);
+        warnOfDecryptedArguments(context, spec, files);
+      }
       digests = await digestsOfBuilds(plan.project, files);
       const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);
       if (Digest === job.lastDigest) throw new UnchangedCommit();
@@ -128,6 +135,28 @@ function refuseDecryptedConfigs(project: Project, { decryptedPaths }: Repository
       throw new Error(
         `configs.${name}: ${file} is encrypted, but the API shows the content of configs. List it in secrets`,
       );
+}
+
+/** Viewers would otherwise see those whose names and values do not look secret. */
+function labelDecryptedVariables(container: ContainerSpec, files: RepositoryFiles): void {
+  const names = (container.Env ?? []).flatMap((variable) =>
+    files.isDecrypted(variable) ? splitPair(variable)[0] : [],
+  );
+  const listed = new Set([...(secretVariablesLabel.read(container.Labels) ?? []), ...names]);
+  if (names.length > 0) container.Labels = { ...container.Labels, [secretVariablesLabel.name]: [...listed].join() };
+}
+
+function warnOfDecryptedArguments(
+  context: CommandContext,
+  { Name, TaskTemplate }: ServiceSpec,
+  files: RepositoryFiles,
+): void {
+  const { Command, Args, Healthcheck } = TaskTemplate!.ContainerSpec!;
+  const words = [Command, Args, Healthcheck?.Test].flat().join(' ');
+  if (files.secrets.some((secret) => words.includes(secret)))
+    context.err.write(
+      `Warning: the command or health check of ${Name} contains a decrypted value, which viewers and process lists may show. Pass it as a variable or a secret\n`,
+    );
 }
 
 function digestsOfMounts({ project }: StackPlan, files: RepositoryFiles): unknown[] {

@@ -1,12 +1,16 @@
 import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { parseDotenv } from '../../../compose/dotenv.js';
 import { messageOf } from '../../../model/errors.js';
+import { splitPair } from '../../../model/text.js';
 import { decodeText, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import type { DeployJob } from '../protocol.js';
 import { decryptSops, isEncryptedBySops } from './sops.js';
 
+/** Shorter values, such as `true`, occur in any text. */
+const secretLength_min = 6;
 const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
 
 /** With the `code` that `fileErrorMessage` prints. */
@@ -16,8 +20,10 @@ function fileError(path: string, code: string): Error {
 
 /** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
 export class RepositoryFiles {
-  /** The values that were decrypted. */
-  readonly secrets = new Set<string>();
+  /** The values that were decrypted, except for short ones. */
+  readonly secrets: string[] = [];
+  /** NAME=VALUE, of decrypted env files. */
+  readonly #variables = new Set<string>();
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
@@ -32,6 +38,11 @@ export class RepositoryFiles {
     let existing = path;
     while (!existsSync(existing)) existing = dirname(existing);
     if (!isPathWithin(realpathSync(existing), this.root)) throw fileError(path, 'is outside the repository');
+  }
+
+  /** `variable`: NAME=VALUE. */
+  isDecrypted(variable: string): boolean {
+    return this.#variables.has(variable) || this.secrets.some((secret) => splitPair(variable)[1].includes(secret));
   }
 
   async read(path: string): Promise<Buffer> {
@@ -49,7 +60,10 @@ export class RepositoryFiles {
     const { content, secrets } = await decryptSops(stored, path, key).catch((error) => {
       throw fileError(path, messageOf(error));
     });
-    for (const secret of secrets) this.secrets.add(secret);
+    const variables = variablesIn(content);
+    for (const [name, value] of variables) this.#variables.add(`${name}=${value}`);
+    for (const secret of new Set([...secrets, ...variables.values()]))
+      if (secret.length >= secretLength_min) this.secrets.push(secret);
     this.decryptedPaths.add(path);
     return content;
   }
@@ -65,6 +79,15 @@ export class RepositoryFiles {
       hash.update(JSON.stringify([relative(top, one), stats.mode, content.length])).update(content);
     }
     return hash.digest('hex');
+  }
+}
+
+/** As Compose reads them, if it is an env file. For SOPS, quotes are part of a value. */
+function variablesIn(content: Buffer): Map<string, string> {
+  try {
+    return parseDotenv(content.toString(), '', {}, () => {});
+  } catch {
+    return new Map();
   }
 }
 

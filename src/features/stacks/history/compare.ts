@@ -1,6 +1,5 @@
 import { specChanges } from '../../../manager/dry-run/spec-changes.js';
-import { concealLabels, concealService } from '../../../model/access/conceal.js';
-import { concealPair } from '../../../model/access/secret-text.js';
+import { concealLabels, concealService, concealVariable } from '../../../model/access/conceal.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { DeployResult, DeployStepInit, PreviewChange, Service, StackContent } from '../../../model/types.js';
@@ -67,16 +66,17 @@ function concealedChanges(view: View, [was, is]: Pair<Service>): PreviewChange[]
     if (Field === 'TaskTemplate.ContainerSpec.Env')
       return all.map(({ Before, After }) => ({
         Field,
-        Before: concealVariables(Before),
-        After: concealVariables(After),
+        Before: concealVariables(Before, [was, is]),
+        After: concealVariables(After, [was, is]),
       }));
     return all.length > shown.length ? [...shown, { Field, Before: '"earlier secret"', After: '"new secret"' }] : shown;
   });
 }
 
 /** `json`: one variable, a list of them, or ''. */
-function concealVariables(json: string): string {
-  return (
-    json && JSON.stringify(JSON.parse(json, (_, value) => (typeof value === 'string' ? concealPair(value) : value)))
-  );
+function concealVariables(json: string, services: Pair<Service>): string {
+  const containers = services.map(({ Spec }) => Spec?.TaskTemplate?.ContainerSpec);
+  const conceal = (_: string, value: unknown) =>
+    typeof value === 'string' ? concealVariable(value, containers) : value;
+  return json && JSON.stringify(JSON.parse(json, conceal));
 }

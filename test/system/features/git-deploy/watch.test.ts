@@ -86,7 +86,31 @@ describe('a stack that watches a git repository', () => {
     assert.deepEqual([image(), cluster.store.count('Deployment')], ['web:1', 4]);
     cluster.isUnavailable = () => false;
     await cluster.rest(5 * 60);
-    assert.deepEqual([image(), await states(), await codes()], ['web:2', ['succeeded', 'succeeded'], []]);
+    assert.deepEqual([image(), (await states()).at(-1), await codes()], ['web:2', 'succeeded', []]);
+  });
+
+  itInFull('keeps a manual change that was made while the retry of a release waited for the git server', async () => {
+    await watchStateless();
+    cluster.isUnavailable = (name) => name.startsWith('web:2');
+    cluster.pullError = '503 Service Unavailable';
+    await cluster.push(stateless('web:2'));
+    cluster.isServerDown = true;
+    await cluster.rest(120);
+    assert.equal((await states()).at(-1), 'retrying');
+    await cluster.shoal('service update -d --env-add DEBUG=1 shop_worker');
+    [cluster.isServerDown, cluster.isUnavailable] = [false, () => false];
+    await cluster.rest(5 * 60);
+    assert.deepEqual([image(), cluster.containerOf('shop_worker')!.Env], ['web:1', ['DEBUG=1']]);
+  });
+
+  itInFull('gives the former ref neither the variables nor the rights that were meant for a mistyped one', async () => {
+    await watchStateless();
+    for (const flags of ['--env-file staging.env', '--git-role admin']) {
+      const files = { 'staging.env': 'A=1' };
+      const { err } = await cluster.tryShoal(`stack deploy --git ${cluster.url}#stagin ${flags} shop`, { files });
+      assert.match(err, /The stack keeps this location/);
+      await cluster.shoal(`stack deploy --git ${cluster.url} shop`);
+    }
   });
 
   for (const [error, change] of [
