@@ -10,5 +10,5 @@ const isDirect = (port: PortConfig) => !isCovered(port) && (isEverywhere(port) |
 
 export const hasDirectPort = ({ EndpointSpec }: ServiceSpec) => EndpointSpec?.Ports.some(isDirect) ?? false;
 
-export const usesHostNetwork = (spec: ServiceSpec) =>
+export const isAttachedToHost = (spec: ServiceSpec) =>
   networkAttachmentsOf(spec).some(({ Target }) => Target === 'host');

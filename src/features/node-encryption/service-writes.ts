@@ -4,7 +4,7 @@ import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { hasDirectPort, isCovered, usesHostNetwork } from './coverage.js';
+import { hasDirectPort, isAttachedToHost, isCovered } from './coverage.js';
 
 export const nodeEncryptionRules: ServiceRules = {
   specWarnings: (spec, view) =>
@@ -15,7 +15,7 @@ export const nodeEncryptionRules: ServiceRules = {
 function directAccessWarnings(spec: ServiceSpec, view: View): string[] {
   if ([...view.list('Node')].length === 1) return [];
   const { Name } = spec;
-  if (usesHostNetwork(spec))
+  if (isAttachedToHost(spec))
     return [
       `${Name} uses the host's network, so its connections to and from other nodes bypass node encryption: use an overlay network, or TLS`,
     ];

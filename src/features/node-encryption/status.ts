@@ -15,7 +15,7 @@ import type { Problem } from '../../model/status/report.js';
 import type { Cluster, Node } from '../../model/types.js';
 import { wireGuardDevice } from '../../network/kernel/identifiers.js';
 import type { View } from '../../store/view.js';
-import { hasDirectPort, usesHostNetwork } from './coverage.js';
+import { hasDirectPort, isAttachedToHost } from './coverage.js';
 import {
   cannotEncrypt,
   describeUnable,
@@ -56,7 +56,7 @@ function findProblems(view: View): Problem[] {
 function bypassNotices(view: View): Problem[] {
   if (!sendsEncrypted(view.cluster())) return [];
   const specs = [...view.list('Service')].flatMap(({ Spec }) => Spec ?? []);
-  const names = specs.filter((spec) => hasDirectPort(spec) || usesHostNetwork(spec)).map(({ Name }) => Name);
+  const names = specs.filter((spec) => hasDirectPort(spec) || isAttachedToHost(spec)).map(({ Name }) => Name);
   if (names.length === 0) return [];
   return [
     newProblem('node-encryption-bypassed', '', {

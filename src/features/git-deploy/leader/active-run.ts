@@ -6,7 +6,7 @@ import { messageOf } from '../../../model/errors.js';
 import type { GitRun, GitSettings, GitSource } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { deploymentsOf } from '../../stacks/history/entries.js';
-import { userDeploymentsOf } from '../../stacks/history/rollback-target.js';
+import { userDeploymentsOf } from '../../stacks/history/user-deployments.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
 import {
   findUnpulledRun,

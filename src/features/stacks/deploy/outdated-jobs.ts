@@ -10,8 +10,8 @@ import { isPathWithin } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
 import { stacksDirectory, uploadDigestsOf } from '../../../model/volume/project-mounts.js';
 import { specIn } from '../history/entries.js';
-import { userDeploymentsOf } from '../history/rollback-target.js';
 import { mayHaveWorked, outcomeStateOf } from '../history/summary.js';
+import { userDeploymentsOf } from '../history/user-deployments.js';
 
 interface JobRun {
   entry: Deployment;

@@ -7,8 +7,9 @@ import { objectsOfStack } from '../stack-objects.js';
 import { servicesChangedSince } from './differences.js';
 import { contentOf, deploymentsOf, entries_max, newEntry, removeEntry } from './entries.js';
 import { finalOutcome, findAlreadyBroken } from './outcomes.js';
-import { lastWorking, rollbackCandidates, userDeploymentsOf } from './rollback-target.js';
+import { lastWorking, rollbackCandidates } from './rollback-target.js';
 import { isImageUpdate } from './summary.js';
+import { userDeploymentsOf } from './user-deployments.js';
 
 /**
  * Records a stack that has no history as it was found, so that its first deployment can be rolled back too.

@@ -11,10 +11,7 @@ import { type View, wholeView } from '../../../store/view.js';
 import { contentsDiffer, servicesChangedSince } from './differences.js';
 import { deploymentsOf } from './entries.js';
 import { describeOutcome, isImageUpdate, mayHaveWorked, outcomeStateOf } from './summary.js';
-
-/** The oldest first, without automatic image updates. */
-export const userDeploymentsOf = (view: View, stack: string): Deployment[] =>
-  deploymentsOf(view, stack).filter((one) => !isImageUpdate(one));
+import { userDeploymentsOf } from './user-deployments.js';
 
 /** Those that differ from the last one, the newest first. Comparing large stacks is slow, so it ends at the first that may have worked. */
 export function rollbackCandidates(view: View, deployments: readonly Deployment[]): Deployment[] {
