@@ -7,6 +7,8 @@ info:
 
     Requests on the Unix socket /var/run/shoal.sock need no credentials and have the role `admin`. A manager's `--dashboard-addr` requires an access token.
 
+    Each operation names the minimum role that an access token needs. Tokens that are limited to stacks cannot use operations marked "whole cluster" or "admin".
+
     Later versions may add fields and enumerated values. The schema of an `application/x-ndjson` response describes one line.
   license:
     name: Apache-2.0

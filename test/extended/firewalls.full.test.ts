@@ -107,7 +107,7 @@ describe('published ports and networks on a node whose firewall changes', functi
     'all of nftables is flushed': 'nft flush ruleset',
     'iptables is flushed, and drops by default': 'iptables -P FORWARD DROP; iptables -F; iptables -t nat -F',
     'iptables-legacy drops what is forwarded': 'iptables-legacy -P FORWARD DROP',
-    // The cluster's ports, as docs/guide/networking.md says.
+    // The cluster's ports, as docs/guide/firewalls.md says.
     'ufw is enabled': 'ufw allow 2377/tcp; ufw allow 4789/udp; ufw --force enable',
     'ufw is reloaded': 'ufw reload',
     'ufw is disabled': 'ufw disable',

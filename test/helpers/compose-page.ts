@@ -31,7 +31,7 @@ const meanings: Readonly<Record<string, string>> = {
   env_file: asOnOneMachine,
   environment: asOnOneMachine,
   extends: asOnOneMachine,
-  expose: 'Sets the [default port of HTTP routes](http-backends.md#the-port-of-a-route)',
+  expose: 'Sets the [default port of HTTP routes](https.md#the-port-of-a-route)',
   external_links: 'The target must share a network with the service. Aliases use the label `shoal.external-links`',
   extra_hosts: asOnOneMachine,
   group_add: asOnOneMachine,

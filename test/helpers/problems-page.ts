@@ -51,7 +51,7 @@ To see the codes, run:
     shoal status --format json
 
 The same codes appear in \`GET /shoal/status\`, in [notifications](../guide/notifications.md), and in the label \`code\` of the metric \`shoal_problems\`.
-Match on the code in scripts and alerts, because messages may change. \`shoal doctor\` has [its own codes](doctor.md).
+Match on the code in scripts and alerts, because messages may change. \`shoal doctor\` has [its own codes](diagnosis.md#checks-of-shoal-doctor).
 
 Two kinds of entries do not change the exit code of \`shoal status\`, and send no notifications:
 

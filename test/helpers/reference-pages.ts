@@ -14,7 +14,6 @@ import { compatibilityPage } from './compatibility.js';
 import { composePage } from './compose-page.js';
 import { containerOptionsPage } from './container-options-page.js';
 import { defaultsPage } from './defaults-page.js';
-import { endpointsPage } from './endpoints-page.js';
 import { enginesPage } from './engine-results.js';
 import { labelsPage } from './labels-page.js';
 import { limitationsPage } from './limitations-page.js';
@@ -108,7 +107,7 @@ For flags and examples, run \`shoal COMMAND --help\`, or read a manual page such
 
 ${sections.join('\n\n')}
 
-\`shoal lab --help\` lists the commands for [test clusters](../guide/tour.md).
+\`shoal lab --help\` lists the commands for [test clusters](installation.md#test-clusters).
 
 ## Flags of Docker's commands
 
@@ -155,7 +154,6 @@ export async function generatedPages(): Promise<Record<string, string>> {
     'docs/reference/container-options.md': containerOptionsPage(),
     'docs/reference/daemon.md': daemonPage(),
     'docs/reference/defaults.md': defaultsPage(),
-    'docs/reference/endpoints.md': endpointsPage(),
     'docs/reference/engines.md': enginesPage(),
     'docs/reference/labels.md': labelsPage(),
     'docs/reference/limitations.md': limitationsPage(),

@@ -203,7 +203,7 @@ describe('the documentation', () => {
   });
 
   it('quotes only log messages that the program writes', () => {
-    const table = read('docs/reference/log-messages.md');
+    const table = read('docs/reference/diagnosis.md');
     const cells = [...table.matchAll(/^\| (`.*?`) \| /gm)].map(([, cell]) => cell!);
     const messages = cells.flatMap((cell) => inlineCode(cell).flatMap((message) => message.split('…')));
     const sources = filesBelow('src', '.ts').map(read).join('\n');

@@ -14,7 +14,7 @@ declare module '../../model/status/problem-codes.js' {
      */
     'route-failing': 'problem';
     /**
-     * The [server behind a URL](http-backends.md) is unreachable, or a route has no port.
+     * The [server behind a URL](https.md#urls) is unreachable, or a route has no port.
      * @fix Start the server, correct the URL or port, or upgrade the reported node.
      */
     'route-backend-failing': 'problem';

@@ -38,7 +38,7 @@ export const canaryLabels = labelGroup('replicas', {
   minRequests: labelRow('shoal.canary.min-requests', integerFrom(0), {
     flag: 'canary-min-requests',
     help: 'Minimum number of requests that the canaries must receive to pass; if unset, a busy service needs 1 in clusters created by 0.4.0 or later',
-    default: '0',
+    example: '0',
   }),
   promote: labelRow('shoal.canary.promote', oneOf('auto', 'manual'), {
     flag: 'canary-promote',

@@ -23,7 +23,7 @@ export function canaryPolicyOf(spec: ServiceSpec | null): CanaryPolicy | undefin
     share_percent: canaryLabels.share.read(spec.Labels),
     duration_ms: canaryLabels.duration.read(spec.Labels),
     tolerance: canaryLabels.tolerance.read(spec.Labels) / 100,
-    minRequests: canaryLabels.minRequests.read(spec.Labels),
+    minRequests: canaryLabels.minRequests.read(spec.Labels) ?? 0,
     isManual: canaryLabels.promote.read(spec.Labels) === 'manual',
   };
 }

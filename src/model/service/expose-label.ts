@@ -7,5 +7,5 @@ const parsePort = integerFrom(1, 65_535);
 export const exposeLabel = labelRow('shoal.expose', (text) => text.split(',').map((port) => parsePort(port.trim())), {
   help: 'TCP ports that the service exposes, like "expose" in a Compose file. An HTTP route without a port uses one of them',
   example: '3000',
-  guide: 'https.md',
+  guide: '../reference/https.md#the-port-of-a-route',
 });

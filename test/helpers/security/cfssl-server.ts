@@ -9,7 +9,7 @@ import { eventually } from '../eventually.js';
 import { freePort } from '../net.js';
 import { issueServerCertificate } from './simulated-external-ca.js';
 
-/** What docs/guide/security.md tells an operator to give cfssl: certificates of nodes, and under the profile CA those of roots. */
+/** The configuration of cfssl that docs/internals/security.md refers to: certificates of nodes, and under the profile CA those of roots. */
 const config = {
   signing: {
     default: { expiry: '2160h', usages: ['digital signature', 'server auth', 'client auth'] },

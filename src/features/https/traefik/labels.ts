@@ -13,6 +13,6 @@ export const traefikEntryPointsLabel = labelRow('shoal.http.traefik-entrypoints'
   help: "Names of Traefik's entry points for ports 80 and 443, if they cannot be read from the Traefik service",
   example: 'web=80,websecure=443',
   flag: 'http-traefik-entrypoints',
-  guide: 'https.md',
+  guide: '../reference/traefik.md#what-is-imported',
   level: levelOf('http-routes'),
 });
