@@ -22,8 +22,8 @@ export async function run(): Promise<void> {
     lab = await Lab.up({ name: 'bgit', hosts: 1, sharedEngine: undefined, engineFlags: [], daemonFlags: [] });
     await Promise.all([gitea.start(), formCluster(lab, 1)]);
     writeFileSync(gitea.at('token'), gitea.token);
+    await measureIdleCost(lab, gitea); // while no release is being watched
     await measureLatency(lab, gitea);
-    await measureIdleCost(lab, gitea);
   } finally {
     await gitea.remove();
     await lab?.down();
@@ -70,7 +70,6 @@ async function measureLatency(lab: Lab, gitea: Gitea): Promise<void> {
     ['after git push', 'shoal deploy'],
     [[pushed, deployed].map((samples) => `${median(samples).toFixed(1)} s`)],
   );
-  await shoalOutput(host, 'git', 'rm', 'shop');
 }
 
 /** Of the daemon and the engine, with the containers that they start. The services have no tasks. */
@@ -109,4 +108,5 @@ async function measureIdleCost(lab: Lab, gitea: Gitea): Promise<void> {
       ['not watched', ...(await measure())],
     ],
   );
+  await shoalOutput(host, 'stack', 'rm', ...names);
 }
