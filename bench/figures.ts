@@ -1,3 +1,6 @@
+/** The results that headline.ts compares between two builds, by their names. Less is better. */
+export type Costs = Record<string, number>;
+
 /** The middle of the values; of an even number the mean of the middle two. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);

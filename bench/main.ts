@@ -1,5 +1,5 @@
 // `npm run bench NAME [-- flags]`: one module a benchmark, each with a `run(args)`; what was measured is in bench/README.md.
-const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void> }>> = {
+const benches: Record<string, () => Promise<{ run(args: string[]): Promise<unknown> }>> = {
   api: () => import('./api/run.js'),
   backup: () => import('./backup.js'),
   cli: () => import('./cli.js'),
@@ -12,6 +12,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   far: () => import('./converge/far-apart.js'),
   fleet: () => import('./fleet/run.js'),
   git: () => import('./git.js'),
+  headline: () => import('./headline.js'),
   https: () => import('./https/run.js'),
   idle: () => import('./idle.js'),
   images: () => import('./images.js'),
@@ -28,6 +29,7 @@ const benches: Record<string, () => Promise<{ run(args: string[]): Promise<void>
   rebalance: () => import('./rebalance.js'),
   raft: () => import('./raft/run.js'),
   'raft-snapshot': () => import('./raft/snapshot.js'),
+  release: () => import('./release.js'),
   soak: () => import('./soak/run.js'),
   takeover: () => import('./takeover.js'),
   transfer: () => import('./transfer.js'),

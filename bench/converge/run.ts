@@ -5,7 +5,7 @@ import { Lab } from '../../src/lab/lab.js';
 import { jsonLines } from '../../src/worker/engine/json-lines.js';
 import { eventually } from '../../test/helpers/eventually.js';
 import { api, formCluster } from '../../test/helpers/lab.js';
-import { median, printTable } from '../figures.js';
+import { type Costs, median, printTable } from '../figures.js';
 import { compareWithSwarm } from './swarm.js';
 import {
   alternate,
@@ -27,7 +27,7 @@ import {
  * engines, all at once: the limit. Both sides in turn, in one run, on three hosts that are all managers. With `--vs swarm` against Docker's own
  * Swarm mode instead: see swarm.ts.
  */
-export async function run(args: string[]): Promise<void> {
+export async function run(args: string[]): Promise<Costs | undefined> {
   const { values } = parseArgs({
     args,
     options: {
@@ -35,6 +35,7 @@ export async function run(args: string[]): Promise<void> {
       rounds: { type: 'string', default: '3' },
       hosts: { type: 'string', default: '3' },
       vs: { type: 'string', default: 'engines' },
+      installation: { type: 'string' },
       losses: { type: 'string', default: '2' },
     },
   });
@@ -44,6 +45,7 @@ export async function run(args: string[]): Promise<void> {
       sizes: sizes.filter((size) => size > 0),
       rounds: Number(values.rounds),
       losses: Number(values.losses),
+      installation: values.installation,
     });
   }
   const lab = await Lab.up({
@@ -71,6 +73,7 @@ export async function run(args: string[]): Promise<void> {
       }
     }
     printTable(['', 'bare engines', 'Shoal', 'ratio'], rows);
+    return undefined;
   } finally {
     await lab.down();
   }

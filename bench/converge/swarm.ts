@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
-import { median, printTable } from '../figures.js';
+import { type Costs, median, printTable } from '../figures.js';
 import {
   alternate,
   describeMissingTasks,
@@ -35,6 +35,8 @@ export interface SwarmComparison {
   rounds: number;
   /** How often the leader loses its power. A worker does so before, `rounds` times at most. */
   losses: number;
+  /** Of Shoal; undefined for this one. */
+  installation: string | undefined;
 }
 
 /**
@@ -42,20 +44,21 @@ export interface SwarmComparison {
  * Declared services until they run as `GET /tasks` tells it; tasks of a worker whose power is cut until as many run elsewhere; and the next write
  * that is acknowledged after the leader's is cut, tried ten times a second at both other managers.
  */
-export async function compareWithSwarm({ sizes, rounds, losses }: SwarmComparison): Promise<void> {
+export async function compareWithSwarm({ sizes, rounds, losses, installation }: SwarmComparison): Promise<Costs> {
   const hosts = { hosts: managers + 1, sharedEngine: undefined, engineFlags: [] };
   const labs: Lab[] = [];
   try {
     labs.push(await Lab.up({ name: 'bswarm', ...hosts, daemonFlags: undefined }));
-    labs.push(await Lab.up({ name: 'bshoal', ...hosts, daemonFlags: [] }));
+    labs.push(await Lab.up({ name: 'bshoal', ...hosts, daemonFlags: [], ...(installation && { installation }) }));
     const [one, other] = labs as [Lab, Lab];
     const swarm: Side = { lab: one, socketOf: (host) => host.engineSocket };
     const shoal: Side = { lab: other, socketOf: (host) => host.apiSocket };
     for (const side of [swarm, shoal]) await formCluster(side);
-    const rows: string[][] = [];
+    const [rows, costs]: [string[][], Costs] = [[], {}];
     const compare = (what: string, theirs: readonly number[], ours: readonly number[], pick = median) => {
       const [their, own] = [pick(theirs), pick(ours)];
       rows.push([what, `${Math.round(their)} ms`, `${Math.round(own)} ms`, (own / their).toFixed(2)]);
+      costs[`${what} ÷ Docker Swarm`] = own / their;
       console.error(rows.at(-1)?.join('  '));
     };
     const both = <T>(count: number, measure: (side: Side) => Promise<T>) =>
@@ -84,6 +87,7 @@ export async function compareWithSwarm({ sizes, rounds, losses }: SwarmCompariso
       }
     }
     printTable(['', 'Docker Swarm', 'Shoal', 'ratio'], rows);
+    return costs;
   } finally {
     for (const lab of labs) await lab.down();
   }

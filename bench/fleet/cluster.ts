@@ -40,11 +40,12 @@ export class FleetCluster {
     private readonly nodeFlags: readonly string[],
   ) {}
 
-  /** `reportsMemory`: its processes can report their memory. `nodeFlags` go to Node in each of them. */
+  /** `reportsMemory`: its processes can report their memory. `nodeFlags` go to Node in each of them. `installation`: of the managers. */
   static async start(
     profile: string | undefined,
     reportsMemory: boolean,
     nodeFlags: readonly string[],
+    installation?: string,
   ): Promise<FleetCluster> {
     const directory = await mkdtemp(join(tmpdir(), 'shoal-bench-fleet-'));
     const cluster = new FleetCluster(directory, profile, reportsMemory, nodeFlags);
@@ -56,7 +57,7 @@ export class FleetCluster {
           writeFileSync(join(profile, `manager${at}.log`), output);
       rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
     });
-    await cluster.startManagers();
+    await cluster.startManagers(installation);
     return cluster;
   }
 
@@ -68,13 +69,14 @@ export class FleetCluster {
     ];
   }
 
-  private async startManagers(): Promise<void> {
+  private async startManagers(installation: string | undefined): Promise<void> {
     for (let at = 0; at < managerCount; at++) {
       const address = `127.0.0.1:${await freePort()}`;
       const directory = await mkdtemp(join(this.directory, 'manager-'));
       const flags = [...this.flags, '--import', new URL('./report-blocks.js', import.meta.url).href];
       const manager = new DaemonProcess(directory, address, 'api.sock', flags, ['--publish-addr', `127.2.0.${at + 1}`]);
       manager.answerTimeout_ms = 120_000; // an overloaded manager is measured, not given up
+      if (installation) manager.installation = installation;
       this.addresses.push(address);
       this.managers.push(manager);
       await manager.start();

@@ -32,6 +32,7 @@ export class HollowNetwork {
 
   readonly kernel = {
     tunnel: { current: { Subnets: [], InUse: [], Absent: true } },
+    wireGuard: { describe: async () => ({ PublicKey: '', Problem: 'there is no kernel', Phase: '', HeardFrom: [] }) },
     apply: async (topology: NetworkTopology) => {
       this.topology = topology;
     },

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { printTable } from '../figures.js';
+import { type Costs, printTable } from '../figures.js';
 import { FleetCluster } from './cluster.js';
 import { type CPUCost, costRow, measureCost, memoryOf } from './cpu-cost.js';
 import { builtImage, commonImages } from './hollow-images.js';
@@ -15,7 +15,7 @@ const settle_ms = 5_000;
  * memory, the cost of an idle fleet, how soon the tasks of a tenth of the nodes run elsewhere when these fall silent at once, and with
  * `--cycles` whether memory is released when everything is removed and created again.
  */
-export async function run(args: string[]): Promise<void> {
+export async function run(args: string[]): Promise<Costs> {
   const { values } = parseArgs({
     args,
     options: {
@@ -27,6 +27,7 @@ export async function run(args: string[]): Promise<void> {
       idle: { type: 'string', default: '10' },
       cycles: { type: 'string', default: '0' },
       busy: { type: 'string', default: '0' },
+      installation: { type: 'string' },
       profile: { type: 'string' },
       flags: { type: 'string', default: '' },
     },
@@ -36,7 +37,7 @@ export async function run(args: string[]): Promise<void> {
   const tasks = replicas * services;
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => process.exit(1));
   const flags = values.flags.split(' ').filter((flag) => flag !== '');
-  const cluster = await FleetCluster.start(values.profile, Number(values.cycles) > 0, flags);
+  const cluster = await FleetCluster.start(values.profile, Number(values.cycles) > 0, flags, values.installation);
   const costs: string[][] = [];
   const figures: string[][] = [];
   const record = (what: string, figure: string) => {
@@ -129,8 +130,10 @@ export async function run(args: string[]): Promise<void> {
       async () => {
         cluster.suspendLostNodes();
         const began = performance.now();
-        await waitForCount('the loss is noticed', async () => Number((await cluster.runningTasks()) < tasks), 1);
+        const markedDown = (count: number) => async () => Math.min(cluster.timesLogged('a node is down'), count);
+        await waitForCount('the loss is noticed', markedDown(1), 1);
         down = (performance.now() - began) / 1000;
+        await waitForCount('all lost nodes are down', markedDown(lost), lost);
         await waitForCount('all tasks run again', () => cluster.runningTasks(), tasks);
       },
       tasks / 10,
@@ -158,6 +161,11 @@ export async function run(args: string[]): Promise<void> {
       costs,
     );
     printTable(['', ''], figures);
+    return {
+      "managers' CPU time per task, µs": (1e6 * (start.leader + start.followers)) / tasks,
+      'idle managers, % of a core': (100 * (idle.leader + idle.followers)) / idle.seconds,
+      'tasks of lost nodes run elsewhere, s': healing.seconds,
+    };
   } finally {
     await cluster.end();
   }

@@ -16,6 +16,7 @@ export class DaemonProcess {
   #process: ChildProcess | undefined;
   #output = '';
   answerTimeout_ms = 30_000;
+  installation = packageRoot();
 
   constructor(
     readonly directory: string,
@@ -49,9 +50,9 @@ export class DaemonProcess {
       '--engine-socket': join(this.directory, 'no-engine.sock'),
       '--hostname': this.address,
     };
-    const program = join(packageRoot(), 'bin', 'shoal');
+    const program = join(this.installation, 'bin', 'shoal');
     const command = [
-      ...nodeFlags(),
+      ...nodeFlags(this.installation),
       ...this.nodeFlags,
       program,
       'daemon',

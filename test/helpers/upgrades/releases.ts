@@ -33,11 +33,11 @@ export function useRelease(release: Release): string {
   return folderOf(release);
 }
 
-/** Builds the release from this repository's history unless it is in the cache. Throws with what is missing. */
-async function installRelease(release: Release): Promise<void> {
+/** Builds the release from this repository's history unless it is in the cache. Resolves with its folder; throws with what is missing. */
+export async function installRelease(release: Release): Promise<string> {
   const { version, commit } = release;
   const target = folderOf(release);
-  if (existsSync(target)) return;
+  if (existsSync(target)) return target;
   const work = `${target}.${process.pid}`; // another process may build the same release
   try {
     mkdirSync(work, { recursive: true });
@@ -57,6 +57,7 @@ async function installRelease(release: Release): Promise<void> {
     } catch (error) {
       if (!existsSync(target)) throw error;
     }
+    return target;
   } catch (error) {
     throw new Error(`no build of shoal ${version} (commit ${commit}) in ${cacheDirectory}: ${messageOf(error)}`);
   } finally {
