@@ -66,6 +66,22 @@ describe('a Compose project on real engines', function () {
     assert.equal(await state(), 'app2 a3 own row');
   });
 
+  it('starts with the data that its owner has copied to a node, and with what replaces it while the stack is stopped', async () => {
+    const worker = lab().hosts[1]!;
+    const copy = async (text: string) => {
+      const script = `cd /srv/shoal/moved/project && rm -rf data && mkdir data && echo ${text} >data/db`;
+      assert.equal((await worker.exec(['sh', '-c', `mkdir -p /srv/shoal/moved/project && ${script}`])).code, 0);
+    };
+    await copy('old');
+    const compose = `services: {web: {${web}, volumes: ["./data:/data"]}}\nx-shoal: {data: [./data]}`;
+    await deploy(newProject({ 'compose.yml': compose, 'data/db': 'local' }), 'moved');
+    assert.equal(await inTask('moved_web', 'cat /data/db'), 'old');
+    await run('stack', 'stop', 'moved');
+    await copy('newer');
+    await run('stack', 'start', 'moved');
+    assert.equal(await inTask('moved_web', 'cat /data/db'), 'newer');
+  });
+
   it('stays with a single file that its application wrote just before a crash', async () => {
     const command = '[sh, -c, "until test -e /crash; do sleep 0.1; done; printf written >/state.json; exit 1"]';
     const compose = `services: {web: {${web}, entrypoint: ${command}, volumes: ["./state.json:/state.json"]}}`;

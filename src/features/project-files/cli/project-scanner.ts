@@ -247,5 +247,5 @@ const asData = (path: string) =>
 
 const unclear = ({ path }: Scan, why: string) =>
   new Refusal(
-    `is writable, and ${why}.\n  To upload it, mount it with :ro, or add to the Compose file: x-shoal: {files: [${JSON.stringify(path)}]}\n  ${asData(path)}\n  It then starts empty, unless a node already has it. To bring your local data along, see "shoal cp --help".`,
+    `is writable, and ${why}.\n  To upload it, mount it with :ro, or add to the Compose file: x-shoal: {files: [${JSON.stringify(path)}]}\n  ${asData(path)}\n  It then starts empty, unless a node already has it. To bring your local data along, first copy it into /srv/shoal/STACK/project on one node.`,
   );
