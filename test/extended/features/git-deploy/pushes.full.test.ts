@@ -74,12 +74,13 @@ describe('a stack that is deployed by pushes to a cluster with three managers', 
     assert.equal(await must('exec shop_db ls /data'), 'orders\n');
   });
 
-  it('leaves no container of git, and only the images that a rollback needs', async () => {
+  it('leaves no container of git but the one that polls, and only the images that a rollback needs', async () => {
     const count = async (host: Host, line: string) =>
       new Set((await docker(host, 'engine', ...line.split(' '))).stdout.match(/\S+/g)).size;
     const { Deployments } = (await api<StackHistory>(managers()[0]!, 'GET', '/shoal/stacks/shop/history')).body;
     for (const host of lab().hosts) {
-      await eventually(async () => (await count(host, 'ps -aq --filter=name=git-')) === 0, 'git has ended');
+      const kept = Number(host === (await findLeader()));
+      await eventually(async () => (await count(host, 'ps -aq --filter=name=git-')) <= kept, 'git has ended');
       // A former leader keeps its last build.
       await eventually(
         async () => (await count(host, 'images -q shop-web')) <= Deployments.length + 1,
