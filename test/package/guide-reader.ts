@@ -14,7 +14,7 @@ export class GuideReader {
 
   /** `ownValues` has what the reader puts in place of the page's placeholders. */
   constructor(
-    private readonly machine: Machine,
+    private readonly machine: Pick<Machine, 'path' | 'tryRun'>,
     private readonly ownValues: Readonly<Record<string, string>>,
   ) {}
 

@@ -1,6 +1,6 @@
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { installFromDebianTesting, installProgram } from './programs.js';
+import { installFromDebianTesting, installProgram, type Program } from './programs.js';
 
 /** What an image has besides busybox. */
 export interface Recipe {
@@ -50,38 +50,9 @@ export const recipes = {
     config: { Cmd: ['python3'], Env: ['PYTHONHOME=/usr'] },
   }),
 
-  'postgres:18': async () => {
-    const folder = await installProgram('postgresql');
-    return {
-      programs: [
-        ...['postgres', 'initdb', 'psql', 'pg_isready', 'pg_dump', 'pg_restore'].map((name) =>
-          join(folder, 'bin', name),
-        ),
-        '/usr/bin/flock',
-      ],
-      folders: ['share', 'lib/plpgsql.so', 'lib/dict_snowball.so'].map((path) => join(folder, path)),
-      files: {
-        '/entrypoint.sh': `#!/bin/sh -e
-          if [ "$(id -u)" = 0 ]; then
-            mkdir -p "$PGDATA" && chown web "$PGDATA"
-            cat "$POSTGRES_PASSWORD_FILE" >/tmp/password
-            exec start-stop-daemon -S -c web -x /bin/sh -n none -- -e /entrypoint.sh
-          fi
-          if [ ! -s "$PGDATA/PG_VERSION" ]; then
-            initdb --username postgres --pwfile /tmp/password --auth-local trust --auth-host scram-sha-256 --locale C
-            echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
-          fi
-          exec postgres -c 'listen_addresses=*'`,
-      },
-      config: {
-        Cmd: ['/entrypoint.sh'],
-        Env: ['PGDATA=/var/lib/postgresql/18/docker'],
-        Volumes: { '/var/lib/postgresql': {} },
-        ExposedPorts: { '5432/tcp': {} },
-        StopSignal: 'SIGINT',
-      },
-    };
-  },
+  'postgres:17': () => postgresRecipe('postgresql-17', '/var/lib/postgresql/data', '/var/lib/postgresql/data'),
+
+  'postgres:18': () => postgresRecipe('postgresql', '/var/lib/postgresql/18/docker', '/var/lib/postgresql'),
 
   'restic/restic:0.18.1': async () => ({
     programs: [join(await installProgram('restic'), 'bin/restic'), join(await installProgram('openssh'), 'bin/ssh')],
@@ -128,3 +99,34 @@ export const recipes = {
 } satisfies Record<string, () => Promise<Recipe>>;
 
 export type ImageName = keyof typeof recipes;
+
+/** Unlike the official image, it runs no temporary server while it creates the database. */
+async function postgresRecipe(program: Program, dataDirectory: string, volume: string): Promise<Recipe> {
+  const folder = await installProgram(program);
+  const names = ['postgres', 'initdb', 'psql', 'pg_isready', 'pg_dump', 'pg_dumpall', 'pg_restore', 'vacuumdb'];
+  return {
+    programs: [...names.map((name) => join(folder, 'bin', name)), '/usr/bin/flock'],
+    folders: ['share', 'lib/plpgsql.so', 'lib/dict_snowball.so'].map((path) => join(folder, path)),
+    files: {
+      '/entrypoint.sh': `#!/bin/sh -e
+        if [ "$(id -u)" = 0 ]; then
+          mkdir -p "$PGDATA" && chown web "$PGDATA"
+          if [ "$POSTGRES_PASSWORD_FILE" ]; then cat "$POSTGRES_PASSWORD_FILE"; else echo "$POSTGRES_PASSWORD"; fi >/tmp/password
+          exec start-stop-daemon -S -c web -x /bin/sh -n none -- -e /entrypoint.sh
+        fi
+        if [ ! -s "$PGDATA/PG_VERSION" ]; then
+          initdb --username postgres --pwfile /tmp/password --auth-local trust --auth-host scram-sha-256 --locale C
+          echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+          [ -z "$POSTGRES_DB" ] || echo "CREATE DATABASE $POSTGRES_DB" | postgres --single postgres
+        fi
+        exec postgres -c 'listen_addresses=*'`,
+    },
+    config: {
+      Cmd: ['/entrypoint.sh'],
+      Env: [`PGDATA=${dataDirectory}`],
+      Volumes: { [volume]: {} },
+      ExposedPorts: { '5432/tcp': {} },
+      StopSignal: 'SIGINT',
+    },
+  };
+}

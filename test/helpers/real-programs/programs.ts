@@ -9,6 +9,7 @@ const packages = {
   'oauth2-proxy': 'oauth2-proxy=7',
   nginx: 'nginx=1',
   postgresql: 'postgresql=18',
+  'postgresql-17': 'postgresql=17',
   etcd: 'etcd=3',
   'docker-compose': 'docker-compose=5',
   'docker-buildx': 'docker-buildx',
