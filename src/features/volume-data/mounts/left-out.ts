@@ -90,12 +90,14 @@ export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec):
 export function leftOutOfTasks(view: View, service: Service): string[] {
   const [spec, stack] = [service.Spec!, stackOf(service)];
   const whyLeftOut = ({ NodeID }: Task, { kind, source }: WritableMount) => {
-    if (kind === 'anonymous' || managedDirectoriesOf(view, spec).includes(source))
-      return !supportsAliases(view.get('Node', NodeID)) && 'its node needs an upgrade';
-    if (kind !== 'named' || stack === '' || (view.volumeOn(NodeID, source)?.Owner?.Stack ?? stack) === stack)
-      return false;
-    if (heirOfVolume(view, view.volumeOn(NodeID, source)!) === stack) return false;
-    const isBackedUp = backupsOfVolume(view, NodeID, source).some(({ Location }) => Location);
+    const isDirectory = managedDirectoriesOf(view, spec).includes(source);
+    if ((kind === 'anonymous' || isDirectory) && !supportsAliases(view.get('Node', NodeID)))
+      return 'its node needs an upgrade';
+    if (stack === '' || (kind !== 'named' && !isDirectory)) return false;
+    const name = isDirectory ? directoryVolumeName(source) : source;
+    const volume = view.volumeOn(NodeID, name);
+    if (!volume?.Owner || volume.Owner.Stack === stack || heirOfVolume(view, volume) === stack) return false;
+    const isBackedUp = backupsOfVolume(view, NodeID, name).some(({ Location }) => Location);
     return !isBackedUp && 'it does not belong to this stack';
   };
   const warnings = [...latestTasksOf(view, service).values()].filter(isDesiredUp).flatMap((task) =>

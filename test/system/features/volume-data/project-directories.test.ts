@@ -74,6 +74,22 @@ describe('the bind mounts of a project', () => {
     assert.match((await api.shoal('volume backup ./other')).err, /no stack has a project directory/);
   });
 
+  it('are backed up for a renamed stack, once the former one is removed', async () => {
+    await api.addSecret('word');
+    await api.shoal('swarm update --backup @daily --backup-repository /mnt/b --backup-password word');
+    await runApp([bind('data')], relative('data'), { data: { Kind: 'directory' } });
+    await api.shoal('stack rm shop');
+    lead();
+    const { Name, Labels } = mounting('store_app', 'store', {});
+    const TaskTemplate = { ContainerSpec: { Image: 'lab/bb', Mounts: [bind('data')] } };
+    const spec = { Name, Labels: { ...Labels, ...relative('data') }, TaskTemplate };
+    await api.deploy(spec);
+    api.addTask('store_app', 'node2');
+    lead();
+    const record = api.records.find(({ ServiceName }) => ServiceName === 'store_app');
+    assert.deepEqual(record?.Volumes, [directoryVolumeName(`${project}/data`)]);
+  });
+
   for (const schedule of ['service', 'cluster'])
     it(`are in the status if they are data files that the backups of the ${schedule} leave out`, async () => {
       await api.addSecret('word');
