@@ -20,42 +20,48 @@ const toPlain: protobuf.IConversionOptions = {
   objects: true,
 };
 
+/** All that a deployment's client needs. The others take longer to load than these. */
+const clientFiles = ['objects', 'buildkit'];
+const otherFiles = [
+  'store',
+  'dispatcher',
+  'ca',
+  'tunnel',
+  'usage',
+  'images',
+  'disk-usage',
+  'logs',
+  'membership',
+  'raft',
+  'preview',
+  'notification-api',
+  'import',
+  'volumes',
+  'volume-backup-api',
+  'volume-moves',
+  'volume-transfer',
+  'peer-tasks',
+  'upgrade-transfer',
+  'doctor',
+];
+
 let root: protobuf.Root | undefined;
+let hasAllFiles = false;
+
+function loadFiles(names: readonly string[], into = new protobuf.Root()): protobuf.Root {
+  into.resolvePath = (_origin, target) => join(packageRoot(), 'proto', target);
+  into.loadSync(
+    names.map((name) => `${name}.proto`),
+    { keepCase: true },
+  );
+  into.resolveAll();
+  return into;
+}
 
 /** The types of proto/*.proto, loaded once: what codec, JSON and RPC reflect on. */
 export function protobufRoot(): protobuf.Root {
-  if (root === undefined) {
-    root = new protobuf.Root();
-    root.resolvePath = (_origin, target) => join(packageRoot(), 'proto', target);
-    root.loadSync(
-      [
-        'objects',
-        'store',
-        'dispatcher',
-        'ca',
-        'tunnel',
-        'usage',
-        'images',
-        'disk-usage',
-        'logs',
-        'buildkit',
-        'membership',
-        'raft',
-        'preview',
-        'notification-api',
-        'import',
-        'volumes',
-        'volume-backup-api',
-        'volume-moves',
-        'volume-transfer',
-        'peer-tasks',
-        'upgrade-transfer',
-        'doctor',
-      ].map((name) => `${name}.proto`),
-      { keepCase: true },
-    );
-    root.resolveAll();
-  }
+  if (root === undefined || !hasAllFiles) root = loadFiles([...clientFiles, ...otherFiles], root);
+  hasAllFiles = true;
   return root;
 }
 
@@ -64,7 +70,9 @@ const types = new Map<string, protobuf.Type>();
 export function messageType(name: string): protobuf.Type {
   let type = types.get(name);
   if (type === undefined) {
-    type = protobufRoot().lookupType(`shoal.${name}`);
+    root ??= loadFiles(clientFiles);
+    const known = root.lookup(`shoal.${name}`, protobuf.Type) as protobuf.Type | null;
+    type = known ?? protobufRoot().lookupType(`shoal.${name}`);
     types.set(name, type);
   }
   return type;
