@@ -10,7 +10,7 @@ import { run as release } from './release.js';
 const benchmarks: Record<string, (installation: string[]) => Promise<Costs | undefined>> = {
   release: (installation) => release([...installation, '--rounds=3']),
   converge: (installation) => converge([...installation, '--vs=swarm', '--sizes=16', '--rounds=3', '--losses=0']),
-  fleet: (installation) => fleet([...installation, '--idle=20']),
+  fleet: (installation) => fleet([...installation, '--idle=20', '--no-lookups']),
 };
 
 /** Runs of the same build differ by less on a quiet machine. */

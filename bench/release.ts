@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -90,7 +90,10 @@ export async function run(args: string[]): Promise<Costs> {
 async function installCompose(directory: string) {
   const [compose, buildx] = [await installProgram('docker-compose'), await installProgram('docker-buildx')];
   mkdirSync(join(directory, 'cli-plugins'));
-  symlinkSync(join(buildx, 'bin/docker-buildx'), join(directory, 'cli-plugins/docker-buildx'));
+  // conda-forge's build does not know its own version, which Compose checks.
+  const metadata = JSON.stringify({ SchemaVersion: '0.1.0', Vendor: 'Docker Inc.', Version: 'v0.34.0' });
+  const plugin = `#!/bin/sh\n[ "$1" != docker-cli-plugin-metadata ] || exec echo '${metadata}'\nexec ${buildx}/bin/docker-buildx "$@"\n`;
+  writeFileSync(join(directory, 'cli-plugins/docker-buildx'), plugin, { mode: 0o755 });
   return (socket: string, ...args: string[]) =>
     runProgram(join(compose, 'bin/docker-compose'), args, {
       env: { ...process.env, DOCKER_CONFIG: directory, DOCKER_HOST: `unix://${socket}` },

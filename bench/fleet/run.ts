@@ -28,6 +28,7 @@ export async function run(args: string[]): Promise<Costs> {
       cycles: { type: 'string', default: '0' },
       busy: { type: 'string', default: '0' },
       installation: { type: 'string' },
+      'no-lookups': { type: 'boolean' },
       profile: { type: 'string' },
       flags: { type: 'string', default: '' },
     },
@@ -102,10 +103,12 @@ export async function run(args: string[]): Promise<Costs> {
     const share = (one: number) => `${((100 * one) / idle.seconds).toFixed(1)} % of a core`;
     record('idle: all managers, all nodes', `${share(idle.leader + idle.followers)}, ${share(idle.nodes)}`);
 
-    await phase('lookup of an image on one node', () => cluster.lookUpImage(builtImage));
-    await phase('lookup of an image on every node', () => cluster.lookUpImage(commonImages[0]!));
-    await phase('lookup of an image on no node', () => cluster.lookUpImage('absent'));
-    if (!(await cluster.findsImageOn('hollow0', builtImage))) throw new Error(`${builtImage} was not found`);
+    if (!values['no-lookups']) {
+      await phase('lookup of an image on one node', () => cluster.lookUpImage(builtImage));
+      await phase('lookup of an image on every node', () => cluster.lookUpImage(commonImages[0]!));
+      await phase('lookup of an image on no node', () => cluster.lookUpImage('absent'));
+      if (!(await cluster.findsImageOn('hollow0', builtImage))) throw new Error(`${builtImage} was not found`);
+    }
 
     if (Number(values.cycles) > 0) await recordMemory('everything started once');
     for (let cycle = 1; cycle <= Number(values.cycles); cycle++) {

@@ -12,7 +12,7 @@ const packages = {
   'postgresql-17': 'postgresql=17',
   etcd: 'etcd=3',
   'docker-compose': 'docker-compose=5',
-  'docker-buildx': 'docker-buildx',
+  'docker-buildx': 'docker-buildx=0.34',
   openssh: 'openssh',
   restic: 'restic=0.18.1',
   sqlite: 'sqlite=3',
