@@ -13,7 +13,7 @@ const benchmarks: Record<string, (installation: string[]) => Promise<Costs | und
   fleet: (installation) => fleet([...installation, '--idle=20', '--no-lookups']),
 };
 
-/** Runs of the same build differ by less on a quiet machine. */
+/** It leaves room for the noise of a quiet machine. */
 const ratio_max = 1.15;
 
 const options = {
