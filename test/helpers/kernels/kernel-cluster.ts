@@ -165,7 +165,9 @@ export class KernelCluster {
   /** Opens a TCP connection, and holds both of its ends. `request` and `respond` resolve with what arrives. */
   async connect(from: string, host: string, port: number, user = 0) {
     const { machine } = this;
-    const client = await machine.call(from, 'connect', 'tcp', host, port, '', 0, user);
+    // A held client waits through several steps of its test, and its kernel retries at doubling intervals.
+    const timeout_s = 70;
+    const client = await machine.call(from, 'connect', 'tcp', host, port, '', timeout_s, user);
     const { server, task, source } = await machine.call<{ server: number; task: string; source: string }>('', 'accept');
     return {
       task,
