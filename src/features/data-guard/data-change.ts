@@ -17,6 +17,8 @@ export interface DataLoss {
   message: string;
   /** How to avoid it, as a clause. Only a loss that its owner has not asked for has one, and stops Shoal's commands. */
   remedy?: string | undefined;
+  /** It is no loss if the client's next request is about the other service, as may be with `docker stack deploy`. So it is not stored. */
+  isUncertain?: boolean;
   /** What shows later that it was undone. */
   subject?: Partial<Pick<RecordedLoss, 'Source' | 'Target' | 'Label'>>;
 }

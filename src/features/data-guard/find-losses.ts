@@ -5,6 +5,7 @@ import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
 import { lossesOfCreated, mountLosses } from './mount-losses.js';
 import { lossesOfNode } from './node-losses.js';
 import { protectionAtRisk, protectionLosses, protectionOfRemoved } from './protection-losses.js';
+import { secondWritersOf } from './renamed-services.js';
 
 /**
  * The one check: compares the data that tasks have with what they will have after the operations. `movesVolumes`: of a drain that has been asked
@@ -21,7 +22,7 @@ export function findDataLosses(view: View, operations: readonly OperationInit[],
     .flatMap((id) => change.after.get('Service', id) ?? [])
     .filter(({ Spec }) => !before.byName('Service', Spec!.Name));
   return [
-    ...created.flatMap((service) => lossesOfCreated(change, service)),
+    ...created.flatMap((service) => [...lossesOfCreated(change, service), ...secondWritersOf(change, service, ids)]),
     ...services.flatMap((service) => lossesOfService(change, service)),
     ...nodes.flatMap((node) => lossesOfNode(change, node, movesVolumes)),
   ];

@@ -82,7 +82,7 @@ export function lossesOfCreated({ before, after }: DataChange, service: Service)
 const subpathOf = ({ VolumeOptions }: Mount) => VolumeOptions?.Subpath ?? '';
 
 /** Where tasks of the service have run with the mount, if it has data of their node. */
-function nodesWithData(view: View, { ID, Spec }: Service, mount: Mount): string[] {
+export function nodesWithData(view: View, { ID, Spec }: Service, mount: Mount): string[] {
   const path = hostPathOf(mount);
   const directory =
     path && dataDirectoriesOf(view, { ...Spec!, Mode: null }).find((one) => isPathWithin(path, one.path));

@@ -21,7 +21,8 @@ export function guardData(
   const losses = findDataLosses(view, change.operations, movesVolumes);
   const grave = settingOf('data-loss', view.cluster()) === 'refuse' ? losses.filter(({ remedy }) => remedy) : [];
   if (onDataLoss === 'refuse' && grave.length > 0) throw refusalOf(grave);
-  const unaccepted = onDataLoss === undefined && isEnabled('data-guard', view.cluster()) ? grave : [];
+  const isStored = onDataLoss === undefined && isEnabled('data-guard', view.cluster());
+  const unaccepted = isStored ? grave.filter(({ isUncertain }) => !isUncertain) : [];
   return {
     operations: withRecordedLosses(wholeView(view), change.operations, unaccepted, now_ms),
     findings: [...change.findings, ...losses],

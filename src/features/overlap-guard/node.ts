@@ -28,6 +28,8 @@ class OverlapGuard implements NodeFeature {
   readonly #tasks = new Map<string, Task>();
   /** Tasks that were let start, of which the engine may not show that yet. */
   readonly #starting = new Set<string>();
+  /** Removed tasks whose containers may still run. One of a renamed service precedes tasks of another name. */
+  readonly #removed = new Set<string>();
   readonly #watch: WriterWatch;
 
   constructor(private readonly node: NodeContext) {
@@ -42,7 +44,12 @@ class OverlapGuard implements NodeFeature {
   remove(taskID: string): void {
     this.#tasks.delete(taskID);
     this.#starting.delete(taskID);
+    this.#removed.delete(taskID);
     this.#watch.remove(taskID);
+  }
+
+  recordEnding(taskID: string, isRemoved: boolean): void {
+    if (isRemoved) this.#removed.add(taskID);
   }
 
   stop(): void {
@@ -84,9 +91,9 @@ class OverlapGuard implements NodeFeature {
     return own && (await findOverlaps(this.node.engine, task, own, others))[0];
   }
 
-  /** Whether the container is another one of the task's slot. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
+  /** Whether the container is another one of the task's slot, or of a removed service. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
   #isReplacedBy(task: Task, container: ContainerSummary): boolean {
-    if (container.labels[labelNames.serviceName] !== task.ServiceName) return false;
+    if (container.labels[labelNames.serviceName] !== task.ServiceName) return this.#removed.has(taskOf(container));
     const other = this.#tasks.get(taskOf(container));
     if (taskOf(container) === task.ID || runsBesideService(other)) return false;
     if (container.labels[labelNames.serviceID] !== task.ServiceID) return true;

@@ -20,7 +20,7 @@ export const guardsAllPredecessors = (task: Task): boolean =>
   Boolean(task.ExclusivePaths) && task.ServiceLabels[takeoverLabel] === undefined;
 
 /**
- * Whether an unmanaged container that shares data with the task is an earlier instance of its service. A backup tool or a file browser shares data on
+ * Whether a container that shares data with the task is an earlier instance of its service. A backup tool or a file browser shares data on
  * purpose, and differs in both its name and its program.
  */
 export function isPredecessor(task: Task, own: DataUser, other: DataUser): boolean {

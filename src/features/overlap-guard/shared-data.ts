@@ -15,7 +15,7 @@ export interface Overlap {
 
 export const taskOf = ({ labels }: Pick<ContainerSummary, 'labels'>): string => labels[labelNames.taskID] ?? '';
 
-/** The data that the task's container `own` must not share with `candidates`. Of unmanaged containers, only its predecessors count. */
+/** The data that the task's container `own` must not share with `candidates`. Only its predecessors count. */
 export async function findOverlaps(
   engine: Engine,
   task: Task,
@@ -23,8 +23,7 @@ export async function findOverlaps(
   candidates: readonly ListedContainer[],
 ): Promise<Overlap[]> {
   const users = candidates.flatMap((container) => container.mounts.map((mount) => ({ container, mount })));
-  const precedes = (other: DataUser, mount: ContainerMount) =>
-    !isUnmanaged(other.container) || isPredecessor(task, { container: own, mount }, other);
+  const precedes = (other: DataUser, mount: ContainerMount) => isPredecessor(task, { container: own, mount }, other);
   // Listing volumes waits for every volume plugin.
   if (!own.mounts.some((mount) => users.some((other) => precedes(other, mount)))) return [];
   const volumes = new Map((await engine.volumes.list()).map((volume) => [volume.Name, volume]));

@@ -65,8 +65,8 @@ export interface NodeFeature {
   recordStart?(task: Task): void;
   /** For the report of an unexpected end; `task` has the status before it. `mayRun`: for Task.DataCheckAt. Never rejects. At most one feature has it. */
   isDataUnchanged?(task: Task, mayRun?: boolean): Promise<boolean>;
-  /** The task is to end, whether or not the engine can be told. May be called again. */
-  recordEnding?(taskID: string): void;
+  /** The task is to end, whether or not the engine can be told. May be called again. `isRemoved`: with its service or slot, so it gets no successor. */
+  recordEnding?(taskID: string, isRemoved: boolean): void;
   /** The removal of a task's container waits for it, and so does the report that a removed task has stopped. Never rejects. */
   beforeRemoval?(): Promise<void> | undefined;
   /** The last chance to read a container before its removal, also one whose task this node does not know. Never rejects. */

@@ -199,7 +199,8 @@ export class TaskController {
   private beginToEnd(): void {
     this.readiness.end();
     this.startAborted.abort();
-    for (const feature of this.context.features) feature.recordEnding?.(this.task.ID);
+    const isRemoved = this.goal === 'removed' || this.goal === 'unassigned';
+    for (const feature of this.context.features) feature.recordEnding?.(this.task.ID, isRemoved);
   }
 
   private checkHealth(): void {

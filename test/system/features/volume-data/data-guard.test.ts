@@ -12,7 +12,7 @@ import type { VolumeContents } from '../../../../src/model/types.js';
 import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
 import type { View } from '../../../../src/store/view.js';
 import { BackupCluster } from '../../../helpers/backup-cluster.js';
-import { mounting } from '../../../helpers/reported-volumes.js';
+import { mounting, stackLabels } from '../../../helpers/reported-volumes.js';
 
 const [hex, stable] = ['a'.repeat(64), 'shop_db.1.anon.tables'];
 
@@ -288,6 +288,34 @@ describe('the check of data before a change', () => {
     const heir = mounting('shop_heir', 'shop', { Source: 'shop_data' });
     assert.match((await deploy(heir)).body.message, /before you rename it to shop_heir/);
     assert.equal((await deploy(mounting('shop_db', 'shop', { Target: '/other' }), heir)).status, 200);
+  });
+
+  it('stops a deployment that would run a renamed service beside the old one, on the same data', async () => {
+    const deploy = (Prune: boolean, ...specs: object[]) =>
+      api.call(
+        'POST',
+        '/shoal/stacks/shop/deploy?dryRun=true',
+        { Prune, Services: specs.map((Spec) => ({ Spec })) },
+        { 'Shoal-Data-Loss': 'refuse' },
+      );
+    const Source = 'shop_data';
+    const [old, heir] = [mounting('shop_db', 'shop', { Source }), mounting('shop_postgres', 'shop', { Source })];
+    assert.match(
+      (await deploy(false, heir)).body.message,
+      /shop_postgres and shop_db run the same program on the data in shop_data.*\n.*deploy with --prune/,
+    );
+    const allowed = { ...heir, Labels: { ...stackLabels('shop'), 'shoal.volume.overlap': 'allow' } };
+    const reader = mounting('shop_postgres', 'shop', { Source, ReadOnly: true });
+    for (const [prunes, ...specs] of [
+      [true, heir],
+      [false, old, heir],
+      [false, allowed],
+      [false, reader],
+    ] as const)
+      assert.equal((await deploy(prunes, ...specs)).status, 200);
+
+    assert.match((await api.deploy(heir)).text, /two writers can corrupt it/);
+    assert.deepEqual(problems(), []);
   });
 
   it("warns Docker's clients, with a problem that is repaired, dismissed or expires", async () => {

@@ -88,6 +88,21 @@ describe('a task whose volume another container has', () => {
   const directory: MountInit = { Type: 'bind', Source: '/srv/data', Target: '/data' };
   const guarded = { ExclusivePaths: { Paths: ['/srv/data'] } };
 
+  const others: [string, 'waits' | 'starts', 'remove' | 'shutdown', MountInit, TaskInit][] = [
+    ['is removed, as after a renaming', 'waits', 'remove', data, guarded],
+    ['is removed, with older defaults', 'starts', 'remove', data, {}],
+    ['is removed, and only reads', 'starts', 'remove', readOnly, guarded],
+    ['is being updated', 'starts', 'shutdown', data, guarded],
+  ];
+  for (const [what, outcome, desired, mount, init] of others)
+    it(`${outcome} while another service with its program ${what}`, async () => {
+      node.setDesiredState(await run(1, mount, { ServiceID: 'old', ServiceName: 'old' }), desired);
+      const id = await run(2, data, init);
+      assert.equal(node.state(id), outcome === 'waits' ? 'starting' : 'running');
+      await clock.advance(grace_ms);
+      assert.deepEqual([node.state(id), engine.running().length], ['running', 1]);
+    });
+
   it('waits for the host paths that the leader has named, and for no others', async () => {
     await run(1, directory);
     assert.match(node.status(await run(2, directory, guarded)).Err, /which has the path \/srv\/data$/);
