@@ -2,9 +2,10 @@ import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { dataPathAddressOf } from '../../model/network/data-path.js';
 import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { isAttachedToHost } from '../../model/service/service-networks.js';
 import type { ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
-import { hasDirectPort, isAttachedToHost, isCovered } from './coverage.js';
+import { hasDirectPort, isCovered } from './coverage.js';
 
 export const nodeEncryptionRules: ServiceRules = {
   specWarnings: (spec, view) =>

@@ -11,11 +11,12 @@ import {
   wireGuardProblemOf,
 } from '../../model/network/node-encryption.js';
 import { abbreviatedList, abbreviatedNodeList, nodeDisplayName } from '../../model/node/node-names.js';
+import { isAttachedToHost } from '../../model/service/service-networks.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Cluster, Node } from '../../model/types.js';
 import { wireGuardDevice } from '../../network/kernel/identifiers.js';
 import type { View } from '../../store/view.js';
-import { hasDirectPort, isAttachedToHost } from './coverage.js';
+import { hasDirectPort } from './coverage.js';
 import {
   cannotEncrypt,
   describeUnable,

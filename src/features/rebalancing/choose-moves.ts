@@ -12,7 +12,7 @@ import { isOneOf } from '../../model/collections.js';
 import { explained, reason } from '../../model/reasons/reasons.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { isBinpacked } from '../../model/service/placement-labels.js';
-import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import { isAttachedToHost } from '../../model/service/service-networks.js';
 import { isTaskReady } from '../../model/task/readiness.js';
 import { hasExited } from '../../model/task/restart-policy.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
@@ -117,7 +117,7 @@ function mayMove({ Spec, UpdateStatus }: Service): boolean {
   if (template.RestartPolicy?.Condition === 'none') return false;
   if (isOneOf(UpdateStatus?.State, ['updating', 'paused', 'rollback_started', 'rollback_paused'])) return false;
   if (Spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return false;
-  if (networkAttachmentsOf(Spec).some(({ Target }) => Target === 'host')) return false;
+  if (isAttachedToHost(Spec)) return false;
   if (namespaceService(Spec.Labels) !== undefined) return false;
   return !writesToHost(template);
 }

@@ -1,5 +1,5 @@
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
-import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import { isAttachedToHost } from '../../model/service/service-networks.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import { hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
@@ -37,7 +37,7 @@ export function stopFirstCause(view: View, service: Service, data: string): stri
   if (data !== '') return `it writes data to ${data}`;
   if (!isRouted(view, service)) return 'it has no HTTP route';
   if (spec.TaskTemplate?.LeaseMilliseconds !== undefined) return 'at most one of its tasks may run';
-  if (networkAttachmentsOf(spec).some(({ Target }) => Target === 'host')) return 'it uses the host network';
+  if (isAttachedToHost(spec)) return 'it uses the host network';
   if (spec.EndpointSpec?.Ports.some(({ PublishMode }) => PublishMode === 'host')) return 'it has a port in host mode';
   const option = Object.keys(spec.Labels).find((name) => exclusiveOption.test(name));
   if (option !== undefined) return `two tasks cannot share its ${option.split('.').at(-1)}`;

@@ -1,5 +1,5 @@
 import { getOrAdd, groupBy } from '../../model/collections.js';
-import { networkAttachmentsOf } from '../../model/service/service-networks.js';
+import { isAttachedToHost } from '../../model/service/service-networks.js';
 import type { ServerWatch } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { containerOf } from './node-polls.js';
@@ -13,7 +13,7 @@ export function serverWatchesByNode(
   const byNode = new Map<string, ServerWatch[]>();
   for (const { ID, Spec, Endpoint } of serviceIDs.flatMap((id) => view.get('Service', id) ?? [])) {
     // Its sockets are those of the whole machine.
-    if (networkAttachmentsOf(Spec).some(({ Target }) => Target === 'host')) continue;
+    if (isAttachedToHost(Spec)) continue;
     for (const [nodeID, tasks] of groupBy(view.tasksOfService(ID), ({ NodeID }) => NodeID)) {
       const running = tasks.filter(({ Status }) => Status?.State === 'running');
       // The replicas of one release use the same servers.

@@ -5,3 +5,6 @@ export function networkAttachmentsOf(spec: ServiceSpec | null): readonly Network
   const inTemplate = spec?.TaskTemplate?.Networks ?? [];
   return inTemplate.length > 0 ? inTemplate : (spec?.Networks ?? []);
 }
+
+export const isAttachedToHost = (spec: ServiceSpec | null): boolean =>
+  networkAttachmentsOf(spec).some(({ Target }) => Target === 'host');
