@@ -4,6 +4,9 @@ import fc from 'fast-check';
 import { parseAllDocuments } from 'yaml';
 import { generateStackKeys } from '../../src/features/git-deploy/api/credentials.js';
 import { decryptSops, isEncryptedBySops } from '../../src/features/git-deploy/program/sops.js';
+import { concealTask } from '../../src/model/access/conceal.js';
+import { maskOutput, secretsInSpec } from '../../src/model/access/mask-output.js';
+import { complete } from '../../src/model/encoding/codec.js';
 import { GitCluster } from '../helpers/git/git-cluster.js';
 import { useSops } from '../helpers/git/sops.js';
 import { itInFull, scaled } from '../helpers/seeds.js';
@@ -109,13 +112,13 @@ describe('a file that the real SOPS has encrypted', () => {
       await cluster.shoal(`stack deploy --git ${cluster.url} --watch shop`);
       const recipient = (await cluster.shoal('git inspect --format {{.AgeRecipient}} shop')).trim();
       const encrypted = (text: string) => sops(['--encrypt', '--age', recipient], 'app.env', text);
-      for (const word of ['heron', 'stork'])
+      for (const word of ['heron', 'flamingo'])
         await cluster.push({
           ...compose('env_file: app.env, environment: [PLAIN=7, "GREETING=hello $WHO"]'),
           'app.env': encrypted(`PIN=7\nLICENCE="grey ${word}"\n`),
           '.env': encrypted(`WHO='white ${word}'\n`),
         });
-      const variables = ['GREETING=hello white stork', 'LICENCE=grey stork', 'PIN=7', 'PLAIN=7'];
+      const variables = ['GREETING=hello white flamingo', 'LICENCE=grey flamingo', 'PIN=7', 'PLAIN=7'];
       assert.deepEqual(cluster.containerOf('shop_web')!.Env, variables);
 
       const viewer = await tokenClient(cluster.api, (await cluster.shoal('token create --role view viewer')).trim());
@@ -124,13 +127,29 @@ describe('a file that the real SOPS has encrypted', () => {
       assert.deepEqual(JSON.parse(out)[0].Spec.TaskTemplate.ContainerSpec.Env, shown);
       const changes = await cluster.shoal('stack diff --from 2 shop');
       assert.match(changes, /LICENCE/);
-      assert.doesNotMatch(out + changes, /heron|stork/);
+      assert.doesNotMatch(out + changes, /heron|flamingo/);
 
-      await cluster.push(compose('command: [serve, $WHO]'));
-      assert.match(
-        await cluster.shoal('git logs shop'),
-        /command or health check of shop_web contains a decrypted value/,
-      );
+      const settings = [
+        'command: [serve, $WHO]',
+        'healthcheck: {test: [CMD, check, $WHO]}',
+        'labels: {greeting: "hello $WHO", plain: hello}',
+        'deploy: {labels: {owner: $WHO}}',
+        'logging: {driver: json-file, options: {tag: $WHO}}',
+        'post_start: [{command: [greet, $WHO]}]',
+      ];
+      await cluster.push(compose(settings.join(', ')));
+      assert.deepEqual(cluster.containerOf('shop_web')!.Args, ['serve', 'white flamingo']);
+      const { Labels, TaskTemplate } = cluster.api.backend.view.byName('Service', 'shop_web')!.Spec!;
+      const task = complete('Task', { Spec: TaskTemplate, ServiceLabels: Labels });
+      assert.equal(maskOutput('greet: flamingo', secretsInSpec(TaskTemplate!.ContainerSpec)), 'greet: ********');
+      for (const out of [
+        (await cluster.tryShoal('service inspect shop_web', viewer, viewer.host)).out,
+        JSON.stringify(concealTask(task)),
+        await cluster.shoal('stack diff --from 3 shop'),
+      ]) {
+        assert.match(out, /greeting[\s\S]*plain.*hello/);
+        assert.doesNotMatch(out, /flamingo/);
+      }
     } finally {
       await cluster.stop();
     }

@@ -11,49 +11,61 @@ import type {
   Volume,
   VolumeDescription,
 } from '../types.js';
+import { maskedNamesOf } from './masked-settings.js';
 import { cover } from './secret-forms.js';
 import { concealArguments, concealPair, concealValue, isSecretName } from './secret-text.js';
-import { secretVariablesLabel } from './secret-variables.js';
 
 // Specifications often have secrets where none belong: in the environment, in arguments and in labels. Who may only look gets them covered. Who may
 // change a service needs them, since an update sends the whole specification.
 
-function concealMap(values: Readonly<Record<string, string>>): Record<string, string> {
-  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, concealValue(name, value)]));
+/** `masked`: the names whose values are covered whatever they look like. */
+function concealMap(values: Readonly<Record<string, string>>, masked: readonly string[] = []): Record<string, string> {
+  const conceal = (name: string, value: string) => (masked.includes(name) ? cover : concealValue(name, value));
+  return Object.fromEntries(Object.entries(values).map(([name, value]) => [name, conceal(name, value)]));
 }
 
 /** A volume's options: those of a plugin (`password`), and those of mount(8) (`o=username=web,password=…`). */
-export function concealMountOptions(options: Readonly<Record<string, string>>): Record<string, string> {
-  const conceal = (name: string, value: string) =>
-    isSecretName(name) ? concealValue(name, value) : value.split(',').map(concealPair).join(',');
+export function concealMountOptions(
+  options: Readonly<Record<string, string>>,
+  masked: readonly string[] = [],
+): Record<string, string> {
+  const conceal = (name: string, value: string) => {
+    if (masked.includes(name)) return cover;
+    return isSecretName(name) ? concealValue(name, value) : value.split(',').map(concealPair).join(',');
+  };
   return Object.fromEntries(Object.entries(options).map(([name, value]) => [name, conceal(name, value)]));
 }
 
 /** `containers`: those whose labels may say that the variable is secret. */
 export function concealVariable(pair: string, containers: readonly (ContainerSpec | null | undefined)[]): string {
   const name = pair.split('=', 1)[0]!;
-  const isListed = containers.some((one) => secretVariablesLabel.read(one?.Labels)?.includes(name));
+  const isListed = containers.some((one) => maskedNamesOf(one).includes(name));
   return isListed ? `${name}=${cover}` : concealPair(pair);
 }
 
 function concealContainer(container: ContainerSpec): ContainerSpec {
-  const words = concealArguments([...container.Command, ...container.Args]);
+  const masked = maskedNamesOf(container);
+  const words = masked.includes('command')
+    ? [...container.Command, ...container.Args].map(() => cover)
+    : concealArguments([...container.Command, ...container.Args]);
   return {
     ...container,
     Env: container.Env.map((pair) => concealVariable(pair, [container])),
     Command: words.slice(0, container.Command.length),
     Args: words.slice(container.Command.length),
-    Labels: concealMap(container.Labels),
-    OptionLabels: concealMap(container.OptionLabels),
+    Labels: concealMap(container.Labels, masked),
+    OptionLabels: concealMap(container.OptionLabels, masked),
     Healthcheck: container.Healthcheck && {
       ...container.Healthcheck,
-      Test: concealArguments(container.Healthcheck.Test),
+      Test: masked.includes('healthcheck')
+        ? container.Healthcheck.Test.map((word, at) => (at === 0 ? word : cover)) // CMD or CMD-SHELL
+        : concealArguments(container.Healthcheck.Test),
     },
     Mounts: container.Mounts.map((mount) => {
       if (mount.VolumeOptions === null) return mount;
       const { DriverConfig: driver, Labels } = mount.VolumeOptions;
-      const DriverConfig = driver && { ...driver, Options: concealMountOptions(driver.Options) };
-      return { ...mount, VolumeOptions: { ...mount.VolumeOptions, Labels: concealMap(Labels), DriverConfig } };
+      const DriverConfig = driver && { ...driver, Options: concealMountOptions(driver.Options, masked) };
+      return { ...mount, VolumeOptions: { ...mount.VolumeOptions, Labels: concealMap(Labels, masked), DriverConfig } };
     }),
   };
 }
@@ -69,7 +81,7 @@ function concealTaskSpec(spec: TaskSpec | null): TaskSpec | null {
     concealed = {
       ...spec,
       ContainerSpec: ContainerSpec && concealContainer(ContainerSpec),
-      LogDriver: LogDriver && { ...LogDriver, Options: concealMap(LogDriver.Options) },
+      LogDriver: LogDriver && { ...LogDriver, Options: concealMap(LogDriver.Options, maskedNamesOf(ContainerSpec)) },
     };
     concealedSpecs.set(spec, concealed);
   }
@@ -77,11 +89,14 @@ function concealTaskSpec(spec: TaskSpec | null): TaskSpec | null {
 }
 
 function concealServiceSpec(spec: ServiceSpec | null): ServiceSpec | null {
-  return spec && { ...spec, Labels: concealMap(spec.Labels), TaskTemplate: concealTaskSpec(spec.TaskTemplate) };
+  if (spec === null) return null;
+  const Labels = concealMap(spec.Labels, maskedNamesOf(spec.TaskTemplate?.ContainerSpec));
+  return { ...spec, Labels, TaskTemplate: concealTaskSpec(spec.TaskTemplate) };
 }
 
 export function concealTask(task: Task): Task {
-  const [Labels, ServiceLabels] = [concealMap(task.Labels), concealMap(task.ServiceLabels)];
+  const masked = maskedNamesOf(task.Spec?.ContainerSpec);
+  const [Labels, ServiceLabels] = [concealMap(task.Labels, masked), concealMap(task.ServiceLabels, masked)];
   return { ...task, Labels, ServiceLabels, Spec: concealTaskSpec(task.Spec) };
 }
 

@@ -2,9 +2,9 @@
 // not recognized. test/unit/program-output.test.ts lists who reads such output.
 import { splitPair } from '../text.js';
 import type { ContainerSpec } from '../types.js';
+import { maskedNamesOf } from './masked-settings.js';
 import { cover } from './secret-forms.js';
 import { concealPair, concealValue, isSecretName } from './secret-text.js';
-import { secretVariablesLabel } from './secret-variables.js';
 
 /** Colours, cursor movements, window titles and other strings for the terminal. */
 const escapeSequence = /(?:\x1b\[|\x9b)[0-?]*[ -/]*[@-~]|\x1b[\]PX^_][^\x07\x1b\n]*(?:\x07|\x1b\\)|\x1b[()][0-~]/g;
@@ -54,10 +54,11 @@ function partsOf(secret: string): string[] {
 
 const isLongEnough = (guess: string) => guess.length >= secretLength_min.guessed;
 
+const wordsOf = (line: string) => line.split(/(?:^|\s)-[a-z]|[\s"',:;=@&\\]/i);
+
 /** What looks like a secret in a variable, a command line or a file. */
 export function secretsWithin(text: string): string[] {
   if (text.length > searchedSecretLength_max) return [];
-  const wordsOf = (line: string) => line.split(/(?:^|\s)-[a-z]|[\s"',:;=@&\\]/i);
   return text.split('\n').flatMap((line) => {
     const [name, value] = splitPair(line);
     // All of DSN=postgres://app:password@db is covered, but that does not make a secret of `postgres`.
@@ -72,14 +73,19 @@ export function secretsWithin(text: string): string[] {
 export function secretsInSpec(container: ContainerSpec | null | undefined): string[] {
   if (!container) return [];
   const { Env, Command, Args, Healthcheck, OptionLabels } = container;
-  const listed = secretVariablesLabel.read(container.Labels) ?? [];
+  const listed = maskedNamesOf(container);
   const named = Env.map(splitPair).flatMap(([name, value]) =>
     isSecretName(name) || listed.includes(name) ? value : [],
   );
-  const commands = [[...Command, ...Args], Healthcheck?.Test ?? []].map((words) => words.join(' '));
+  const [command, healthcheck] = [[...Command, ...Args].join(' '), Healthcheck?.Test.join(' ') ?? ''];
+  const texts = Object.entries({ ...OptionLabels, command, healthcheck });
   return [
     ...named.filter(isLongEnough),
-    ...[...Env, ...commands, ...Object.values(OptionLabels)].flatMap(secretsWithin),
+    ...Env.flatMap(secretsWithin),
+    ...texts.flatMap(([name, text]) => [
+      ...secretsWithin(text),
+      ...(listed.includes(name) ? wordsOf(text).filter(isLongEnough) : []),
+    ]),
   ];
 }
 

@@ -1,5 +1,5 @@
 import * as featureLabels from '../../features/labels.js';
-import { secretVariablesLabel } from '../access/secret-variables.js';
+import { maskedLabel } from '../access/masked-settings.js';
 import { firewallMatchLabel } from '../network/firewall-match.js';
 import { nodeEncryptionLabel } from '../network/node-encryption.js';
 import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
@@ -39,7 +39,7 @@ export const labelTable: readonly LabelRow[] = [
   ...portLabels,
   externalLinksLabel,
   exposeLabel,
-  secretVariablesLabel,
+  maskedLabel,
   dependsOnLabel,
   strategyLabel,
   priorityLabel,

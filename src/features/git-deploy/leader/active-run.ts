@@ -2,7 +2,6 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { buildGrantWarning } from '../../../model/access/build-grant.js';
 import { timestamp } from '../../../model/async/clock.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { messageOf } from '../../../model/errors.js';
 import type { GitRun, GitSettings, GitSource } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { deploymentsOf } from '../../stacks/history/entries.js';
@@ -22,7 +21,7 @@ import { formatGitLocation, redeployCommand } from '../wording.js';
 import { accessOf, describeFailure, errorTextOf, secretsOfSource } from './access.js';
 import { type GitContext, storeGitChanges, updateSource } from './leader-context.js';
 import { RunLogWriter } from './run-log-writer.js';
-import { ProgramEnded, runProgram } from './run-program.js';
+import { describeProgramError, ProgramEnded, runProgram } from './run-program.js';
 
 /** A container also ends with its engine, but a commit that exhausts its memory would do so for ever. */
 const crashes_max = 3;
@@ -102,7 +101,7 @@ export class ActiveRun {
     } catch (error) {
       const crashes = this.#run.Crashes + Number(error instanceof ProgramEnded);
       const state = crashes >= crashes_max ? 'failed' : 'retrying';
-      return { state, error: `cannot run git: ${messageOf(error)}`, crashes };
+      return { state, error: describeProgramError(error), crashes };
     }
   }
 

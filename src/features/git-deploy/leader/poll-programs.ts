@@ -1,7 +1,6 @@
-import { messageOf } from '../../../model/errors.js';
 import { type GitAccess, type ProgramResult, programLimits } from '../protocol.js';
 import type { GitContext } from './leader-context.js';
-import { runProgram } from './run-program.js';
+import { describeProgramError, runProgram } from './run-program.js';
 
 /** Each takes the memory of a Node.js process. Further repositories get a new container for each poll. */
 const kept_max = 4;
@@ -96,7 +95,7 @@ class PollProgram {
     try {
       return await runProgram(await startGit(), { calls, clock, signal: this.#end.signal });
     } catch (error) {
-      return { state: 'retrying', error: `cannot run git: ${messageOf(error)}` };
+      return { state: 'retrying', error: describeProgramError(error) };
     }
   }
 }

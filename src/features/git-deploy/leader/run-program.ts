@@ -67,3 +67,6 @@ async function respond(stream: Duplex, handle: Handler | undefined): Promise<voi
     stream.resume().end(JSON.stringify({ error: messageOf(error) }));
   }
 }
+
+/** For what starting a container or `runProgram` has thrown. */
+export const describeProgramError = (error: unknown): string => `cannot run git: ${messageOf(error)}`;

@@ -7,8 +7,8 @@ import { deployRequestOf, type StackPlan } from '../../../compose/convert/plan.j
 import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
 import { ComposeError } from '../../../compose/errors.js';
 import { type Project, resolveProjectPath } from '../../../compose/project.js';
-import { secretVariablesLabel } from '../../../model/access/secret-variables.js';
-import type { ContainerSpec, ServiceSpec } from '../../../model/api-types.js';
+import { maskedLabel, maskedNamesOf } from '../../../model/access/masked-settings.js';
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { splitPair } from '../../../model/text.js';
 import { dataLossHeader } from '../../../model/volume/data-loss.js';
 import { getStackRoutes } from '../../https/cli/sites.js';
@@ -43,15 +43,12 @@ export async function deployCommit(
     defaultBuildMode: 'sources',
     commandWith: (flag) => `shoal deploy ${flag}`,
     nameImages: (project) => withOwnImageNames(stack, project),
+    changeService: (spec) => maskDecryptedSettings(spec, files),
     async checkPlan(plan, kept) {
       if (plan.services.length === 0)
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
       if (adviceOnVariables(job, files) !== '') refuseUnsetVariables(plan.project);
       refuseDecryptedConfigs(plan.project, files);
-      for (const [spec] of plan.services) {
-        labelDecryptedVariables(spec.TaskTemplate!.ContainerSpec!, files);
-        warnOfDecryptedArguments(context, spec, files);
-      }
       digests = await digestsOfBuilds(plan.project, files);
       const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);
       if (Digest === job.lastDigest) throw new UnchangedCommit();
@@ -137,26 +134,27 @@ function refuseDecryptedConfigs(project: Project, { decryptedPaths }: Repository
       );
 }
 
-/** Viewers would otherwise see those whose names and values do not look secret. */
-function labelDecryptedVariables(container: ContainerSpec, files: RepositoryFiles): void {
-  const names = (container.Env ?? []).flatMap((variable) =>
-    files.isDecrypted(variable) ? splitPair(variable)[0] : [],
+/** Viewers would otherwise see the decrypted values that do not look secret. */
+function maskDecryptedSettings({ Labels, TaskTemplate }: ServiceSpec, files: RepositoryFiles): void {
+  const container = TaskTemplate!.ContainerSpec!;
+  const volumes = (container.Mounts ?? []).map(({ VolumeOptions }) => VolumeOptions);
+  const maps = [
+    Labels,
+    container.Labels,
+    TaskTemplate!.LogDriver?.Options,
+    ...volumes.flatMap((volume) => [volume?.Labels, volume?.DriverConfig?.Options]),
+    {
+      command: [container.Command, container.Args].flat().join(' '),
+      healthcheck: container.Healthcheck?.Test?.join(' '),
+    },
+  ];
+  const settings = [...(container.Env ?? []).map(splitPair), ...maps.flatMap((map) => Object.entries(map ?? {}))];
+  // Docker's labels say to which stack a service belongs, and a stack is often named like its database.
+  const names = settings.flatMap(([name, value = '']) =>
+    files.isDecrypted(name, value) && !name.startsWith('com.docker.') ? name : [],
   );
-  const listed = new Set([...(secretVariablesLabel.read(container.Labels) ?? []), ...names]);
-  if (names.length > 0) container.Labels = { ...container.Labels, [secretVariablesLabel.name]: [...listed].join() };
-}
-
-function warnOfDecryptedArguments(
-  context: CommandContext,
-  { Name, TaskTemplate }: ServiceSpec,
-  files: RepositoryFiles,
-): void {
-  const { Command, Args, Healthcheck } = TaskTemplate!.ContainerSpec!;
-  const words = [Command, Args, Healthcheck?.Test].flat().join(' ');
-  if (files.secrets.some((secret) => words.includes(secret)))
-    context.err.write(
-      `Warning: the command or health check of ${Name} contains a decrypted value, which viewers and process lists may show. Pass it as a variable or a secret\n`,
-    );
+  const listed = new Set([...maskedNamesOf(container), ...names]);
+  if (names.length > 0) container.Labels = { ...container.Labels, [maskedLabel.name]: [...listed].join() };
 }
 
 function digestsOfMounts({ project }: StackPlan, files: RepositoryFiles): unknown[] {

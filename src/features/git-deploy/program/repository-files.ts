@@ -3,7 +3,6 @@ import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpat
 import { dirname, join, relative } from 'node:path';
 import { parseDotenv } from '../../../compose/dotenv.js';
 import { messageOf } from '../../../model/errors.js';
-import { splitPair } from '../../../model/text.js';
 import { decodeText, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import type { DeployJob } from '../protocol.js';
@@ -21,7 +20,7 @@ function fileError(path: string, code: string): Error {
 /** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
 export class RepositoryFiles {
   /** The values that were decrypted, except for short ones. */
-  readonly secrets: string[] = [];
+  readonly secrets = new Set<string>();
   /** NAME=VALUE, of decrypted env files. */
   readonly #variables = new Set<string>();
   readonly decryptedPaths = new Set<string>();
@@ -40,9 +39,9 @@ export class RepositoryFiles {
     if (!isPathWithin(realpathSync(existing), this.root)) throw fileError(path, 'is outside the repository');
   }
 
-  /** `variable`: NAME=VALUE. */
-  isDecrypted(variable: string): boolean {
-    return this.#variables.has(variable) || this.secrets.some((secret) => splitPair(variable)[1].includes(secret));
+  /** Whether a setting has a decrypted value, or contains one. */
+  isDecrypted(name: string, value: string): boolean {
+    return this.#variables.has(`${name}=${value}`) || [...this.secrets].some((secret) => value.includes(secret));
   }
 
   async read(path: string): Promise<Buffer> {
@@ -62,8 +61,8 @@ export class RepositoryFiles {
     });
     const variables = variablesIn(content);
     for (const [name, value] of variables) this.#variables.add(`${name}=${value}`);
-    for (const secret of new Set([...secrets, ...variables.values()]))
-      if (secret.length >= secretLength_min) this.secrets.push(secret);
+    for (const secret of [...secrets, ...variables.values()])
+      if (secret.length >= secretLength_min) this.secrets.add(secret);
     this.decryptedPaths.add(path);
     return content;
   }

@@ -8,6 +8,7 @@ import { withoutBuildSecrets } from '../../../compose/convert/files.js';
 import { planStack, type StackPlan } from '../../../compose/convert/plan.js';
 import { checkStackName } from '../../../compose/names.js';
 import type { Project } from '../../../compose/project.js';
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { stackServiceName } from '../../../model/service/stack-service-name.js';
 import type { DeploymentSource } from '../../../model/types.js';
 import { printFileConflicts } from '../../project-files/cli/print-conflicts.js';
@@ -97,6 +98,8 @@ interface DeployTarget extends ProjectFiles {
   commandWith(flag: string): string;
   /** Throws to refuse the deployment, before anything is built or sent. */
   check?(loaded: LoadedFiles): Promise<void>;
+  /** Changes a converted service in place. */
+  changeService?(spec: ServiceSpec): void;
   /** As `check`, for the converted services. `kept`: with pruning, the names of the services that stay. */
   checkPlan?(plan: StackPlan, kept: readonly string[] | undefined): Promise<void>;
   /** Changes the names of images, once it is known which are built. */
@@ -128,6 +131,7 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
   const plan = await planStack(surroundingsOf(context), stack, withoutBuildSecrets(project, selected));
   project.notes.print(context, project.services);
   if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
+  for (const [spec] of plan.services) target.changeService?.(spec);
   const runsJobs = values.get(runJobsFlag);
   await checkCluster(context, stack, plan, runsJobs);
   const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
