@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { run } from '../../../src/lab/run.js';
+import { packageRoot } from '../../../src/model/package-root.js';
 import { composeLabels } from '../../../src/model/service/compose-labels.js';
 import type { Service } from '../../../src/model/types.js';
 import { shoalVersion } from '../../../src/model/version.js';
@@ -13,7 +14,7 @@ import { loadImage } from '../real-programs/images.js';
 import { useRegistry } from '../registry.js';
 import { converged, nodesOf, nodesReady } from '../service.js';
 import { changeNode } from './change-node.js';
-import { type Release, releases, useRelease } from './releases.js';
+import { releases, useRelease } from './releases.js';
 import {
   backupFileOf,
   backupPassphrase,
@@ -24,6 +25,8 @@ import {
   logBaseOf,
   missingKinds,
   objectsFileOf,
+  type RecordedVersion,
+  recordedVersions,
 } from './stored-state.js';
 
 const isState = (path: string) => basename(path) !== reserveName;
@@ -60,14 +63,14 @@ volumes:
   data: {}
 `;
 
-for (const release of releases.filter((each) => !existsSync(fixtureOf(each)))) {
+for (const release of recordedVersions.filter((each) => !existsSync(fixtureOf(each)))) {
   describe(`the stored state of ${release.version}`, function () {
     this.timeout(900_000);
     record(release);
   });
 }
 
-function record(release: Release): void {
+function record(release: RecordedVersion): void {
   const directory = mkdtempSync(join(tmpdir(), 'shoal-record-'));
   const file = (name: string, content: string) => {
     writeFileSync(join(directory, name), content, { mode: 0o600 });
@@ -79,7 +82,8 @@ function record(release: Release): void {
     `--backup-passphrase-file=${file('passphrase', backupPassphrase)}`,
     '--backup-command=/bin/false',
   ];
-  const installation = useRelease(release);
+  const released = releases.find(({ version }) => version === release.version);
+  const installation = released ? useRelease(released) : packageRoot();
   const lab = useTestLab(2, {
     installation,
     engineFlags: [`--insecure-registry=${client}:5000`],
@@ -211,7 +215,7 @@ function record(release: Release): void {
     await shoal('run -T blog true');
   }
 
-  /** A takeover, and then a project with data and two versions of an upload, whose paths nodes report. */
+  /** A takeover, a project with data and two versions of an upload, a new backup password, and a stack from git. */
   async function useLevel6(): Promise<void> {
     const labels = [`--label=${composeLabels.project}=wiki`, `--label=${composeLabels.service}=web`];
     const { code, stderr } = await docker(
@@ -235,6 +239,7 @@ function record(release: Release): void {
       file('wiki.conf', version);
       await shoal('stack deploy -c', wiki('"./data:/data", "./wiki.conf:/wiki.conf:ro"'), 'wiki');
     }
+    await shoal('volume rotate-password backup-password', file('new-password', 'for-restic-too'));
     // Nothing listens there, so the run is retried, and logs its attempts.
     await shoal(
       `stack deploy -d --git https://${client}:9443/blog.git --watch --env-file ${file('blog.env', 'A=1')} blog`,

@@ -16,26 +16,30 @@ import { KeyRing } from '../../../src/security/storage/key-ring.js';
 import { loadNodeKeyFile } from '../../../src/security/storage/node-key-file.js';
 import { type ObjectKind, objectKinds } from '../../../src/store/kinds.js';
 import { Store } from '../../../src/store/store.js';
-import type { Release } from './releases.js';
+import { type Release, releases } from './releases.js';
+
+export type RecordedVersion = Omit<Release, 'commit'>;
+/** The version that is being released comes last. Its commit is not known yet, so this build records it. */
+export const recordedVersions: readonly RecordedVersion[] = [...releases, { version: '0.5.0', featureLevel: 6 }];
 
 export const fixturesDirectory = join(packageRoot(), 'test/data/stored-state');
-export const fixtureOf = ({ featureLevel }: Release) => join(fixturesDirectory, `level-${featureLevel}`);
+export const fixtureOf = ({ featureLevel }: RecordedVersion) => join(fixturesDirectory, `level-${featureLevel}`);
 /** The fixture's objects as the release itself reads them: see `dumpObjects`. */
-export const objectsFileOf = (release: Release) => join(fixtureOf(release), 'objects.jsonl');
+export const objectsFileOf = (release: RecordedVersion) => join(fixtureOf(release), 'objects.jsonl');
 /** From 0.4.0 on: the event history as the release reads it, and a file from `swarm backup`. */
-export const eventsFileOf = (release: Release) => join(fixtureOf(release), 'events.jsonl');
-export const backupFileOf = (release: Release) => join(fixtureOf(release), 'swarm.backup');
+export const eventsFileOf = (release: RecordedVersion) => join(fixtureOf(release), 'events.jsonl');
+export const backupFileOf = (release: RecordedVersion) => join(fixtureOf(release), 'swarm.backup');
 export const backupPassphrase = 'a passphrase of a cluster that is gone';
 /** The log of a restored cluster continues a snapshot, which its manager deletes later. A fixture keeps it here. */
 export const logBaseOf = (directory: string) => join(directory, 'log-base');
 
-function kindsOf({ featureLevel }: Release): ObjectKind[] {
+function kindsOf({ featureLevel }: RecordedVersion): ObjectKind[] {
   const { fields } = messageType('SnapshotRecord');
   return objectKinds.filter((kind) => requiredLevelOf(fields[kind]!) <= featureLevel);
 }
 
 /** The kinds that the release can store, and of which the store has no object. */
-export function missingKinds(store: Store, release: Release): ObjectKind[] {
+export function missingKinds(store: Store, release: RecordedVersion): ObjectKind[] {
   return kindsOf(release).filter((kind) => store.count(kind) === 0);
 }
 
@@ -74,7 +78,7 @@ export async function loadStore(
 }
 
 /** One line of JSON for each object, `{"KIND": …}`, by kind and ID. Unlike the API's JSON, it has the internal fields too. */
-export function dumpObjects(store: Store, release: Release): string[] {
+export function dumpObjects(store: Store, release: RecordedVersion): string[] {
   return kindsOf(release).flatMap((kind) =>
     [...store.list(kind)]
       .sort((left, right) => (left.ID < right.ID ? -1 : 1))

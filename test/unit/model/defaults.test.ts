@@ -12,8 +12,7 @@ import { clusterSetting } from '../../../src/model/labels/cluster-setting.js';
 import { valueProblem } from '../../../src/model/labels/label-row.js';
 import { rowsOn } from '../../../src/model/labels/label-table.js';
 import { taskPortsLabel } from '../../../src/model/network/task-ports-label.js';
-import { releases } from '../../helpers/upgrades/releases.js';
-import { fixtureOf, loadStore } from '../../helpers/upgrades/stored-state.js';
+import { fixtureOf, loadStore, recordedVersions } from '../../helpers/upgrades/stored-state.js';
 
 const clusterOf = (version: DefaultsVersion, Labels = {}) =>
   complete('Cluster', { ...defaultsFields(version), Spec: { Labels } });
@@ -87,7 +86,7 @@ describe('the table of defaults', () => {
     assert.deepEqual([read('0.3', 'wait'), read('0.5', 'start-empty')], [Array(4).fill('on'), Array(4).fill('off')]);
   });
 
-  for (const release of releases) {
+  for (const release of recordedVersions) {
     it(`has the version of a cluster that ${release.version} has stored`, async () => {
       const store = await loadStore(fixtureOf(release), 'snapshot and log');
       assert.equal(defaultsVersionOf(store.cluster()), parseDefaultsVersion(release.version));

@@ -4,7 +4,6 @@ import { openBackup } from '../../../src/manager/backup/open-backup.js';
 import { EventHistory } from '../../../src/manager/event-store/event-history.js';
 import { featureLevelOf, levelOf } from '../../../src/model/feature-level.js';
 import { Store } from '../../../src/store/store.js';
-import { releases } from '../../helpers/upgrades/releases.js';
 import {
   backupFileOf,
   backupPassphrase,
@@ -14,6 +13,7 @@ import {
   loadStore,
   missingKinds,
   objectsFileOf,
+  recordedVersions,
 } from '../../helpers/upgrades/stored-state.js';
 
 /** Internal fields that have kept their number under another name. */
@@ -26,7 +26,7 @@ const renamedSince: Record<string, Record<string, string>> = {
   },
 };
 
-for (const release of releases) {
+for (const release of recordedVersions) {
   describe(`the stored state of ${release.version}`, () => {
     it('has every kind of object that the release can store', async () => {
       for (const source of ['snapshot', 'log'] as const) {
