@@ -49,7 +49,7 @@ const meanings: Readonly<Record<string, string>> = {
   network_mode:
     'Supports `host`, `none`, and the network of [another service’s tasks](#shared-namespaces); `bridge` is the stack’s default network',
   networks:
-    'Supports overlay networks (`driver: bridge` becomes one), and [macvlan and ipvlan](../guide/networking.md#give-a-service-an-ip-address-on-your-lan-with-macvlan); fixed addresses need a single replica',
+    'Supports overlay networks (`driver: bridge` becomes one), and [macvlan and ipvlan](networking.md#macvlan-and-ipvlan); fixed addresses need a single replica',
   oom_score_adj: asOnOneMachine,
   pids_limit: 'Same as `deploy.resources.limits.pids`',
   platform: 'The service runs only on nodes with this platform',

@@ -6,6 +6,6 @@ export const outboundProxyLabel = labelRow('shoal.outbound-proxy', oneOf('enviro
   on: 'cluster',
   ...overriding('outbound-proxy'),
   help: 'Use each daemon\'s HTTP_PROXY, HTTPS_PROXY and NO_PROXY variables for outbound requests ("environment", "off")',
-  guide: 'networking.md#use-an-outbound-proxy',
+  guide: '../reference/networking.md#outbound-proxy',
   level: 5,
 });

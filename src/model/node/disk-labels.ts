@@ -2,7 +2,7 @@ import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 
-const onCluster = { on: 'cluster', guide: 'daily-operations.md#free-disk-space', level: 5 } as const;
+const onCluster = { on: 'cluster', guide: 'troubleshooting.md#a-node-runs-out-of-disk-space', level: 5 } as const;
 
 export const diskLabels = {
   imageExpiry: labelRow('shoal.image-expiry', oneOf('all', 'builds'), {

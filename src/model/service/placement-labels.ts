@@ -5,7 +5,7 @@ import type { Service, ServiceSpec } from '../types.js';
 export const strategyLabel = labelRow('shoal.placement', oneOf('spread', 'binpack'), {
   help: 'Place tasks on the emptiest node ("spread"), or on the fullest node that has room ("binpack", set by --placement-pref binpack)',
   default: 'spread',
-  guide: 'placement.md#pack-tasks-onto-few-nodes-binpack',
+  guide: '../reference/services.md#binpack',
 });
 
 const parsePriority = numberLike(/^[+-]?\d+$/, -1000, 1000, 'a whole number from -1000 to 1000');
@@ -14,7 +14,7 @@ export const priorityLabel = labelRow('shoal.priority', parsePriority, {
   flag: 'priority',
   help: 'Scheduling priority (-1000 to 1000); when nodes are full, tasks preempt tasks with a lower priority',
   default: '0',
-  guide: 'placement.md#give-a-service-priority-preemption',
+  guide: '../reference/services.md#priorities-and-preemption',
   level: 3,
   role: 'admin',
   guardedChange: ({ value = 0, before = 0, isLimited }) =>

@@ -7,7 +7,7 @@ export const breakingChangesLabel = labelRow('shoal.http.breaking-changes', oneO
   on: 'cluster',
   ...overriding('http-breaking-changes'),
   help: 'What to do with a change that would take a working HTTP route down ("refuse" or "allow")',
-  guide: 'https.md#deploy-a-site-safely',
+  guide: '../reference/https.md#routes',
   level: levelOf('http-proxy-options'),
 });
 
