@@ -74,12 +74,12 @@ export const quantities: Record<string, Rule & { command: string }> = {
   // The task history is not always full.
   'stored objects': { command: `metric 'swarm_manager_.*_total.*'`, tolerance: 4 },
 
-  // Three categories of 10,000 events of 512 bytes: docs/reference/operations.md.
+  // Three categories of 10,000 events of 512 bytes: docs/decisions/0094-event-history.md.
   'Raft snapshot (KiB)': {
     command: `find "$state" -name 'snapshot-*' -printf '%k\\n' | { echo 0; cat; } | sort -n | tail -n 1`,
     bound: 15 * MiB,
   },
-  // The 8 MiB that lead to a snapshot of a small cluster (docs/reference/sizing.md), and two segments of 16 MiB.
+  // The 8 MiB that lead to a snapshot of a small cluster (docs/internals/raft.md), and two segments of 16 MiB.
   'Raft log (KiB)': { command: `files '*/raft/wal-*'`, bound: 40 * MiB },
   // The log, its reserve of 16 MiB, and a snapshot beside its successor.
   'Raft directory (KiB)': { command: `files '*/raft/*'`, bound: 86 * MiB },
