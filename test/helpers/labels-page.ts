@@ -99,6 +99,12 @@ Replace \`NETWORK\` with the name of the network in the cluster.
 |---|---|
 ${networkOptionLabels.map(({ name, help }) => `| ${code(name)} | ${help} |`).join('\n')}
 
+## Containers
+
+In a Compose file, put these under \`labels:\` of the service.
+
+${table(rowsOn('container').filter(({ isOwn }) => !isOwn))}
+
 ## Nodes
 
 Set these labels with \`shoal node update --label-add LABEL=VALUE NODE\`.

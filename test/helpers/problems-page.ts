@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
@@ -41,6 +42,13 @@ For background, see the [${page.split('/')[0]}](${relative('reference', page)}).
 }
 
 export function problemsPage(): string {
+  // TypeScript merges two declarations of one code without complaint.
+  const codes = declarations().flatMap((body) => body.match(/[\w-]+(?='?: '(?:problem|notice|on request)';)/g) ?? []);
+  assert.deepEqual(
+    codes.filter((code, at) => codes.indexOf(code) !== at),
+    [],
+    'a problem code is declared twice',
+  );
   return `# Problem codes
 
 Generated from the code by \`npm run docs\`.

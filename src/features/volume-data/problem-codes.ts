@@ -77,7 +77,7 @@ declare module '../../model/status/problem-codes.js' {
      * The last backup of the cluster state lacks an image that only nodes have.
      * @fix Start a node that has the image, or deploy the service again. Then run `shoal swarm backup`.
      */
-    'image-backup-failed': 'problem';
+    'backup-lacks-images': 'problem';
     /**
      * A service has automatic failover, but a bind mount keeps it on its node.
      * @fix List the path in `shoal.volume.directories` or `shoal.volume.unpinned`, and give all services that write to it automatic failover.

@@ -160,7 +160,7 @@ function problemsOf(view: View, record: VolumeBackup, now_ms: number): Problem[]
 function imageProblems({ ID, Location, LastGood }: VolumeBackup): Problem[] {
   if (!LastGood?.ImageError || Location === '') return [];
   return [
-    newProblem('image-backup-failed', ID, {
+    newProblem('backup-lacks-images', ID, {
       Severity: 'warning',
       Message: 'The last backup of the cluster lacks images that no registry has',
       Details: LastGood.ImageError,
