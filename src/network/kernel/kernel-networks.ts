@@ -12,7 +12,7 @@ import type { WireGuard } from '../wireguard/wireguard.js';
 import { ChangeMonitor } from './change-monitor.js';
 import { tunnelAddress, tunnelDevice } from './identifiers.js';
 import { type KernelNetworksOptions, KernelState } from './kernel-state.js';
-import { type ObservedState, observeKernel } from './observed-state.js';
+import { type ObservedState, observeKernel, observeNewPorts } from './observed-state.js';
 import { SyncLoop, type SyncScope } from './sync-loop.js';
 
 const failures_max = 3;
@@ -202,9 +202,14 @@ export class KernelNetworks {
     return this.state.prepare(network, this.topology);
   }
 
-  /** Resyncs at once: there is a new bridge, or a new container on one. */
+  /** Resyncs at once: there is a new bridge, or one is gone. */
   refresh(): Promise<void> {
     return this.syncLoop.request('all');
+  }
+
+  /** Configures the bridge ports of new containers. */
+  refreshPorts(): Promise<void> {
+    return this.syncLoop.request('ports');
   }
 
   /** The differences from the desired state, a line each. Changes nothing. Throws what the tools throw. */
@@ -303,10 +308,11 @@ export class KernelNetworks {
       await this.reportResync(topology, []);
       return;
     }
-    if (work === 'changes' && this.state.lastState !== undefined) {
+    const { lastState } = this.state;
+    if (work !== 'all' && lastState !== undefined) {
       try {
-        await this.applyState(topology, this.state.lastState, false);
-        return;
+        const known = work === 'ports' ? await observeNewPorts(this.options.tools, lastState) : lastState;
+        if (known !== undefined) return await this.applyState(topology, known, false);
       } catch {} // another program has changed something since the last resync
     }
     await this.applyState(topology, await observeKernel(this.options.tools), true);

@@ -128,6 +128,24 @@ const policyRoutingQuery = `rule show\nroute show table all proto ${directRouteP
 /** These bonds send from several MAC addresses, so a peer could accept the probes of direct routing and drop its traffic. */
 const variesSourceMAC = ({ linkinfo }: Device) => /^balance-[at]lb$/.test(linkinfo?.info_data?.mode ?? '');
 
+const portsOf = (devices: readonly Device[], bridges: readonly string[], hasHairpin: boolean) =>
+  devices.filter(
+    ({ master = '', linkinfo }) => bridges.includes(master) && linkinfo?.info_slave_data?.hairpin === hasHairpin,
+  );
+
+/**
+ * The known state with the ports that containers have added since. Undefined if more may have changed: a bridge that had no port had no
+ * carrier, and loses its neighbour entries. Throws what the tools throw.
+ */
+export async function observeNewPorts(tools: KernelTools, known: ObservedState): Promise<ObservedState | undefined> {
+  const devices = parse<Device>(await tools.run('ip', ['-j', '-d', 'addr', 'show']));
+  const bridges = devices.filter(isOurBridge).map(({ ifname }) => ifname);
+  const inUse = new Set(portsOf(devices, known.bridges, true).map(({ master }) => master));
+  const added = portsOf(devices, bridges, false);
+  if (!added.every(({ master }) => inUse.has(master))) return undefined;
+  return { ...known, portsWithoutHairpin: added.map(({ ifname }) => ifname) };
+}
+
 /** Reads the kernel's state. Throws what the tools throw. */
 export async function observeKernel(tools: KernelTools): Promise<ObservedState> {
   const devices = parse<Device>(await tools.run('ip', ['-j', '-d', 'addr', 'show']));
@@ -172,9 +190,7 @@ export async function observeKernel(tools: KernelTools): Promise<ObservedState> 
     ),
     replyRules: parseReplyRules(parse<ListedRule>(rules)),
     directRoutes: new Set(parse<ListedRoute>(direct).map(formatDirectRoute)),
-    portsWithoutHairpin: devices
-      .filter(({ master = '', linkinfo }) => bridges.includes(master) && linkinfo?.info_slave_data?.hairpin === false)
-      .map(({ ifname }) => ifname),
+    portsWithoutHairpin: portsOf(devices, bridges, false).map(({ ifname }) => ifname),
     mtuOf: (address) => devices.find(({ addr_info }) => addr_info.some(({ local }) => local === address))?.mtu,
     linkOf: (address) => {
       const device = others.find(({ addr_info }) => addr_info.some(({ local }) => local === address));

@@ -1,8 +1,12 @@
 import type { Clock } from '../../model/async/clock.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 
-/** `changes` applies the difference to the state that was applied last, `all` to the state that is read from the kernel. */
-export type SyncScope = 'changes' | 'all';
+/**
+ * `changes` applies the difference to the state that was applied last, `all` to the state that is read from the kernel. `ports` reads only the
+ * ports of bridges. Each includes those before it.
+ */
+const scopes = ['changes', 'ports', 'all'] as const;
+export type SyncScope = (typeof scopes)[number];
 
 export interface SyncLoopOptions {
   /** Never rejects. */
@@ -52,7 +56,7 @@ export class SyncLoop {
   request(work: SyncScope): Promise<void> {
     this.pending ??= new Round();
     this.latest = this.pending;
-    if (work === 'all') this.pending.scope = work;
+    if (scopes.indexOf(work) > scopes.indexOf(this.pending.scope)) this.pending.scope = work;
     this.running ??= this.runExclusively(() => this.run());
     return this.latest.ended;
   }

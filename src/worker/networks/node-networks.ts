@@ -246,7 +246,7 @@ export class NodeNetworks {
 
   /** Updates the kernel after a container on an overlay network was started. */
   async onContainerStarted(): Promise<void> {
-    await this.kernel?.refresh();
+    await this.kernel?.refreshPorts();
   }
 
   /** Lets other nodes reach a task's ports. Call before they can learn of it. */
