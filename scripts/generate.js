@@ -1,8 +1,9 @@
-// Makes src/model/generated/ from proto/ (proto-loader's type generator). The directory is not in git.
+// Makes src/model/generated/ from proto/ (proto-loader's type generator, and the schema as JSON). The directory is not in git.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import protobuf from 'protobufjs';
 
 process.chdir(join(import.meta.dirname, '..'));
 const out = 'src/model/generated';
@@ -45,4 +46,9 @@ const index = [
   '}\n',
 ];
 writeFileSync(`${out}/index.ts`, index.join('\n'));
+
+const root = new protobuf.Root();
+root.resolvePath = (_origin, target) => `proto/${target}`;
+const schema = JSON.stringify(root.loadSync(protos, { keepCase: true }).lookup('shoal').toJSON().nested);
+writeFileSync(`${out}/schema.ts`, `export const schemaJSON: string = ${JSON.stringify(schema)};\n`);
 writeFileSync(stamp, wanted);

@@ -1,7 +1,6 @@
-import { join } from 'node:path';
 import protobuf from 'protobufjs';
 import type { MessageTypes } from '../generated/index.js';
-import { packageRoot } from '../package-root.js';
+import { schemaJSON } from '../generated/schema.js';
 import { copyExactValuesDeep } from './int64.js';
 import { decodeMessage } from './protobuf-decoder.js';
 import { encodeMessage } from './protobuf-encoder.js';
@@ -20,59 +19,35 @@ const toPlain: protobuf.IConversionOptions = {
   objects: true,
 };
 
-/** All that a deployment's client needs. The others take longer to load than these. */
-const clientFiles = ['objects', 'buildkit'];
-const otherFiles = [
-  'store',
-  'dispatcher',
-  'ca',
-  'tunnel',
-  'usage',
-  'images',
-  'disk-usage',
-  'logs',
-  'membership',
-  'raft',
-  'preview',
-  'notification-api',
-  'import',
-  'volumes',
-  'volume-backup-api',
-  'volume-moves',
-  'volume-transfer',
-  'peer-tasks',
-  'upgrade-transfer',
-  'doctor',
-];
+const root = new protobuf.Root();
+const namespace = root.define('shoal');
+/** The definitions that are not in `root` yet, by name. A command needs few, and adding all takes a tenth of a second. */
+let unloaded: Map<string, Partial<protobuf.IType>> | undefined;
 
-let root: protobuf.Root | undefined;
-let hasAllFiles = false;
-
-function loadFiles(names: readonly string[], into = new protobuf.Root()): protobuf.Root {
-  into.resolvePath = (_origin, target) => join(packageRoot(), 'proto', target);
-  into.loadSync(
-    names.map((name) => `${name}.proto`),
-    { keepCase: true },
-  );
-  into.resolveAll();
-  return into;
-}
-
-/** The types of proto/*.proto, loaded once: what codec, JSON and RPC reflect on. */
-export function protobufRoot(): protobuf.Root {
-  if (root === undefined || !hasAllFiles) root = loadFiles([...clientFiles, ...otherFiles], root);
-  hasAllFiles = true;
+/** Adds these definitions, by default all, and those that their fields refer to. */
+function loadDefinitions(names?: readonly string[]): protobuf.Root {
+  unloaded ??= new Map(Object.entries(JSON.parse(schemaJSON)));
+  const wanted = [...(names ?? unloaded.keys())];
+  for (const name of wanted) {
+    const definition = unloaded.get(name);
+    if (definition === undefined) continue;
+    unloaded.delete(name);
+    namespace.addJSON({ [name]: definition });
+    wanted.push(...Object.values(definition.fields ?? {}).map(({ type }) => type));
+  }
+  root.resolveAll();
   return root;
 }
+
+/** All types of proto/*.proto: what codec, JSON and RPC reflect on. */
+export const protobufRoot = (): protobuf.Root => loadDefinitions();
 
 const types = new Map<string, protobuf.Type>();
 
 export function messageType(name: string): protobuf.Type {
   let type = types.get(name);
   if (type === undefined) {
-    root ??= loadFiles(clientFiles);
-    const known = root.lookup(`shoal.${name}`, protobuf.Type) as protobuf.Type | null;
-    type = known ?? protobufRoot().lookupType(`shoal.${name}`);
+    type = loadDefinitions([name]).lookupType(`shoal.${name}`);
     types.set(name, type);
   }
   return type;

@@ -107,15 +107,11 @@ function externalBuiltins(): string[] {
   return defines.flatMap((define) => /^NODE_SHARED_BUILTIN_\w+_PATH=(.+)$/.exec(define)?.[1] ?? []);
 }
 
-/**
- * The files of this machine, by their paths in the image. All that can be moved are below `prefix`.
- * `packageFiles`: further files that the programs read, relative to the package root.
- */
+/** The files of this machine, by their paths in the image. All that can be moved are below `prefix`. */
 export async function imageFiles(
   libraries: readonly string[],
   prefix = '',
   included: readonly HelperProgram[] = programs,
-  packageFiles: readonly string[] = [],
 ): Promise<Map<string, string>> {
   const root = packageRoot();
   const bundled = new Set(included.map((program) => `${program}.cjs`));
@@ -123,7 +119,7 @@ export async function imageFiles(
     const code = await readFile(join(root, 'dist/bundle', name), 'utf8');
     for (const [, chunk] of code.matchAll(/require\("\.\/([\w-]+\.cjs)"\)/g)) bundled.add(chunk!);
   }
-  const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`), ...packageFiles];
+  const own = ['package.json', ...[...bundled].map((name) => `dist/bundle/${name}`)];
   return new Map([
     [`${prefix}${home}/node`, process.execPath],
     [`${prefix}${home}/${bundledKoffi()}`, koffiBinary()],

@@ -1,10 +1,9 @@
 import { execFile } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { promisify } from 'node:util';
 import { ShoalError } from '../../../model/errors.js';
-import { packageRoot } from '../../../model/package-root.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import {
   type ImageFiles,
@@ -48,7 +47,7 @@ export async function describeGitImage(): Promise<GitImage> {
   const certificates = trustedCertificates();
   const stamps = [...programs.values(), ...libraries].map((path) => [path, statSync(path).ctimeMs]);
   const files = new Map<string, string | Buffer>([
-    ...(await imageFiles(libraries, '', ['git-runner'], protoFiles())),
+    ...(await imageFiles(libraries, '', ['git-runner'])),
     ...programs,
     [gitImagePaths.certificates, Buffer.from(certificates)],
     ['/etc/passwd', Buffer.from(`nobody:x:${gitImageUser}:${gitImageUser}::/root:/bin/sh\n`)], // ssh needs an entry
@@ -59,13 +58,6 @@ export async function describeGitImage(): Promise<GitImage> {
     files,
     libraries,
   };
-}
-
-/** `git-runner` contains much of the client, which reads the schemas at run time. */
-function protoFiles(): string[] {
-  return readdirSync(join(packageRoot(), 'proto'))
-    .filter((name) => name.endsWith('.proto'))
-    .map((name) => `proto/${name}`);
 }
 
 function findProgram(name: string): string {
