@@ -10,7 +10,7 @@ import { locateTask, runInTask } from '../helpers/task-shell.js';
 const outside = '10.99.0.100';
 
 /** With the directives of the guide. It responds with its peer, and the client that it believes in. */
-const nginx = `echo 'server { listen 8000; set_real_ip_from 10.253.83.0/24; real_ip_header X-Forwarded-For;
+const nginx = `echo 'server { listen 8000; set_real_ip_from 10.253.83.0/24; real_ip_header X-Real-Ip;
   location / { return 200 "$realip_remote_addr $remote_addr"; } }' >/etc/nginx/conf.d/default.conf
 exec nginx -e stderr -c /etc/nginx/nginx.conf -g 'daemon off;'`;
 
