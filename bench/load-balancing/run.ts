@@ -8,6 +8,7 @@ import { parseArgs } from 'node:util';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
 import { tryRun } from '../../src/lab/run.js';
+import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../../test/helpers/eventually.js';
 import { docker, formCluster } from '../../test/helpers/lab.js';
 import { runningOf } from '../../test/helpers/service.js';
@@ -83,7 +84,11 @@ type PathAddresses = Record<Path, Record<Hop, Record<Kind, string>>>;
 export async function run(args: string[]): Promise<void> {
   const { values } = parseArgs({
     args,
-    options: { rounds: { type: 'string', default: '6' }, seconds: { type: 'string', default: '1' } },
+    options: {
+      rounds: { type: 'string', default: '6' },
+      seconds: { type: 'string', default: '1' },
+      'node-encryption': { type: 'boolean', default: false },
+    },
   });
   const folder = await mkdtemp(join(tmpdir(), 'shoal-bench-lb-'));
   const daemonFlags = ['--data-plane', 'kernel'];
@@ -92,7 +97,7 @@ export async function run(args: string[]): Promise<void> {
     await mkdir(join(folder, 'files'));
     await writeFile(join(folder, 'files', 'large'), randomBytes(large.bytes));
     await writeFile(join(folder, 'server.cfg'), serverConfig(folder, { small: `:${target.small}` }));
-    const { ways, ask, fetch, forget } = await startCluster(lab, folder);
+    const { ways, ask, fetch, forget } = await startCluster(lab, folder, values['node-encryption']);
     const figures = new Map<string, number[]>();
     const add = (key: string, value: number) => figures.set(key, [...(figures.get(key) ?? []), value]);
     for (let round = 0; round < Number(values.rounds); round++) {
@@ -139,7 +144,7 @@ export async function run(args: string[]): Promise<void> {
 }
 
 /** Starts the cluster, a task at each distance, and every balancer in front of them. */
-async function startCluster(lab: Lab, folder: string) {
+async function startCluster(lab: Lab, folder: string, isEncrypted: boolean) {
   const [first, second] = lab.hosts as [Host, Host];
   const must = async (on: Host, at: 'engine' | 'cluster', ...words: string[]) => {
     const output = await docker(on, at, ...words);
@@ -157,6 +162,10 @@ async function startCluster(lab: Lab, folder: string) {
     const ready = (await must(first, 'cluster', 'node', 'ls', '-q')).split('\n').length;
     return ready === 2 ? undefined : `${ready} of 2 nodes`;
   });
+  if (isEncrypted) {
+    const shoal = [join(packageRoot(), 'bin/shoal'), '-H', `unix://${first.apiSocket}`];
+    await shell(first, `${process.execPath} ${shoal.join(' ')} swarm update --node-encryption on`);
+  }
   await must(first, 'cluster', 'network', 'create', '-d', 'overlay', 'blue');
   const service = (name: string, on: Host, ...words: string[]) => {
     const place = ['--network', 'blue', '--constraint', `node.hostname==${on.name}`];
@@ -242,9 +251,10 @@ async function startCluster(lab: Lab, folder: string) {
   const forget = async () => {
     for (const host of lab.hosts) await shell(host, 'conntrack -F 2>/dev/null');
   };
-  await eventually(async () =>
-    (await shell(first, 'ip route show root 246.198.0.0/16 proto 83')) ? undefined : 'no direct routing',
-  );
+  if (!isEncrypted)
+    await eventually(async () =>
+      (await shell(first, 'ip route show root 246.198.0.0/16 proto 83')) ? undefined : 'no direct routing',
+    );
   for (const host of lab.hosts) await shell(host, noTimeWait);
   for (const hop of hops) {
     const { ContainerID } = (await task(hop)).Status.ContainerStatus!;
