@@ -138,6 +138,7 @@ const portsOf = (devices: readonly Device[], bridges: readonly string[], hasHair
  * carrier, and loses its neighbour entries. Throws what the tools throw.
  */
 export async function observeNewPorts(tools: KernelTools, known: ObservedState): Promise<ObservedState | undefined> {
+  if (known.neighbourProxies.size > 0) return undefined; // a port is not known to be new if the engine has set its hairpin mode
   const devices = parse<Device>(await tools.run('ip', ['-j', '-d', 'addr', 'show']));
   const bridges = devices.filter(isOurBridge).map(({ ifname }) => ifname);
   const inUse = new Set(portsOf(devices, known.bridges, true).map(({ master }) => master));
