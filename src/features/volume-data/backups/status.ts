@@ -50,7 +50,7 @@ export const backupsStatus: FeatureStatus = {
 
 /** Its owner should not learn that only from the next planned run. */
 function whyUnusable(view: View, { ServiceName, Location }: VolumeBackup): string | undefined {
-  const service = view.byName('Service', ServiceName);
+  const service = wholeView(view).byName('Service', ServiceName); // a viewer's has the name of the password's secret masked
   try {
     if (Location !== '' && backupLabelsOf(view, service?.Spec)) settingsOf(wholeView(view), service!);
     return undefined;

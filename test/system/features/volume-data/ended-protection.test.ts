@@ -24,6 +24,13 @@ describe('a change that ends backups or copies', () => {
       .join('\n');
   }
 
+  it('is not what a viewer is told of, for whom the name of the password is masked', async () => {
+    const viewer = await api.tokenOf('viewer', 'view');
+    await warningsOf('update --volume-backup manual');
+    assert.ok(api.backend.view.count('VolumeBackup') > 0);
+    assert.doesNotMatch((await api.call('GET', '/shoal/status', undefined, viewer)).text, /cannot be backed up/);
+  });
+
   it('says so in updates, rollbacks and dry runs, while other changes say nothing', async () => {
     assert.equal(await warningsOf('update --volume-copies 1 --volume-backup-command dump'), '');
     assert.match(
