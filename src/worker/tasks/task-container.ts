@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { maskOutput } from '../../model/access/mask-output.js';
+import { maskedNamesOf } from '../../model/access/masked-settings.js';
+import { cover } from '../../model/access/secret-forms.js';
 import { concealArguments } from '../../model/access/secret-text.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
@@ -192,12 +194,17 @@ export class TaskContainer {
         signal,
       });
       if (exitCode === 0) continue;
-      const command = this.#quote(commandLineOf(hook));
+      const command = this.#quoteCommand(hook, 'post_start');
       throw new ShoalError(
         'failed-precondition',
         `post-start hook failed (${exitCode}): ${command}: ${this.#quote(output)}`,
       );
     }
+  }
+
+  #quoteCommand({ command }: ContainerHook, composeKey: 'post_start' | 'pre_stop'): string {
+    const isMasked = maskedNamesOf(this.task.Spec?.ContainerSpec).includes(optionLabel(composeKey));
+    return isMasked ? cover : this.#quote(concealArguments(command).join(' '));
   }
 
   #quote(output: string): string {
@@ -250,7 +257,7 @@ export class TaskContainer {
   private async runPreStopHooks(container: Container, hooks: readonly ContainerHook[], end_ms: number): Promise<void> {
     const { clock, engine, log } = this.context;
     for (const hook of hooks) {
-      const command = this.#quote(commandLineOf(hook));
+      const command = this.#quoteCommand(hook, 'pre_stop');
       const what = { task: this.task.ID, command };
       let failure: string;
       try {
@@ -309,8 +316,6 @@ export class TaskContainer {
 
 const withMountsOf = ({ HostConfig: { Mounts } }: ContainerConfig, config: ContainerConfig): ContainerConfig =>
   Mounts ? { ...config, HostConfig: { ...config.HostConfig, Mounts } } : config;
-
-const commandLineOf = ({ command }: ContainerHook) => concealArguments(command).join(' ');
 
 const isUnavailable = (error: unknown) => error instanceof ShoalError && error.code === 'unavailable';
 

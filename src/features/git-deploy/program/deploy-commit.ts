@@ -134,6 +134,10 @@ function refuseDecryptedConfigs(project: Project, { decryptedPaths }: Repository
       );
 }
 
+/** A viewer's status is worked out from them. They hold names and paths, which often contain a decrypted word such as `postgres`. */
+const structuralLabels =
+  /^(?:com\.docker\.|shoal\.(?:depends-on|project\.|volume\.(?:backup\.covers|directories|unpinned)))/;
+
 /** Viewers would otherwise see the decrypted values that do not look secret. */
 function maskDecryptedSettings({ Labels, TaskTemplate }: ServiceSpec, files: RepositoryFiles): void {
   const container = TaskTemplate!.ContainerSpec!;
@@ -149,9 +153,8 @@ function maskDecryptedSettings({ Labels, TaskTemplate }: ServiceSpec, files: Rep
     },
   ];
   const settings = [...(container.Env ?? []).map(splitPair), ...maps.flatMap((map) => Object.entries(map ?? {}))];
-  // Docker's labels say to which stack a service belongs, and a stack is often named like its database.
   const names = settings.flatMap(([name, value = '']) =>
-    files.isDecrypted(name, value) && !name.startsWith('com.docker.') ? name : [],
+    files.isDecrypted(name, value) && !structuralLabels.test(name) ? name : [],
   );
   const listed = new Set([...maskedNamesOf(container), ...names]);
   if (names.length > 0) container.Labels = { ...container.Labels, [maskedLabel.name]: [...listed].join() };

@@ -77,6 +77,11 @@ describe('agent', () => {
       await clock.advanceUntil(() => node.state(failing) === 'failed');
       assert.match(node.status(failing).Err, /^post-start hook failed \(3\): sh -c exit 3/);
       assert.equal(engine.running().length, 0);
+
+      const Labels = { 'shoal.masked': 'shoal.post-start' };
+      const masked = assign(3, { Labels, OptionLabels: { 'shoal.post-start': 'sh -c "exit 3"' } });
+      await clock.advanceUntil(() => node.state(masked) === 'failed');
+      assert.match(node.status(masked).Err, /^post-start hook failed \(3\): \*+: /);
     });
 
     it('quotes its failed hooks without secrets and escapes, and not at all in an alert without logs', async () => {
