@@ -93,13 +93,20 @@ class OverlapGuard implements NodeFeature {
 
   /** Whether the container is another one of the task's slot, or of a removed service. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
   #isReplacedBy(task: Task, container: ContainerSummary): boolean {
-    if (container.labels[labelNames.serviceName] !== task.ServiceName) return this.#removed.has(taskOf(container));
+    if (container.labels[labelNames.serviceName] !== task.ServiceName) return this.#isOfRemovedService(container);
     const other = this.#tasks.get(taskOf(container));
     if (taskOf(container) === task.ID || runsBesideService(other)) return false;
     if (container.labels[labelNames.serviceID] !== task.ServiceID) return true;
     if (other !== undefined && other.JobIteration?.Index !== task.JobIteration?.Index) return true;
     const slot = container.labels[labelNames.taskName]?.split('.').at(-2) ?? '';
     return (/^\d+$/.test(slot) ? Number(slot) : 0) === task.Slot; // slot 0 is named by the node
+  }
+
+  /** As far as this node can tell: it keeps no task of that service. */
+  #isOfRemovedService(container: ContainerSummary): boolean {
+    const stays = ({ ID, ServiceID }: Task) =>
+      ServiceID === container.labels[labelNames.serviceID] && !this.#removed.has(ID);
+    return !runsBesideService(this.#tasks.get(taskOf(container))) && ![...this.#tasks.values()].some(stays);
   }
 }
 

@@ -4,6 +4,7 @@ import { takeoverLabel } from '../../model/service/import-hold.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { stackServiceName } from '../../model/service/stack-service-name.js';
 import type { Reason, Task } from '../../model/types.js';
+import { baseNameOf, haveSameImage } from '../../model/volume/overlap.js';
 import { labelNames } from '../../worker/container/labels.js';
 import type { ContainerMount, ListedContainer } from '../../worker/engine/container.js';
 
@@ -27,12 +28,28 @@ export function isPredecessor(task: Task, own: DataUser, other: DataUser): boole
   const { labels, image, command } = other.container;
   const [stack, key] = [task.ServiceLabels[stackLabel], serviceKeyOf(other.container)];
   if (labels[labelNames.serviceName] === task.ServiceName) return true;
+  if (!isUnmanaged(other.container)) return guardsAllPredecessors(task) && isRenamed(own, other);
   if (stackServiceName(labels[composeLabels.project] ?? '', key) === task.ServiceName) return true;
   if (!guardsAllPredecessors(task)) return false;
   const hasSameImage = baseNameOf(image) === baseNameOf(task.Spec?.ContainerSpec?.Image ?? '');
   const runsAlike = own.mount.target === other.mount.target && programOf(command) === programOf(own.container.command);
   if ((stack ? stackServiceName(stack, key) : key) === task.ServiceName) return hasSameImage || runsAlike;
   return (hasSameImage || isImageID(image)) && runsAlike && !own.mount.isReadOnly && !other.mount.isReadOnly;
+}
+
+/** Services of one stack often share an image and a volume, and differ only in their arguments. */
+function isRenamed(own: DataUser, other: DataUser): boolean {
+  const imageOf = ({ container }: DataUser) => ({
+    image: container.image,
+    serviceName: container.labels[labelNames.serviceName] ?? '',
+  });
+  return (
+    (haveSameImage(imageOf(own), imageOf(other)) || isImageID(other.container.image)) &&
+    own.container.command === other.container.command &&
+    own.mount.target === other.mount.target &&
+    !own.mount.isReadOnly &&
+    !other.mount.isReadOnly
+  );
 }
 
 export function unmanagedReason({ labels }: ListedContainer): Reason {
@@ -48,7 +65,6 @@ function serviceKeyOf({ labels }: ListedContainer): string {
   return labels[composeLabels.oneOff] === 'True' ? '' : (labels[composeLabels.service] ?? '');
 }
 
-const baseNameOf = (image: string) => image.replace(/^.*\//, '').replace(/[:@].*/, '');
 const isImageID = (image: string) => image.startsWith('sha256:');
 
 /** Without options. Those of a shell are its program. */

@@ -20,6 +20,18 @@ export function allowsOverlap(labels: Readonly<Record<string, string>>): boolean
   return volumeOverlapLabel.read(labels) === 'allow' || scheduleLabels.overlap.read(labels) === 'allow';
 }
 
+/** Without the registry, the namespace and the version. */
+export const baseNameOf = (image: string): string => image.replace(/^.*\//, '').replace(/[:@].*/, '');
+
+/** Whether one service may be the other under a new name, by their images. A built image is named after its service, and so is renamed with it. */
+export function haveSameImage(...both: { image: string; serviceName: string }[]): boolean {
+  const lettersOf = (name: string) => name.toLowerCase().replace(/[^a-z\d]/g, '');
+  return (
+    new Set(both.map(({ image }) => baseNameOf(image))).size === 1 ||
+    both.every(({ image, serviceName }) => lettersOf(baseNameOf(image)) === lettersOf(serviceName))
+  );
+}
+
 const isHostPath = (source: string) => source.startsWith('/');
 
 /** `source`: a volume's name, or a host path. */

@@ -53,6 +53,12 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
       ...(step.Action !== 'none' ? withoutOutdatedRun(rehearsal, step, operations) : checksOf(rehearsal, step)),
     );
   }
+  // The review of the change takes a service that no operation names for one that has left the file.
+  for (const name of wanted.keptServices ?? []) {
+    const { ID } = rehearsal.before.byName('Service', name) ?? {};
+    if (ID && !decided.steps.some((step) => step.ID === ID))
+      decided.operations.push({ Action: 'check', Kind: 'Service', ID });
+  }
   decided.steps = markAlreadyBroken(rehearsal, decided.steps);
   addStackWarnings(decided, silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!));
   return decided;

@@ -314,6 +314,10 @@ describe('the check of data before a change', () => {
     ] as const)
       assert.equal((await deploy(prunes, ...specs)).status, 200);
 
+    const request = { Prune: true, Kept: ['shop_db'], Services: [{ Spec: heir }] };
+    const headers = { 'Shoal-Data-Loss': 'refuse' };
+    assert.equal((await api.call('POST', '/shoal/stacks/shop/deploy?dryRun=true', request, headers)).status, 200);
+
     assert.match((await api.deploy(heir)).text, /two writers can corrupt it/);
     assert.deepEqual(problems(), []);
   });

@@ -103,6 +103,26 @@ describe('a task whose volume another container has', () => {
       assert.deepEqual([node.state(id), engine.running().length], ['running', 1]);
     });
 
+  const named = (ServiceName: string): TaskInit => ({ ...guarded, ServiceID: ServiceName, ServiceName });
+
+  it('starts while another service with its program is scaled down', async () => {
+    await run(1, data, named('worker'));
+    node.setDesiredState(await run(2, data, { ...named('worker'), Slot: 2 }), 'remove');
+    assert.equal(node.state(await run(3, data, guarded)), 'running');
+  });
+
+  for (const [outcome, what, Image, argument] of [
+    ['waits', 'was built under its old name', 'tool', '100000'],
+    ['starts', 'has other arguments', 'web', '99999'],
+  ] as const)
+    it(`${outcome} while a removed service stops that ${what}`, async () => {
+      const container = { Image, Command: ['sleep', argument], Mounts: [data], StopGracePeriod: grace_ms * 1e6 };
+      const old = node.assign(assignedTask(1, node.id, container, named('tool')));
+      await clock.advance(5_000);
+      node.setDesiredState(old, 'remove');
+      assert.equal(node.state(await run(2, data, guarded)), outcome === 'waits' ? 'starting' : 'running');
+    });
+
   it('waits for the host paths that the leader has named, and for no others', async () => {
     await run(1, directory);
     assert.match(node.status(await run(2, directory, guarded)).Err, /which has the path \/srv\/data$/);
