@@ -82,6 +82,19 @@ describe('a Compose project on real engines', function () {
     assert.equal(await inTask('moved_web', 'cat /data/db'), 'newer');
   });
 
+  it('never runs a renamed service beside the old one on ./data', async () => {
+    const script = `echo start >>/data/log; trap 'sleep 5; echo end >>/data/log; exit' TERM; sleep 9999 & wait`;
+    const compose = (name: string) => ({
+      'compose.yml': `services: {${name}: {image: "shoal/web:1", command: [sh, -c, "${script}"], volumes: ["./data:/data"]}}`,
+    });
+    const project = newProject(compose('db')).track();
+    await deploy(project, 'renamed');
+    project.write(compose('store'));
+    await assert.rejects(deploy(project, 'renamed'), /renamed_store and renamed_db run the same program.*--prune/s);
+    await run('stack', 'deploy', '--prune', '--resolve-image=never', '-c', project.file, 'renamed');
+    assert.equal(await inTask('renamed_store', 'cat /data/log'), 'start\nend\nstart');
+  });
+
   it('stays with a single file that its application wrote just before a crash', async () => {
     const command = '[sh, -c, "until test -e /crash; do sleep 0.1; done; printf written >/state.json; exit 1"]';
     const compose = `services: {web: {${web}, entrypoint: ${command}, volumes: ["./state.json:/state.json"]}}`;

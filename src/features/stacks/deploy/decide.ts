@@ -54,11 +54,9 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
     );
   }
   // The review of the change takes a service that no operation names for one that has left the file.
-  for (const name of wanted.keptServices ?? []) {
-    const { ID } = rehearsal.before.byName('Service', name) ?? {};
-    if (ID && !decided.steps.some((step) => step.ID === ID))
+  for (const { ID, Spec } of objectsOfStack(rehearsal.before, 'Service', stack))
+    if (wanted.keptServices?.includes(Spec!.Name) && !decided.steps.some((step) => step.ID === ID))
       decided.operations.push({ Action: 'check', Kind: 'Service', ID });
-  }
   decided.steps = markAlreadyBroken(rehearsal, decided.steps);
   addStackWarnings(decided, silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!));
   return decided;
