@@ -55,7 +55,7 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
   }
   // The review of the change takes a service that no operation names for one that has left the file.
   for (const { ID, Spec } of objectsOfStack(rehearsal.before, 'Service', stack))
-    if (wanted.keptServices?.includes(Spec!.Name) && !decided.steps.some((step) => step.ID === ID))
+    if (wanted.keptServices?.includes(Spec!.Name) && !wanted.services.some((one) => one.Spec!.Name === Spec!.Name))
       decided.operations.push({ Action: 'check', Kind: 'Service', ID });
   decided.steps = markAlreadyBroken(rehearsal, decided.steps);
   addStackWarnings(decided, silenceWarnings(rehearsal.view, rehearsal.api.silentNodes!));
