@@ -280,9 +280,9 @@ function record(release: RecordedVersion): void {
     if (release.featureLevel >= 4) await useLevel4();
     if (release.featureLevel >= 5) await useLevel5();
     if (release.featureLevel >= 6) await useLevel6();
+    await awaitAllKinds('log');
     if (release.featureLevel >= 5)
       await shoal(`swarm backup --passphrase-file ${directory}/passphrase ${directory}/swarm.backup`);
-    await awaitAllKinds('log');
     await shoal('swarm update --snapshot-interval 20');
     await awaitAllKinds('snapshot');
     await shoal('service update -d --label-add n=6 web'); // an entry after the snapshot
