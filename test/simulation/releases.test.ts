@@ -11,8 +11,9 @@ describe('watched releases', function () {
     simulateEach('releases', [73040414], '0.5'),
   );
 
-  itInFull('are rolled back although a restart has left only a handful of old requests, two of them failed', () =>
-    simulateEach('releases', [75186114], '0.5'),
+  itInFull(
+    'are rolled back although a restart has left only a handful of old requests, two or three of them failed',
+    () => simulateEach('releases', [75186114, 91067305], '0.5'),
   );
 
   itInFull('are not compared with an old task that lost its node', () => simulateEach('releases', [73186305], '0.5'));

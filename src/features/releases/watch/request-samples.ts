@@ -23,8 +23,8 @@ const samples_max = Math.max(...windows.map(({ slices, samplesEach }) => slices 
 const failures_min = 20;
 /** However few requests the old release had, its true error rate is taken to be at most this much above the counted one. */
 const uncertainty_max = 0.15;
-/** The counted rate includes this many good requests. Otherwise two failures among a handful would excuse a release that fails half. */
-const assumedRequests = 5;
+/** This many failures of the old release may be chance. Among a handful of requests, they would excuse a release that fails half. */
+const chanceFailures = 3;
 
 /** The other requests are those that tasks of the old release got at the same time. */
 type Sample = CanaryCounts & { at_ms: number };
@@ -87,7 +87,7 @@ function exceedsBaseline(
   tolerance: number,
   when: 'early' | 'final',
 ): boolean {
-  const highestRate = FailedRequests / (Requests + assumedRequests) + uncertainty_max;
+  const highestRate = Math.max(0, FailedRequests - chanceFailures) / Math.max(1, Requests) + uncertainty_max;
   if (failMoreOften({ ...counts, OtherRequests: 0 }, highestRate + tolerance, when)) return true;
   const compared = { ...counts, OtherRequests: Requests, OtherFailedRequests: FailedRequests };
   return Requests > 0 && failMoreOften(compared, tolerance, when);
