@@ -1,4 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { replacesData, replicaOf } from '../../../manager/volumes/changes.js';
 import { currentData, volumeLocationID, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stacksNamedIn } from '../../../manager/volumes/shown-text.js';
@@ -102,7 +103,10 @@ function arrivingHistories(view: View, change: VolumeChange): Record<string, str
 function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
   const standbys = new Set(volumeNamesOf(change).flatMap((name) => standbysOf(view, change.FromNodeID, name)));
   // Restored managers do not know of the rounds since their backup.
-  const mayBeNewer = volumeNamesOf(change).some((name) => view.volumeOn(change.FromNodeID, name)?.IsUnconfirmed);
+  const isUnconfirmed = volumeNamesOf(change).some((name) => view.volumeOn(change.FromNodeID, name)?.IsUnconfirmed);
+  // The source reports each round, so a lost one may have completed a round that nobody knows of.
+  const isSourceLost = !isNodeUp(view, change.FromNodeID);
+  const mayBeNewer = isUnconfirmed || (Boolean(change.Restore) && isSourceLost);
   return [...standbys]
     .filter(({ ID }) => ID !== change.CopyID)
     .map((copy) => {

@@ -1,10 +1,29 @@
 import { assertRepeatable, simulateEach, simulateSeeds } from '../../run-seeds.js';
 
+const unreportedRoundDefaults = [
+  '0.3',
+  'shoal.rebalance=off',
+  'shoal.lb.default-hold=2m',
+  'shoal.volume.on-loss=wait',
+  'shoal.http.proxy-subnet=10.253.83.0/24',
+  'shoal.task-ports=closed',
+  'shoal.local-restarts=on',
+  'shoal.image-expiry=all',
+  'shoal.log-rotation=on',
+  'shoal.volume.missing-external=fail',
+  'shoal.http.default-port=exposed',
+  'shoal.http.breaking-changes=refuse',
+  'shoal.volume.anonymous=keep',
+].join();
+
 describe('an owner who does ordinary things in random order', function () {
   this.timeout(3_600_000);
 
   it('keeps the data with seeds that once failed', () =>
     simulateEach('owner', [52, 53, 120, 174, 181, 210, 236, 246, 1174, 1226], '0.4,shoal.rebalance=off'));
+
+  it('keeps a standby whose last round its lost source has not reported, when an older backup is restored', () =>
+    simulateEach('owner', [91052312], unreportedRoundDefaults));
 
   it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
 
