@@ -150,6 +150,22 @@ describe('a file that the real SOPS has encrypted', () => {
         assert.match(out, /greeting[\s\S]*plain.*hello/);
         assert.doesNotMatch(out, /flamingo/);
       }
+      const warnings = (await cluster.shoal('git logs shop')).match(/\S+(?= of shop_web .* process list shows)/g);
+      assert.deepEqual(warnings?.sort(), ['command', 'healthcheck', 'shoal.post-start']);
+
+      await cluster.shoal('git redeploy --git-role admin shop');
+      const web =
+        '{image: "web:1", volumes: ["data:/data"], deploy: {labels: {shoal.http.host: $SITE, shoal.http.port: "80"}}}';
+      const data = '{driver_opts: {type: nfs, o: addr=nas, device: ":/$SHARE"}, labels: {owner: $SHARE}}';
+      await cluster.push({
+        'compose.yaml': `{services: {web: ${web}}, volumes: {data: ${data}}}`,
+        '.env': encrypted('SHARE=flamingo\nSITE=shop.example.com\n'),
+      });
+      assert.match(await cluster.shoal('volume inspect shop_data'), /:\/flamingo/);
+      const volume = (await cluster.tryShoal('volume inspect shop_data', viewer, viewer.host)).out;
+      assert.match(volume, /addr=nas/);
+      assert.doesNotMatch(volume, /flamingo/);
+      assert.match(await cluster.shoal('git logs shop'), /shoal.http.host of shop_web .* the list of routes shows/);
     } finally {
       await cluster.stop();
     }

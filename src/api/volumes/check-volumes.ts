@@ -1,6 +1,7 @@
 import { currentData, type ReplicaData, volumeOfData } from '../../manager/volumes/replica-data.js';
 import { namedMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
 import { concealMountOptions } from '../../model/access/conceal.js';
+import { maskedVolumeLabel } from '../../model/access/masked-settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { abbreviatedList, abbreviatedNodeList } from '../../model/node/node-names.js';
@@ -100,7 +101,10 @@ class MountCheck {
       // A mount without options takes any volume; but who takes the options away may expect them to be gone.
       const hasDroppedOptions = isNew && before.some((one) => isSameDriver(one, actual));
       if (!differs && (!hasDroppedOptions || isExternalVolume(mount, this.names.spec.Labels))) continue;
-      const [has, wants] = [describeDriver(actual), describeDriver(requested)];
+      const [has, wants] = [
+        describeDriver(actual, actual.Labels),
+        describeDriver(requested, mount.VolumeOptions?.Labels),
+      ];
       const settings = `has ${has}, but ${this.#service} asks for ${has === wants ? 'another secret in these options' : wants}`;
       const group = groups.get(name + settings) ?? { name, settings, volumes: [], isGrave: false };
       group.volumes.push(volume);
@@ -133,7 +137,7 @@ class MountCheck {
       if (isChanged && isUnknown) nodes.add(node);
     }
     if (nodes.size === 0) return undefined;
-    return `the volume ${this.#name} has not been reported by ${abbreviatedNodeList([...nodes])}: where it exists already, it keeps its earlier options and does not get ${describeDriver(requested)}. Give it another name, or remove it there`;
+    return `the volume ${this.#name} has not been reported by ${abbreviatedNodeList([...nodes])}: where it exists already, it keeps its earlier options and does not get ${describeDriver(requested, this.names.mount.VolumeOptions?.Labels)}. Give it another name, or remove it there`;
   }
 
   absentExternal(): string | undefined {
@@ -223,7 +227,9 @@ class MountCheck {
 }
 
 /** With secrets covered, for every caller: answers end up in the logs of pipelines. */
-function describeDriver({ Driver, Options }: VolumeDriver): string {
-  const options = Object.entries(concealMountOptions(Options)).map(([name, value]) => `${name}=${value}`);
+function describeDriver({ Driver, Options }: VolumeDriver, labels: Record<string, string> | undefined): string {
+  const options = Object.entries(concealMountOptions(Options, maskedVolumeLabel.read(labels))).map(
+    ([name, value]) => `${name}=${value}`,
+  );
   return `the driver ${Driver} ${options.length === 0 ? 'without options' : `with ${options.sort().join(' ')}`}`;
 }

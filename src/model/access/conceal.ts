@@ -11,7 +11,7 @@ import type {
   Volume,
   VolumeDescription,
 } from '../types.js';
-import { maskedNamesOf } from './masked-settings.js';
+import { maskedNamesOf, maskedVolumeLabel } from './masked-settings.js';
 import { cover } from './secret-forms.js';
 import { concealArguments, concealPair, concealValue, isSecretName } from './secret-text.js';
 
@@ -132,5 +132,6 @@ export function concealVolumes<T extends { Volumes: VolumeDescription[] }>(objec
 }
 
 function concealDescription(volume: VolumeDescription): VolumeDescription {
-  return { ...volume, Labels: concealMap(volume.Labels), Options: concealMountOptions(volume.Options) };
+  const masked = maskedVolumeLabel.read(volume.Labels);
+  return { ...volume, Labels: concealMap(volume.Labels, masked), Options: concealMountOptions(volume.Options, masked) };
 }

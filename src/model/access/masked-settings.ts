@@ -8,6 +8,13 @@ export const maskedLabel = labelRow('shoal.masked', (text) => text.split(','), {
   guide: 'git.md',
 });
 
+export const maskedVolumeLabel = labelRow('shoal.volume.masked', (text) => text.split(','), {
+  on: 'volume',
+  help: "The volume's labels and driver options that are masked for viewers, even if they do not look like secrets. Deployments from git list what has a value that SOPS had encrypted",
+  example: 'device,o',
+  guide: 'git.md',
+});
+
 export const maskedNamesOf = (
   container: { Labels?: Readonly<Record<string, string>> | null } | null | undefined,
 ): readonly string[] => maskedLabel.read(container?.Labels) ?? [];

@@ -1,5 +1,5 @@
 import * as featureLabels from '../../features/labels.js';
-import { maskedLabel } from '../access/masked-settings.js';
+import { maskedLabel, maskedVolumeLabel } from '../access/masked-settings.js';
 import { firewallMatchLabel } from '../network/firewall-match.js';
 import { nodeEncryptionLabel } from '../network/node-encryption.js';
 import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
@@ -40,6 +40,7 @@ export const labelTable: readonly LabelRow[] = [
   externalLinksLabel,
   exposeLabel,
   maskedLabel,
+  maskedVolumeLabel,
   dependsOnLabel,
   strategyLabel,
   priorityLabel,

@@ -6,10 +6,7 @@ import { findLocalProject } from '../../../cli/project/find-project.js';
 import { deployRequestOf, type StackPlan } from '../../../compose/convert/plan.js';
 import { bindMountsOf, pathChoicesOf } from '../../../compose/convert/project-paths.js';
 import { ComposeError } from '../../../compose/errors.js';
-import { type Project, resolveProjectPath } from '../../../compose/project.js';
-import { maskedLabel, maskedNamesOf } from '../../../model/access/masked-settings.js';
-import type { ServiceSpec } from '../../../model/api-types.js';
-import { splitPair } from '../../../model/text.js';
+import type { Project } from '../../../compose/project.js';
 import { dataLossHeader } from '../../../model/volume/data-loss.js';
 import { getStackRoutes } from '../../https/cli/sites.js';
 import { detachFlag } from '../../stacks/cli/apply/follow.js';
@@ -22,6 +19,7 @@ import type { DeployJob } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
+import { maskDecryptedSettings, refuseDecryptedConfigs } from './decrypted-values.js';
 import { LocationError } from './git-command.js';
 import type { RepositoryFiles } from './repository-files.js';
 
@@ -43,7 +41,9 @@ export async function deployCommit(
     defaultBuildMode: 'sources',
     commandWith: (flag) => `shoal deploy ${flag}`,
     nameImages: (project) => withOwnImageNames(stack, project),
-    changeService: (spec) => maskDecryptedSettings(spec, files),
+    changeService(spec) {
+      for (const warning of maskDecryptedSettings(spec, files)) context.err.write(`Warning: ${warning}\n`);
+    },
     async checkPlan(plan, kept) {
       if (plan.services.length === 0)
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
@@ -124,40 +124,6 @@ function refuseUnsetVariables({ documents }: Project): void {
     throw new ComposeError(
       `variables are not set: ${[...names].join(', ')}. If one may be empty, write it as \${NAME:-}.`,
     );
-}
-
-function refuseDecryptedConfigs(project: Project, { decryptedPaths }: RepositoryFiles): void {
-  for (const [name, { file }] of project.configs)
-    if (file && decryptedPaths.has(resolveProjectPath(file, project)))
-      throw new Error(
-        `configs.${name}: ${file} is encrypted, but the API shows the content of configs. List it in secrets`,
-      );
-}
-
-/** A viewer's status is worked out from them. They hold names and paths, which often contain a decrypted word such as `postgres`. */
-const structuralLabels =
-  /^(?:com\.docker\.|shoal\.(?:depends-on|project\.|volume\.(?:backup\.covers|directories|unpinned)))/;
-
-/** Viewers would otherwise see the decrypted values that do not look secret. */
-function maskDecryptedSettings({ Labels, TaskTemplate }: ServiceSpec, files: RepositoryFiles): void {
-  const container = TaskTemplate!.ContainerSpec!;
-  const volumes = (container.Mounts ?? []).map(({ VolumeOptions }) => VolumeOptions);
-  const maps = [
-    Labels,
-    container.Labels,
-    TaskTemplate!.LogDriver?.Options,
-    ...volumes.flatMap((volume) => [volume?.Labels, volume?.DriverConfig?.Options]),
-    {
-      command: [container.Command, container.Args].flat().join(' '),
-      healthcheck: container.Healthcheck?.Test?.join(' '),
-    },
-  ];
-  const settings = [...(container.Env ?? []).map(splitPair), ...maps.flatMap((map) => Object.entries(map ?? {}))];
-  const names = settings.flatMap(([name, value = '']) =>
-    files.isDecrypted(name, value) && !structuralLabels.test(name) ? name : [],
-  );
-  const listed = new Set([...maskedNamesOf(container), ...names]);
-  if (names.length > 0) container.Labels = { ...container.Labels, [maskedLabel.name]: [...listed].join() };
 }
 
 function digestsOfMounts({ project }: StackPlan, files: RepositoryFiles): unknown[] {
