@@ -14,8 +14,9 @@ import { failures_max, type Rollout } from '../../../../model/status/rollout.js'
 
 /** Less often after a while: a long wait needs no quick answer. */
 const pollInterval_ms = (elapsed_ms: number) => (elapsed_ms < 30_000 ? 300 : 2_000);
-/** While all services run, and only their monitoring period has to pass. */
+/** While all services run, and only a short monitoring period has to pass. */
 const lastPollInterval_ms = 100;
+const shortMonitor_ms = 5_000;
 /** The leader creates tasks at once. Without any after this time, another program does, later. */
 const firstTask_ms = 3_000;
 /** And this often: on a busy machine the leader is late, as the answers are. */
@@ -136,7 +137,8 @@ class StackWatcher {
         const heading = `not running after ${Math.round(elapsed_ms / 1000)} seconds: ${namesOf(late)}`;
         return await this.#fail(isVerified ? late : [], services, heading);
       }
-      const isAboutToEnd = isVerified && services.every(({ IsReached }) => IsReached);
+      const isMonitorShort = this.#changed(services).every((one) => one.MonitorMilliseconds <= shortMonitor_ms);
+      const isAboutToEnd = isVerified && isMonitorShort && services.every(({ IsReached }) => IsReached);
       await context.sleep(isAboutToEnd ? lastPollInterval_ms : pollInterval_ms(elapsed_ms), this.interrupted);
       if (this.interrupted.aborted && failed.length > 0) return await this.#fail(failed, services);
       if (this.interrupted.aborted) return this.#leave('');
