@@ -12,7 +12,7 @@ import type { WireGuard } from '../wireguard/wireguard.js';
 import { ChangeMonitor } from './change-monitor.js';
 import { tunnelAddress, tunnelDevice } from './identifiers.js';
 import { type KernelNetworksOptions, KernelState } from './kernel-state.js';
-import { type ObservedState, observeKernel, observeNewPorts } from './observed-state.js';
+import { listDevices, type ObservedState, observeKernel, withNewPorts } from './observed-state.js';
 import { SyncLoop, type SyncScope } from './sync-loop.js';
 
 const failures_max = 3;
@@ -309,13 +309,17 @@ export class KernelNetworks {
       return;
     }
     const { lastState } = this.state;
-    if (work !== 'all' && lastState !== undefined) {
+    const { tools } = this.options;
+    let devices = work === 'ports' ? await listDevices(tools) : undefined;
+    const known = devices && lastState ? withNewPorts(lastState, devices) : lastState;
+    if (work !== 'all' && known !== undefined) {
       try {
-        const known = work === 'ports' ? await observeNewPorts(this.options.tools, lastState) : lastState;
-        if (known !== undefined) return await this.applyState(topology, known, false);
-      } catch {} // another program has changed something since the last resync
+        return await this.applyState(topology, known, false);
+      } catch {
+        devices = undefined; // another program has changed something since the last resync
+      }
     }
-    await this.applyState(topology, await observeKernel(this.options.tools), true);
+    await this.applyState(topology, await observeKernel(tools, devices), true);
   }
 
   private async applyState(topology: NetworkTopology, observed: ObservedState, isResync: boolean): Promise<void> {

@@ -133,13 +133,17 @@ const portsOf = (devices: readonly Device[], bridges: readonly string[], hasHair
     ({ master = '', linkinfo }) => bridges.includes(master) && linkinfo?.info_slave_data?.hairpin === hasHairpin,
   );
 
+/** Throws what the tools throw. */
+export async function listDevices(tools: KernelTools): Promise<Device[]> {
+  return parse<Device>(await tools.run('ip', ['-j', '-d', 'addr', 'show']));
+}
+
 /**
  * The known state with the ports that containers have added since. Undefined if more may have changed: a bridge that had no port had no
- * carrier, and loses its neighbour entries. Throws what the tools throw.
+ * carrier, and loses its neighbour entries.
  */
-export async function observeNewPorts(tools: KernelTools, known: ObservedState): Promise<ObservedState | undefined> {
+export function withNewPorts(known: ObservedState, devices: readonly Device[]): ObservedState | undefined {
   if (known.neighbourProxies.size > 0) return undefined; // a port is not known to be new if the engine has set its hairpin mode
-  const devices = parse<Device>(await tools.run('ip', ['-j', '-d', 'addr', 'show']));
   const bridges = devices.filter(isOurBridge).map(({ ifname }) => ifname);
   const inUse = new Set(portsOf(devices, known.bridges, true).map(({ master }) => master));
   const added = portsOf(devices, bridges, false);
@@ -148,8 +152,8 @@ export async function observeNewPorts(tools: KernelTools, known: ObservedState):
 }
 
 /** Reads the kernel's state. Throws what the tools throw. */
-export async function observeKernel(tools: KernelTools): Promise<ObservedState> {
-  const devices = parse<Device>(await tools.run('ip', ['-j', '-d', 'addr', 'show']));
+export async function observeKernel(tools: KernelTools, listed?: readonly Device[]): Promise<ObservedState> {
+  const devices = listed ?? (await listDevices(tools));
   const [tunnel, encrypted, wireGuard] = [plainTunnel.device, encryptedTunnel.device, wireGuardDevice].map((device) =>
     devices.find(({ ifname }) => ifname === device),
   );
