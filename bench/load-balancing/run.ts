@@ -8,9 +8,8 @@ import { parseArgs } from 'node:util';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { Lab } from '../../src/lab/lab.js';
 import { tryRun } from '../../src/lab/run.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../../test/helpers/eventually.js';
-import { docker, formCluster } from '../../test/helpers/lab.js';
+import { docker, formCluster, shoalOutput } from '../../test/helpers/lab.js';
 import { runningOf } from '../../test/helpers/service.js';
 import { median, printTable } from '../figures.js';
 import { balancerHead, requestsPerSecond, serverConfig } from './haproxy.js';
@@ -163,8 +162,7 @@ async function startCluster(lab: Lab, folder: string, isEncrypted: boolean) {
     return ready === 2 ? undefined : `${ready} of 2 nodes`;
   });
   if (isEncrypted) {
-    const shoal = [join(packageRoot(), 'bin/shoal'), '-H', `unix://${first.apiSocket}`];
-    await shell(first, `${process.execPath} ${shoal.join(' ')} swarm update --node-encryption on`);
+    await shoalOutput(first, 'swarm', 'update', '--node-encryption', 'on');
   }
   await must(first, 'cluster', 'network', 'create', '-d', 'overlay', 'blue');
   const service = (name: string, on: Host, ...words: string[]) => {

@@ -85,28 +85,23 @@ class OverlapGuard implements NodeFeature {
   async #findUser(task: Task, starting: ReadonlySet<string>): Promise<Overlap | undefined> {
     const all = await this.node.engine.list({});
     const own = all.find((one) => taskOf(one) === task.ID);
+    const staying = [...this.#tasks.values()].filter(({ ID }) => !this.#removed.has(ID));
+    const stayingServiceIDs = new Set(staying.map(({ ServiceID }) => ServiceID));
     const others = all
       .filter((one) => one.phase === 'running' || starting.has(taskOf(one)))
-      .filter((one) => isUnmanaged(one) || this.#isReplacedBy(task, one));
+      .filter((one) => isUnmanaged(one) || this.#isReplacedBy(task, one, stayingServiceIDs));
     return own && (await findOverlaps(this.node.engine, task, own, others))[0];
   }
 
-  /** Whether the container is another one of the task's slot, or of a removed service. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
-  #isReplacedBy(task: Task, container: ContainerSummary): boolean {
-    if (container.labels[labelNames.serviceName] !== task.ServiceName) return this.#isOfRemovedService(container);
-    const other = this.#tasks.get(taskOf(container));
+  /** Whether the container is another one of the task's slot, or of a service of which this node keeps no task. Slots of a former service of the name, or of a former run, have no counterpart: all count. */
+  #isReplacedBy(task: Task, container: ContainerSummary, stayingServiceIDs: ReadonlySet<string>): boolean {
+    const [other, serviceID = ''] = [this.#tasks.get(taskOf(container)), container.labels[labelNames.serviceID]];
     if (taskOf(container) === task.ID || runsBesideService(other)) return false;
-    if (container.labels[labelNames.serviceID] !== task.ServiceID) return true;
+    if (container.labels[labelNames.serviceName] !== task.ServiceName) return !stayingServiceIDs.has(serviceID);
+    if (serviceID !== task.ServiceID) return true;
     if (other !== undefined && other.JobIteration?.Index !== task.JobIteration?.Index) return true;
     const slot = container.labels[labelNames.taskName]?.split('.').at(-2) ?? '';
     return (/^\d+$/.test(slot) ? Number(slot) : 0) === task.Slot; // slot 0 is named by the node
-  }
-
-  /** As far as this node can tell: it keeps no task of that service. */
-  #isOfRemovedService(container: ContainerSummary): boolean {
-    const stays = ({ ID, ServiceID }: Task) =>
-      ServiceID === container.labels[labelNames.serviceID] && !this.#removed.has(ID);
-    return !runsBesideService(this.#tasks.get(taskOf(container))) && ![...this.#tasks.values()].some(stays);
   }
 }
 

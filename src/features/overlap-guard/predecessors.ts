@@ -34,7 +34,7 @@ export function isPredecessor(task: Task, own: DataUser, other: DataUser): boole
   const hasSameImage = baseNameOf(image) === baseNameOf(task.Spec?.ContainerSpec?.Image ?? '');
   const runsAlike = own.mount.target === other.mount.target && programOf(command) === programOf(own.container.command);
   if ((stack ? stackServiceName(stack, key) : key) === task.ServiceName) return hasSameImage || runsAlike;
-  return (hasSameImage || isImageID(image)) && runsAlike && !own.mount.isReadOnly && !other.mount.isReadOnly;
+  return (hasSameImage || isImageID(image)) && runsAlike && writeAtSamePath(own, other);
 }
 
 /** Services of one stack often share an image and a volume, and differ only in their arguments. */
@@ -46,9 +46,7 @@ function isRenamed(own: DataUser, other: DataUser): boolean {
   return (
     (haveSameImage(imageOf(own), imageOf(other)) || isImageID(other.container.image)) &&
     own.container.command === other.container.command &&
-    own.mount.target === other.mount.target &&
-    !own.mount.isReadOnly &&
-    !other.mount.isReadOnly
+    writeAtSamePath(own, other)
   );
 }
 
@@ -69,3 +67,6 @@ const isImageID = (image: string) => image.startsWith('sha256:');
 
 /** Without options. Those of a shell are its program. */
 const programOf = (command: string) => (/sh -\w*c /.test(command) ? command : command.split(' -')[0]);
+
+const writeAtSamePath = ({ mount: a }: DataUser, { mount: b }: DataUser) =>
+  a.target === b.target && !a.isReadOnly && !b.isReadOnly;

@@ -3,7 +3,7 @@ import type * as grpc from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import type { Clock } from '../../../model/async/clock.js';
 import { startDeadline } from '../../../model/async/stall-tolerant-clock.js';
-import { protobufRoot } from '../../../model/encoding/codec.js';
+import { messageType } from '../../../model/encoding/codec.js';
 import { serviceClient, serviceDefinition } from '../../../model/encoding/rpc.js';
 import { ShoalError } from '../../../model/errors.js';
 import type { VolumeChunk, VolumeChunkInit } from '../../../model/types.js';
@@ -67,7 +67,7 @@ export function callReceiver(
 /** Encodes each VolumeChunk of data in the same buffer: gRPC has copied a message when it asks for the next. */
 function dataEncoder(): (pieces: readonly Buffer[]) => Buffer {
   const lengthDelimited = 2;
-  const tag = (protobufRoot().lookupType('VolumeChunk').fields.Data!.id << 3) | lengthDelimited;
+  const tag = (messageType('VolumeChunk').fields.Data!.id << 3) | lengthDelimited;
   const message = Buffer.alloc(batch_bytes_max + 16);
   return (pieces) => {
     const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
