@@ -5,7 +5,7 @@ import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
 import { lossesOfCreated, mountLosses } from './mount-losses.js';
 import { lossesOfNode } from './node-losses.js';
 import { protectionAtRisk, protectionLosses, protectionOfRemoved } from './protection-losses.js';
-import { secondWritersOf } from './renamed-services.js';
+import { secondWritersOf } from './second-writers.js';
 
 /**
  * The one check: compares the data that tasks have with what they will have after the operations. `movesVolumes`: of a drain that has been asked

@@ -74,6 +74,24 @@ describe('the bind mounts of a project', () => {
     assert.match((await api.shoal('volume backup ./other')).err, /no stack has a project directory/);
   });
 
+  it('are not shared with a second stack from the same directory, unless their path is absolute', async () => {
+    await runApp([bind('data')], relative('data'), { data: { Kind: 'directory' } });
+    const { Name, Labels } = mounting('staging_app', 'staging', {});
+    const TaskTemplate = { ContainerSpec: { Image: 'lab/other', Mounts: [bind('data')] } };
+    const create = (labels: object) =>
+      api.call(
+        'POST',
+        '/services/create',
+        { Name, Labels: { ...Labels, ...labels }, TaskTemplate },
+        { 'Shoal-Data-Loss': 'refuse' },
+      );
+    assert.match(
+      (await create(relative('data'))).body.message,
+      /staging_app and shop_app both write to the data in \/home\/me\/shop\/data.*\n.*a volume of its own/,
+    );
+    assert.equal((await create({})).status, 201);
+  });
+
   it('are backed up for a renamed stack, once the former one is removed', async () => {
     await api.addSecret('word');
     await api.shoal('swarm update --backup @daily --backup-repository /mnt/b --backup-password word');
