@@ -104,7 +104,8 @@ function followWithStandbys(view: View, change: VolumeChange): OperationInit[] {
   const standbys = new Set(volumeNamesOf(change).flatMap((name) => standbysOf(view, change.FromNodeID, name)));
   // Restored managers do not know of the rounds since their backup.
   const isUnconfirmed = volumeNamesOf(change).some((name) => view.volumeOn(change.FromNodeID, name)?.IsUnconfirmed);
-  // The source reports each round, so a lost one may have completed a round that nobody knows of.
+  // The source reports each round, so a lost one may have completed a round that nobody knows of. A promotion accepts
+  // the loss of that round, and needs the other standbys.
   const isSourceLost = !isNodeUp(view, change.FromNodeID);
   const mayBeNewer = isUnconfirmed || (Boolean(change.Restore) && isSourceLost);
   return [...standbys]
