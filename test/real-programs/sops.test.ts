@@ -150,22 +150,38 @@ describe('a file that the real SOPS has encrypted', () => {
         assert.match(out, /greeting[\s\S]*plain.*hello/);
         assert.doesNotMatch(out, /flamingo/);
       }
-      const warnings = (await cluster.shoal('git logs shop')).match(/\S+(?= of shop_web .* process list shows)/g);
-      assert.deepEqual(warnings?.sort(), ['command', 'healthcheck', 'shoal.post-start']);
+      const warnings = async () => (await cluster.shoal('git logs shop')).match(/(?<=Warning: ).*decrypted.*/g);
+      assert.deepEqual(await warnings(), [
+        "the node's process list shows a decrypted value in these settings of shop_web: command, healthcheck, shoal.post-start",
+      ]);
 
       await cluster.shoal('git redeploy --git-role admin shop');
-      const web =
-        '{image: "web:1", volumes: ["data:/data"], deploy: {labels: {shoal.http.host: $SITE, shoal.http.port: "80"}}}';
-      const data = '{driver_opts: {type: nfs, o: addr=nas, device: ":/$SHARE"}, labels: {owner: $SHARE}}';
+      const nfs = (device: string) => `{driver_opts: {type: nfs, o: addr=nas, device: ":/${device}"}}`;
+      const labels = '{shoal.http.host: $SITE, shoal.http.port: "80"}';
+      const web = `{image: "web:1", hostname: $SHARE, user: postgres, volumes: ["old:/old", "new:/new"], deploy: {labels: ${labels}}}`;
+      const networks = 'networks: {default: {labels: {of: $SHARE}}}';
+      const plainStack = `{services: {web: {image: "web:1", volumes: ["old:/old"]}}, volumes: {old: ${nfs('pelican')}}}`;
+      const env = encrypted('SHARE=pelican\nSITE=shop.example.com\nDB_USER=postgres\n');
+      await cluster.push({ 'compose.yaml': plainStack });
       await cluster.push({
-        'compose.yaml': `{services: {web: ${web}}, volumes: {data: ${data}}}`,
-        '.env': encrypted('SHARE=flamingo\nSITE=shop.example.com\n'),
+        'compose.yaml': `{services: {web: ${web}}, volumes: {old: ${nfs('$SHARE')}, new: ${nfs('$SHARE')}}, ${networks}}`,
+        '.env': env,
       });
-      assert.match(await cluster.shoal('volume inspect shop_data'), /:\/flamingo/);
-      const volume = (await cluster.tryShoal('volume inspect shop_data', viewer, viewer.host)).out;
-      assert.match(volume, /addr=nas/);
-      assert.doesNotMatch(volume, /flamingo/);
-      assert.match(await cluster.shoal('git logs shop'), /shoal.http.host of shop_web .* the list of routes shows/);
+      assert.deepEqual(await warnings(), [
+        'viewers can read a decrypted value in these settings of shop_web: Hostname, shoal.http.host',
+        'viewers can read a decrypted value in these settings of shop_default: of',
+      ]);
+      const { ContainerSpec } = cluster.api.backend.view.byName('Service', 'shop_web')!.Spec!.TaskTemplate!;
+      assert.equal(maskOutput('mount :/pelican failed', secretsInSpec(ContainerSpec)), 'mount ******** failed');
+      const assertMasked = async (name: string) => {
+        assert.match(await cluster.shoal(`volume inspect ${name}`), /:\/pelican/);
+        const { out } = await cluster.tryShoal(`volume inspect ${name}`, viewer, viewer.host);
+        assert.match(out, /addr=nas/);
+        assert.doesNotMatch(out, /pelican/);
+      };
+      await assertMasked('shop_old');
+      await cluster.shoal('service rm shop_web');
+      await assertMasked('shop_new');
     } finally {
       await cluster.stop();
     }

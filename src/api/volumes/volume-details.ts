@@ -1,5 +1,7 @@
 import { hostDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { namedVolumesOf } from '../../manager/volumes/task-volumes.js';
+import { concealDescription } from '../../model/access/conceal.js';
+import { maskedNamesOf } from '../../model/access/masked-settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import { valuesOf } from '../../model/generated/unions.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
@@ -79,8 +81,10 @@ export class VolumesOfNode {
     const moves = moveDetailsOf(this.view, volume);
     const [original] = moves.CopyOf ? this.view.volumesNamed(moves.CopyOf) : [volume];
     const { ProjectPath = '', Directory = '' } = original?.Description?.Alias ?? {};
+    // A volume that is older than its service's decrypted values does not list them itself.
+    const masked = mounts.flatMap(({ spec }) => maskedNamesOf(spec.TaskTemplate?.ContainerSpec));
     return complete('VolumeDetails', {
-      ...Description,
+      ...(this.caller.role === 'view' ? concealDescription(Description!, masked) : Description),
       ID,
       CreatedAt,
       NodeID,

@@ -88,7 +88,7 @@ function concealTaskSpec(spec: TaskSpec | null): TaskSpec | null {
   return concealed;
 }
 
-function concealServiceSpec(spec: ServiceSpec | null): ServiceSpec | null {
+export function concealServiceSpec(spec: ServiceSpec | null): ServiceSpec | null {
   if (spec === null) return null;
   const Labels = concealMap(spec.Labels, maskedNamesOf(spec.TaskTemplate?.ContainerSpec));
   return { ...spec, Labels, TaskTemplate: concealTaskSpec(spec.TaskTemplate) };
@@ -128,10 +128,10 @@ export function concealVolume(volume: Volume): Volume {
 }
 
 export function concealVolumes<T extends { Volumes: VolumeDescription[] }>(object: T): T {
-  return { ...object, Volumes: object.Volumes.map(concealDescription) };
+  return { ...object, Volumes: object.Volumes.map((volume) => concealDescription(volume)) };
 }
 
-function concealDescription(volume: VolumeDescription): VolumeDescription {
-  const masked = maskedVolumeLabel.read(volume.Labels);
+export function concealDescription(volume: VolumeDescription, listed: readonly string[] = []): VolumeDescription {
+  const masked = [...(maskedVolumeLabel.read(volume.Labels) ?? []), ...listed];
   return { ...volume, Labels: concealMap(volume.Labels, masked), Options: concealMountOptions(volume.Options, masked) };
 }

@@ -69,18 +69,20 @@ export function secretsWithin(text: string): string[] {
   });
 }
 
-/** Those in its environment, command, health check and hooks. */
+/** Those in its environment, command, health check and hooks, and the listed options of its volumes. */
 export function secretsInSpec(container: ContainerSpec | null | undefined): string[] {
   if (!container) return [];
-  const { Env, Command, Args, Healthcheck, OptionLabels } = container;
+  const { Env, Command, Args, Healthcheck, OptionLabels, Mounts } = container;
   const listed = maskedNamesOf(container);
   const named = Env.map(splitPair).flatMap(([name, value]) =>
     isSecretName(name) || listed.includes(name) ? value : [],
   );
   const [command, healthcheck] = [[...Command, ...Args].join(' '), Healthcheck?.Test.join(' ') ?? ''];
   const texts = Object.entries({ ...OptionLabels, command, healthcheck });
+  const options = Mounts.flatMap(({ VolumeOptions }) => Object.entries(VolumeOptions?.DriverConfig?.Options ?? {}));
   return [
     ...named.filter(isLongEnough),
+    ...options.flatMap(([name, text]) => (listed.includes(name) ? [text, ...wordsOf(text)].filter(isLongEnough) : [])),
     ...Env.flatMap(secretsWithin),
     ...texts.flatMap(([name, text]) => [
       ...secretsWithin(text),

@@ -10,9 +10,8 @@ export const maskedLabel = labelRow('shoal.masked', (text) => text.split(','), {
 
 export const maskedVolumeLabel = labelRow('shoal.volume.masked', (text) => text.split(','), {
   on: 'volume',
-  help: "The volume's labels and driver options that are masked for viewers, even if they do not look like secrets. Deployments from git list what has a value that SOPS had encrypted",
-  example: 'device,o',
-  guide: 'git.md',
+  help: "The volume's labels and driver options that are masked for viewers, because SOPS had encrypted their values",
+  isOwn: true,
 });
 
 export const maskedNamesOf = (

@@ -52,8 +52,10 @@ export class TaskEvidence {
     // Checks also fail because a program has crashed.
     const failedCheck = hasReason(status, 'unhealthy') ? evidence?.failedCheck : undefined;
     const Output = this.#outputOf(evidence?.log ?? '', failedCheck);
-    // The engine quotes a command that it cannot start.
-    const error = hasReason(status, 'start-failed') ? maskKnown(status.Err, this.#secrets) : status.Err;
+    // The engine quotes a command that it cannot start, and the options of a volume that it cannot mount.
+    const error = hasReason(status, 'create-failed', 'start-failed')
+      ? maskKnown(status.Err, this.#secrets)
+      : status.Err;
     return {
       ...status,
       Err: cause?.text ? `${error}: ${cause.text}` : error,

@@ -19,7 +19,7 @@ import type { DeployJob } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
-import { maskDecryptedSettings, refuseDecryptedConfigs } from './decrypted-values.js';
+import { exposureWarnings, maskDecryptedSettings, refuseDecryptedConfigs } from './decrypted-values.js';
 import { LocationError } from './git-command.js';
 import type { RepositoryFiles } from './repository-files.js';
 
@@ -41,9 +41,7 @@ export async function deployCommit(
     defaultBuildMode: 'sources',
     commandWith: (flag) => `shoal deploy ${flag}`,
     nameImages: (project) => withOwnImageNames(stack, project),
-    changeService(spec) {
-      for (const warning of maskDecryptedSettings(spec, files)) context.err.write(`Warning: ${warning}\n`);
-    },
+    changeService: (spec) => maskDecryptedSettings(spec, files),
     async checkPlan(plan, kept) {
       if (plan.services.length === 0)
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
@@ -53,6 +51,7 @@ export async function deployCommit(
       const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);
       if (Digest === job.lastDigest) throw new UnchangedCommit();
       await daemon.call('report', { Digest });
+      for (const warning of exposureWarnings(deployRequestOf(plan), files)) context.err.write(`Warning: ${warning}\n`);
       const isAccepted = options?.AcceptsDataLoss && ['', Digest].includes(options.AcceptedDigest);
       context.client.setHeader!(dataLossHeader, isAccepted ? 'accept' : 'refuse');
       const served = (await servedHostsOf(getStackRoutes(context, stack))) ?? [];

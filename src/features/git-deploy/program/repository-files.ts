@@ -23,13 +23,15 @@ export class RepositoryFiles {
   readonly secrets = new Set<string>();
   /** NAME=VALUE, of decrypted env files. */
   readonly #variables = new Set<string>();
+  /** The contents of the files that were not encrypted. */
+  readonly #plainFiles: Buffer[] = [];
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
 
   constructor(
     readonly root: string,
-    private readonly job: Pick<DeployJob, 'Variables' | 'AgeIdentity' | 'AgeRecipient'>,
+    private readonly job: Pick<DeployJob, 'stack' | 'Variables' | 'AgeIdentity' | 'AgeRecipient'>,
   ) {}
 
   /** Throws if the path, or a symbolic link in it, leads outside the repository. The path need not exist. */
@@ -44,6 +46,13 @@ export class RepositoryFiles {
     return this.#variables.has(`${name}=${value}`) || [...this.secrets].some((secret) => value.includes(secret));
   }
 
+  /** Whether a text contains a decrypted value. A word that the repository also has in plain text, such as `postgres`, is no secret. */
+  reveals(text: string): boolean {
+    const isPlain = (secret: string) =>
+      this.job.stack.includes(secret) || this.#plainFiles.some((content) => content.includes(secret));
+    return [...this.secrets].some((secret) => text.includes(secret) && !isPlain(secret));
+  }
+
   async read(path: string): Promise<Buffer> {
     const { Variables } = this.job;
     if (Variables === '' || !this.envFiles.has(path)) return this.#readDecrypted(path);
@@ -54,7 +63,10 @@ export class RepositoryFiles {
   async #readDecrypted(path: string): Promise<Buffer> {
     this.requireInside(path);
     const stored = readStored(path);
-    if (!isEncryptedBySops(stored)) return stored;
+    if (!isEncryptedBySops(stored)) {
+      this.#plainFiles.push(stored);
+      return stored;
+    }
     const key = { identity: this.job.AgeIdentity, recipient: this.job.AgeRecipient };
     const { content, secrets } = await decryptSops(stored, path, key).catch((error) => {
       throw fileError(path, messageOf(error));
