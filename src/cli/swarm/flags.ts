@@ -1,6 +1,7 @@
 import type { SwarmSpec } from '../../model/api-types.js';
 import { valuesOf } from '../../model/generated/unions.js';
 import { defaultClusterPort } from '../../model/node/cluster-port.js';
+import { heartbeat_ms_default } from '../../model/node/heartbeats.js';
 import type { NodeAvailability } from '../../model/types.js';
 import { booleanFlag, type FlagValues, integerFlag, textFlag, valueFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
@@ -37,7 +38,7 @@ const heartbeatFlag = valueFlag(
   'duration',
   'Dispatcher heartbeat period (ns|us|ms|s|m|h)',
   parseDuration,
-  { defaultText: '5s' },
+  { defaultText: `${heartbeat_ms_default / 1000}s` },
 );
 const maxSnapshotsFlag = integerFlag('max-snapshots', 'Number of additional Raft snapshots to retain', {
   kind: 'uint',

@@ -74,6 +74,7 @@ describe('help', () => {
       const dockers = lines
         .join('\n')
         .replace(/docker (?=config|node|secret|service|stack|swarm)/g, 'shoal ')
+        .replace(/(--dispatcher-heartbeat[\s\S]*?default\s+)5s/, (_all, start) => `${start}1s`) // failures are detected sooner
         .replace('swarm init [OPTIONS]', '$& [ssh://SERVER]')
         .replace('stack services to converge (default true)', 'stack services to converge'); // we wait
       if (`shoal ${command}` in flagTopics) assert.equal(withoutTopics(withoutOwn(out)), withoutTopics(dockers));
