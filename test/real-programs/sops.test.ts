@@ -116,7 +116,7 @@ describe('a file that the real SOPS has encrypted', () => {
         await cluster.push({
           ...compose('env_file: app.env, environment: [PLAIN=7, "GREETING=hello $WHO"]'),
           'app.env': encrypted(`PIN=7\nLICENCE="grey ${word}"\n`),
-          '.env': encrypted(`WHO='white ${word}'\n`),
+          '.env': encrypted(`WHO='white ${word}'\nQUOTED='pink "${word}"'\n`),
         });
       const variables = ['GREETING=hello white flamingo', 'LICENCE=grey flamingo', 'PIN=7', 'PLAIN=7'];
       assert.deepEqual(cluster.containerOf('shop_web')!.Env, variables);
@@ -136,6 +136,7 @@ describe('a file that the real SOPS has encrypted', () => {
         'deploy: {labels: {owner: $WHO}}',
         'logging: {driver: json-file, options: {tag: $WHO}}',
         'post_start: [{command: [greet, $WHO]}]',
+        'pre_stop: [{command: [greet, $QUOTED]}]',
       ];
       await cluster.push(compose(settings.join(', ')));
       assert.deepEqual(cluster.containerOf('shop_web')!.Args, ['serve', 'white flamingo']);
@@ -152,7 +153,7 @@ describe('a file that the real SOPS has encrypted', () => {
       }
       const warnings = async () => (await cluster.shoal('git logs shop')).match(/(?<=Warning: ).*decrypted.*/g);
       assert.deepEqual(await warnings(), [
-        "the node's process list shows a decrypted value in these settings of shop_web: command, healthcheck, shoal.post-start",
+        "the node's process list shows a decrypted value in these settings of shop_web: command, healthcheck, shoal.post-start, shoal.pre-stop",
       ]);
 
       await cluster.shoal('git redeploy --git-role admin shop');

@@ -50,7 +50,7 @@ export function exposureWarnings(request: DeployRequest, files: RepositoryFiles)
   if (files.secrets.size === 0) return [];
   const { Services = [], Networks = [], Secrets = [], Configs = [] } = request;
   const exposedIn = (settings: [string, string][]) =>
-    settings.flatMap(([name, text]) => (files.reveals(text) ? name : []));
+    settings.flatMap(([name, text]) => (files.reveals(text) ? (name === text ? 'the name of a label' : name) : []));
   const warningOf = (object: string, place: string, names: readonly string[]) =>
     names.length > 0
       ? [`${place} a decrypted value in these settings of ${object}: ${[...new Set(names)].join(', ')}`]
@@ -78,11 +78,11 @@ export function exposureWarnings(request: DeployRequest, files: RepositoryFiles)
   return [...ofServices, ...ofOthers];
 }
 
-/** Each with the name of its field. */
+/** Each with the name of its field. Names count too, since that of a label can have a variable. */
 function textsIn(value: unknown, name = ''): [name: string, text: string][] {
   if (typeof value === 'string') return [[name, value]];
   if (Array.isArray(value)) return value.flatMap((item) => textsIn(item, name));
-  return Object.entries(value ?? {}).flatMap(([field, part]) => textsIn(part, field));
+  return Object.entries(value ?? {}).flatMap(([field, part]) => [[field, field], ...textsIn(part, field)]);
 }
 
 export function refuseDecryptedConfigs(project: Project, { decryptedPaths }: RepositoryFiles): void {

@@ -23,8 +23,8 @@ export class RepositoryFiles {
   readonly secrets = new Set<string>();
   /** NAME=VALUE, of decrypted env files. */
   readonly #variables = new Set<string>();
-  /** The contents of the files that were not encrypted. */
-  readonly #plainFiles: Buffer[] = [];
+  /** The words of the files that were not encrypted. */
+  readonly #plainWords = new Set<string>();
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
@@ -48,8 +48,7 @@ export class RepositoryFiles {
 
   /** Whether a text contains a decrypted value. A word that the repository also has in plain text, such as `postgres`, is no secret. */
   reveals(text: string): boolean {
-    const isPlain = (secret: string) =>
-      this.job.stack.includes(secret) || this.#plainFiles.some((content) => content.includes(secret));
+    const isPlain = (secret: string) => secret === this.job.stack || this.#plainWords.has(secret);
     return [...this.secrets].some((secret) => text.includes(secret) && !isPlain(secret));
   }
 
@@ -64,7 +63,7 @@ export class RepositoryFiles {
     this.requireInside(path);
     const stored = readStored(path);
     if (!isEncryptedBySops(stored)) {
-      this.#plainFiles.push(stored);
+      for (const word of stored.toString().split(/[^\w.-]+/)) this.#plainWords.add(word);
       return stored;
     }
     const key = { identity: this.job.AgeIdentity, recipient: this.job.AgeRecipient };
@@ -74,7 +73,7 @@ export class RepositoryFiles {
     const variables = variablesIn(content);
     for (const [name, value] of variables) this.#variables.add(`${name}=${value}`);
     for (const secret of [...secrets, ...variables.values()])
-      if (secret.length >= secretLength_min) this.secrets.add(secret);
+      if (secret.length >= secretLength_min) this.secrets.add(secret).add(JSON.stringify(secret).slice(1, -1)); // as in the label of a hook
     this.decryptedPaths.add(path);
     return content;
   }
