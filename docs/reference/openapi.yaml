@@ -4890,7 +4890,7 @@ components:
             State:
               type: string
               description: off | up-to-date | other-suffix | unchecked | check-failed | no-registry | reported | rolled-back | pull-failed | too-young | outside-window | busy
-                | backing-up | backup-failed | backup-late | due; see docs/reference/images.md
+                | backing-up | backup-failed | backup-late | due
               enum:
                 - backing-up
                 - backup-failed
