@@ -4,7 +4,7 @@ import { booleanFlag } from './command-line/flag.js';
 
 export const acceptLossFlag = booleanFlag(
   acceptLossFlagName,
-  'Continue even if data is deleted, left behind or no longer backed up',
+  'Continue even if data is deleted, left behind or no longer backed up, or a route loses its protection',
   { isShoalOnly: true },
 );
 

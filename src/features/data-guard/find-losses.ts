@@ -4,8 +4,9 @@ import { anonymousOfRemoved, anonymousOfUpdate, hiddenRelease } from './anonymou
 import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
 import { lossesOfCreated, mountLosses } from './mount-losses.js';
 import { lossesOfNode } from './node-losses.js';
+import { openedRoutes } from './opened-routes.js';
 import { protectionAtRisk, protectionLosses, protectionOfRemoved } from './protection-losses.js';
-import { secondWritersOf } from './second-writers.js';
+import { renamedWriters, writersOfOtherStacks } from './second-writers.js';
 
 /**
  * The one check: compares the data that tasks have with what they will have after the operations. `movesVolumes`: of a drain that has been asked
@@ -18,12 +19,13 @@ export function findDataLosses(view: View, operations: readonly OperationInit[],
   const isOfSettings = change.after.cluster() !== before.cluster();
   const services = isOfSettings ? [...before.list('Service')] : ids.flatMap((id) => before.get('Service', id) ?? []);
   const nodes = ids.flatMap((id) => before.get('Node', id) ?? []);
-  const created = ids
-    .flatMap((id) => change.after.get('Service', id) ?? [])
-    .filter(({ Spec }) => !before.byName('Service', Spec!.Name));
+  const written = ids.flatMap((id) => change.after.get('Service', id) ?? []);
+  const created = written.filter(({ Spec }) => !before.byName('Service', Spec!.Name));
   return [
-    ...created.flatMap((service) => [...lossesOfCreated(change, service), ...secondWritersOf(change, service, ids)]),
+    ...created.flatMap((service) => [...lossesOfCreated(change, service), ...renamedWriters(change, service, ids)]),
+    ...written.flatMap((service) => writersOfOtherStacks(change, service)),
     ...services.flatMap((service) => lossesOfService(change, service)),
+    ...openedRoutes(change, services),
     ...nodes.flatMap((node) => lossesOfNode(change, node, movesVolumes)),
   ];
 }

@@ -2,51 +2,70 @@ import { isJob } from '../../model/service/service-mode.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { Mount, Service, ServiceSpec } from '../../model/types.js';
 import { cleanPath } from '../../model/volume/directories.js';
-import { allowsOverlap, haveSameImage } from '../../model/volume/overlap.js';
+import { allowsOverlap, haveSameImage, mountsConflict, volumeOverlapLabel } from '../../model/volume/overlap.js';
 import { projectPathOf } from '../../model/volume/project-mounts.js';
 import type { DataChange, DataLoss } from './data-change.js';
 import { mountsOfService, nodesWithData, sourceOfMount } from './mount-losses.js';
 
 /**
- * Finds the services on whose data a new one would write by mistake. One that is renamed in its Compose file keeps running under its old name, and
- * a project that is deployed twice from a directory on a node has `./data` once. `namedIDs`: the services that the change writes or checks, which
- * in a deployment are those that it has or spares from pruning.
+ * A service that is renamed in its Compose file keeps running under its old name, on the same data. `namedIDs`: the services that the change
+ * writes or checks, which in a deployment are those that it has or spares from pruning.
  */
-export function secondWritersOf({ before }: DataChange, created: Service, namedIDs: readonly string[]): DataLoss[] {
+export function renamedWriters({ before }: DataChange, created: Service, namedIDs: readonly string[]): DataLoss[] {
   const [spec, stack] = [created.Spec!, stackOf(created)];
   if (stack === '' || isJob(spec.Mode) || allowsOverlap(spec.Labels)) return [];
   const isWrittenByBoth = (mount: Mount) =>
     !mount.ReadOnly && mountsOfService(created).some((own) => !own.ReadOnly && placeOf(own) === placeOf(mount));
   return [...before.list('Service')].flatMap((old): DataLoss | [] => {
-    const { Name, Mode } = old.Spec!;
-    if (namedIDs.includes(old.ID) || isJob(Mode) || Mode?.Replicated?.Replicas === 0) return [];
-    const isOfStack = stackOf(old) === stack;
-    const isSuspect = (mount: Mount) =>
-      isOfStack ? runSameProgram(old.Spec!, spec) : isProjectPath(old.Spec!, mount) && isProjectPath(spec, mount);
+    const { Name } = old.Spec!;
+    if (stackOf(old) !== stack || namedIDs.includes(old.ID) || !runSameProgram(old.Spec!, spec)) return [];
     const mount = mountsOfService(old).find(
-      (one) => isWrittenByBoth(one) && isSuspect(one) && nodesWithData(before, old, one).length > 0,
+      (one) => isWrittenByBoth(one) && nodesWithData(before, old, one).length > 0,
     );
-    if (mount === undefined) return [];
-    const [overlap, remedy] = isOfStack
-      ? ['run the same program on the data', `deploy with --prune, which removes ${Name} before ${spec.Name} starts`]
-      : ['both write to the data', `give ${spec.Name} a volume of its own, or deploy ${stack} from another directory`];
+    if (mount === undefined || isJob(old.Spec!.Mode) || old.Spec!.Mode?.Replicated?.Replicas === 0) return [];
     return {
       services: [spec.Name],
-      message: `${spec.Name} and ${Name} ${overlap} in ${sourceOfMount(mount)}, and two writers can corrupt it`,
-      remedy,
+      message: `${spec.Name} and ${Name} run the same program on the data in ${sourceOfMount(mount)}, and two writers can corrupt it`,
+      remedy: `deploy with --prune, which removes ${Name} before ${spec.Name} starts`,
       isUncertain: true,
     };
   });
 }
 
-const placeOf = (mount: Mount) =>
-  JSON.stringify([sourceOfMount(mount), mount.VolumeOptions?.Subpath ?? '', cleanPath(mount.Target)]);
+/** A project that is deployed twice from one directory on a node, such as for staging, has `./data` only once. */
+export function writersOfOtherStacks({ before }: DataChange, next: Service): DataLoss[] {
+  const { Name, Labels } = next.Spec!;
+  const former = before.byName('Service', Name);
+  const known = former ? writtenProjectPaths(former).map(sourceOfMount) : [];
+  const added = writtenProjectPaths(next).filter((mount) => !known.includes(sourceOfMount(mount)));
+  if (added.length === 0 || allowsOverlap(Labels)) return [];
+  const writing = (mount: Mount) => ({ source: sourceOfMount(mount), isReadOnly: false });
+  return [...before.list('Service')].flatMap((other): DataLoss | [] => {
+    if (stackOf(other) === stackOf(next)) return [];
+    const mount = writtenProjectPaths(other).find(
+      (one) =>
+        added.some((own) => mountsConflict(writing(own), writing(one))) && nodesWithData(before, other, one).length > 0,
+    );
+    if (mount === undefined) return [];
+    return {
+      services: [Name],
+      message: `${Name} and ${other.Spec!.Name} can both write to ${sourceOfMount(mount)}, and two writers can corrupt data`,
+      remedy: `give ${Name} a volume of its own, or add :ro if it only reads. If you renamed the stack, first run: shoal stack rm ${stackOf(other)}. To share the path, add the label ${volumeOverlapLabel}=allow`,
+      isUncertain: true,
+    };
+  });
+}
 
 /** Stacks share a path outside their directories, such as `../uploads` or an absolute one, on purpose. */
-function isProjectPath({ Labels }: ServiceSpec, { Target }: Mount): boolean {
-  const path = projectPathOf(Labels, cleanPath(Target));
-  return path !== undefined && path.split('/')[0] !== '..';
+function writtenProjectPaths(service: Service): Mount[] {
+  return mountsOfService(service).filter(({ ReadOnly, Target }) => {
+    const path = projectPathOf(service.Spec!.Labels, cleanPath(Target));
+    return !ReadOnly && path !== undefined && path.split('/')[0] !== '..';
+  });
 }
+
+const placeOf = (mount: Mount) =>
+  JSON.stringify([sourceOfMount(mount), mount.VolumeOptions?.Subpath ?? '', cleanPath(mount.Target)]);
 
 function runSameProgram(a: ServiceSpec, b: ServiceSpec): boolean {
   const programOf = ({ Name, TaskTemplate }: ServiceSpec) => {

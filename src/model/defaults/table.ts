@@ -216,11 +216,6 @@ const rows = {
     effect: 'A change that would take a working HTTP route down is refused',
     label: 'shoal.http.breaking-changes',
   },
-  'http-manual-access-rules': {
-    values: { '0.1': 'warn', '0.5': 'refuse' },
-    effect:
-      'A deployment stops if it would remove a password, an allow list or a login that was added to a route by hand',
-  },
   'http-orders-per-token': {
     values: { '0.1': '0', '0.4': '20' },
     effect: 'An access token without the admin role can order only a limited number of new certificates per week',

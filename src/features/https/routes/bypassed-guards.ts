@@ -7,6 +7,8 @@ const guards: Record<string, (route: HttpRoute) => boolean> = {
   'IP allow list (--http-allow)': ({ Steps }) => Steps.some((step) => step.Allowed || step.AllowedSources),
 };
 
+export const guardsOf = (route: HttpRoute): string[] => Object.keys(guards).filter((name) => guards[name]!(route));
+
 /** What protects the router, and not the route. */
 export function guardMissingFrom(route: HttpRoute, router: HttpRoute): string | undefined {
   const lacking = Object.entries(guards).filter(([, has]) => !has(route));

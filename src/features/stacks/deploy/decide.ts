@@ -9,7 +9,7 @@ import { markAlreadyBroken } from './already-broken.js';
 import { fileSteps, type WantedFile } from './file-steps.js';
 import { inOrderOfHandovers, releasePorts } from './handovers.js';
 import { withJobRun, withoutOutdatedRun } from './jobs.js';
-import { checkManualChanges } from './manual-changes.js';
+import { warnOfManualChanges } from './manual-changes.js';
 import { networkStep } from './network-step.js';
 import type { Rehearsal, Rehearsed } from './rehearsal.js';
 import { removalStep, serviceStep, withFileIDs } from './service-steps.js';
@@ -48,7 +48,7 @@ export async function decideSteps(rehearsal: Rehearsal, stack: string, wanted: W
   const decided: Rehearsed = { steps: [], operations: [...project] };
   for (const { steps, operations } of all) {
     const step = withJobRun(rehearsal, steps[0]!, { changesAnything, runsJobs: wanted.runsJobs });
-    decided.steps.push(checkManualChanges(rehearsal, stack, step), ...steps.slice(1));
+    decided.steps.push(warnOfManualChanges(rehearsal, stack, step), ...steps.slice(1));
     decided.operations.push(
       ...(step.Action !== 'none' ? withoutOutdatedRun(rehearsal, step, operations) : checksOf(rehearsal, step)),
     );

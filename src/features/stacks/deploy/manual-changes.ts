@@ -1,7 +1,4 @@
-import { isRouted } from '../../../manager/reconcile/routed-ports.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
-import { ShoalError } from '../../../model/errors.js';
 import { imageLabel } from '../../../model/service/stack-label.js';
 import type { DeployStep, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -12,14 +9,8 @@ import type { Rehearsal } from './rehearsal.js';
 /** Deployments are expected to set these, or they follow from other fields. */
 const ignoredFields = new Set(['Image', 'ImagePin', 'Platforms', 'ForceUpdate', 'Mode', 'OptionLabels']);
 
-/** Without these labels, a route is open to everybody. */
-const accessRules = /^shoal\.http\.(?:routes\.[^.]+\.)?(?:passwords|allow|forward-auth)$/;
-
-/**
- * Warns if the step undoes what no deployment has set, as after `service update --env-add`, and throws if that opens a route. Values may be secret,
- * so only names are shown.
- */
-export function checkManualChanges({ before, store }: Rehearsal, stack: string, step: DeployStep): DeployStep {
+/** Warns if the step undoes what no deployment has set, as after `service update --env-add`. Values may be secret, so only names are shown. */
+export function warnOfManualChanges({ before, store }: Rehearsal, stack: string, step: DeployStep): DeployStep {
   const [present, next] = [before, store].map((view) => view.byName('Service', step.Name));
   if (step.Kind !== 'service' || step.Action === 'none' || !present || !next) return step;
   const deployed = deployedSpecsOf(before, stack, present);
@@ -27,26 +18,8 @@ export function checkManualChanges({ before, store }: Rehearsal, stack: string, 
   const known = new Set([next, ...deployed].flatMap((one) => settingsOf(store, one).map(({ key }) => key)));
   const names = new Set(settingsOf(store, present).flatMap(({ key, name }) => (known.has(key) ? [] : name)));
   if (names.size === 0) return step;
-  const lostRules = Object.keys(present.Spec!.Labels).filter(
-    (label) => accessRules.test(label) && names.has(`label ${label}`) && !(label in next.Spec!.Labels),
-  );
-  if (
-    lostRules.length > 0 &&
-    isRouted(store, next) &&
-    settingOf('http-manual-access-rules', before.cluster()) === 'refuse'
-  )
-    throw openRouteError(present, lostRules);
   const warning = `service ${step.Name} loses settings that were made outside its deployments: ${[...names].join(', ')}. To keep them, add them to the Compose file`;
   return { ...step, Warnings: [...step.Warnings, warning] };
-}
-
-function openRouteError({ Spec }: Service, labels: readonly string[]): ShoalError {
-  const settings = labels.map((label) => `${label}: ${JSON.stringify(Spec!.Labels[label])}`).join(', ');
-  const removal = labels.map((label) => `--label-rm ${label}`).join(' ');
-  return new ShoalError(
-    'failed-precondition',
-    `service ${Spec!.Name} would lose access rules that were added outside its deployments, and its route would be open.\nTo keep them, add to deploy.labels in the Compose file: ${settings}\nTo remove them: shoal service update ${removal} ${Spec!.Name}`,
-  );
 }
 
 /** The specs of the deployments that the present one may come from: after a rollback of the service, that is not the last. */

@@ -183,20 +183,4 @@ describe('a command that waits for a release', () => {
     }
     assert.doesNotMatch(await deploy(service('web', '3')), /loses/);
   });
-
-  it('stops if it would drop an access rule that was added by hand, and both of its remedies work', async () => {
-    const site = (more = '') =>
-      service('web', '1', `deploy: {labels: {shoal.http.host: a.test, shoal.http.port: "80", ${more}}}`);
-    const refusal = async () => {
-      await deploy(site());
-      await cluster.change('service update -d --http-allow 198.51.100.0/24 shop_web');
-      const err = await cluster.exits(1, `${file(site())} -d`);
-      assert.match(err, /shop_web would lose access rules/);
-      return err;
-    };
-    await cluster.change(`${/To remove them: shoal (.*)/.exec(await refusal())![1]} -d`);
-    assert.doesNotMatch(await deploy(site(/in the Compose file: (.*)/.exec(await refusal())![1])), /lose/);
-    await cluster.shoal('swarm update --defaults 0.4 --yes');
-    assert.match(await deploy(site()), /loses settings .*: label shoal.http.allow/);
-  });
 });

@@ -87,9 +87,15 @@ describe('the bind mounts of a project', () => {
       );
     assert.match(
       (await create(relative('data'))).body.message,
-      /staging_app and shop_app both write to the data in \/home\/me\/shop\/data.*\n.*a volume of its own/,
+      /staging_app and shop_app can both write to \/home\/me\/shop\/data.*\n.*a volume of its own/,
     );
     assert.equal((await create({})).status, 201);
+    const inner = {
+      Name,
+      Labels: { ...Labels, ...relative('data/db') },
+      TaskTemplate: { ContainerSpec: { Image: 'lab/other', Mounts: [bind('data/db')] } },
+    };
+    assert.match((await api.deploy(inner)).text, /can both write to/);
   });
 
   it('are backed up for a renamed stack, once the former one is removed', async () => {
