@@ -151,7 +151,8 @@ describe('a file that the real SOPS has encrypted', () => {
         assert.match(out, /greeting[\s\S]*plain.*hello/);
         assert.doesNotMatch(out, /flamingo/);
       }
-      const warnings = async () => (await cluster.shoal('git logs shop')).match(/(?<=Warning: ).*decrypted.*/g);
+      const warnings = async () =>
+        (await cluster.shoal('git logs shop')).match(/(?<=Warning: ).*decrypted.*(?=\. If it is confidential)/g);
       assert.deepEqual(await warnings(), [
         "the node's process list shows a decrypted value in these settings of shop_web: command, healthcheck, shoal.post-start, shoal.pre-stop",
       ]);

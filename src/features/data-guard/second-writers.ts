@@ -50,7 +50,7 @@ export function writersOfOtherStacks({ before }: DataChange, next: Service): Dat
     return {
       services: [Name],
       message: `${Name} and ${other.Spec!.Name} can both write to ${sourceOfMount(mount)}, and two writers can corrupt data`,
-      remedy: `give ${Name} a volume of its own, or add :ro if it only reads. If you renamed the stack, first run: shoal stack rm ${stackOf(other)}. To share the path, add the label ${volumeOverlapLabel}=allow`,
+      remedy: `give ${Name} a volume of its own, or add :ro if it only reads. If you renamed the stack, first run: shoal stack rm ${stackOf(other)}. To share the path, add ${volumeOverlapLabel}: allow below deploy.labels`,
       isUncertain: true,
     };
   });

@@ -14,8 +14,8 @@ declare module '../../model/status/problem-codes.js' {
      */
     'git-deployment-failed': 'problem';
     /**
-     * The latest commit of a watched stack would lose data, and waits for your decision.
-     * @fix Push a commit that keeps the data, or run `shoal git redeploy --accept-data-loss STACK`.
+     * The latest commit of a watched stack would lose data or protection, and waits for your decision.
+     * @fix Push a commit that keeps it, or run `shoal git redeploy --accept-data-loss STACK`.
      */
     'git-deployment-blocked': 'problem';
     /**

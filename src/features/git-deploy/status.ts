@@ -60,8 +60,8 @@ function commitProblem(view: View, source: GitSource): Problem | undefined {
   if (run.State === 'blocked')
     return newProblem('git-deployment-blocked', subject, {
       ...words,
-      Message: `Stack ${stack} would lose data with ${commit}`,
-      Remedy: 'Nothing was changed. Push a commit that keeps the data, or accept the loss:',
+      Message: `Stack ${stack} would lose data or protection with ${commit}`,
+      Remedy: 'Nothing was changed. Push a commit that keeps it, or accept the loss:',
       Command: redeployCommand(stack, `--${acceptLossFlagName}`),
     });
   const remedy = findUnpulledRun(view, source)
@@ -81,7 +81,8 @@ function driftNotice(view: View, source: GitSource): Problem | undefined {
   return newProblem('git-drift', stack, {
     Severity: 'warning',
     Message: `Stack ${stack} has drifted from git: ${abbreviatedList(services)} changed outside its repository`,
-    Remedy: 'The next commit that touches the stack undoes that. To undo it now:',
+    Remedy:
+      'The next commit that touches the stack undoes that, or waits if it would lose data or protection. To undo it now:',
     Command: redeployCommand(stack),
     Facts: { stack, services: services.join() },
   });

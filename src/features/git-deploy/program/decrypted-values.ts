@@ -53,7 +53,9 @@ export function exposureWarnings(request: DeployRequest, files: RepositoryFiles)
     settings.flatMap(([name, text]) => (files.reveals(text) ? (name === text ? 'the name of a label' : name) : []));
   const warningOf = (object: string, place: string, names: readonly string[]) =>
     names.length > 0
-      ? [`${place} a decrypted value in these settings of ${object}: ${[...new Set(names)].join(', ')}`]
+      ? [
+          `${place} a decrypted value in these settings of ${object}: ${[...new Set(names)].join(', ')}. If it is confidential, pass it as a variable or a secret instead`,
+        ]
       : [];
   const ofServices = Services.flatMap(({ Spec }) => {
     const spec = fromJSON('ServiceSpec', parseJSON(stringifyJSON(Spec))); // as the daemon receives it

@@ -132,7 +132,10 @@ function digestsOfMounts({ project }: StackPlan, files: RepositoryFiles): unknow
 }
 
 /** The usual `.env` is not committed. */
-export function adviceOnVariables({ stack, Variables }: DeployJob, { envFiles }: RepositoryFiles): string {
-  if (Variables !== '' || envFiles.size === 0 || [...envFiles].some(existsSync)) return '';
+export function adviceOnVariables(
+  { stack, Variables }: DeployJob,
+  { envFiles, mayUseVariables }: RepositoryFiles,
+): string {
+  if (Variables !== '' || !mayUseVariables || envFiles.size === 0 || [...envFiles].some(existsSync)) return '';
   return `\nIf the project needs a .env file, which the repository lacks, store it with the stack: ${redeployCommand(stack, '--env-file .env')}`;
 }

@@ -28,6 +28,8 @@ export class RepositoryFiles {
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
+  /** Whether a file that was read has a `$`, names an env file, or is encrypted. */
+  mayUseVariables = false;
 
   constructor(
     readonly root: string,
@@ -62,6 +64,7 @@ export class RepositoryFiles {
   async #readDecrypted(path: string): Promise<Buffer> {
     this.requireInside(path);
     const stored = readStored(path);
+    this.mayUseVariables ||= stored.includes('$') || stored.includes('env_file') || isEncryptedBySops(stored);
     if (!isEncryptedBySops(stored)) {
       for (const word of stored.toString().split(/[^\w.-]+/)) this.#plainWords.add(word);
       return stored;

@@ -86,6 +86,13 @@ describe('a deployment from git', () => {
     assert.match(await cluster.shoal('git inspect shop'), /operate, with builds/);
   });
 
+  itInFull('advises a .env file only for a project that has variables', async () => {
+    cluster.tree.commit(web('volumse: []'));
+    assert.doesNotMatch((await cluster.tryShoal(deploy(''))).err, /\.env/);
+    cluster.tree.commit(web('environment: ["A=${A:?}"]'));
+    assert.match((await cluster.tryShoal(deploy(''))).err, /needs a \.env file/);
+  });
+
   itInFull('masks a secret that follows 20 KiB of other variables', async () => {
     cluster.tree.commit(web('ports: ["${DB_PASSWORD}"]'));
     const padding = Array.from({ length: 400 }, (_, at) => `NOTE_${at}=${'a'.repeat(45)}\n`).join('');
