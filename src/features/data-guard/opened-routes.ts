@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { HttpRoute, Service } from '../../model/types.js';
-import { traefikMemoryOf } from '../https/admission/breaking-changes.js';
 import { routesOfBoth } from '../https/admission/outages.js';
 import { guardsOf } from '../https/routes/bypassed-guards.js';
 import type { DataChange, DataLoss } from './data-change.js';
@@ -26,7 +25,7 @@ export function openedRoutes({ before, after }: DataChange, changed: readonly Se
       );
   }
   if (lostLabels.size === 0) return [];
-  const [former, routes] = routesOfBoth(before, after, traefikMemoryOf(before));
+  const [former, routes] = routesOfBoth(before, after);
   return former.flatMap((old): DataLoss | [] => {
     const labels = lostLabels.get(old.ServiceID);
     if (labels === undefined || !isServed(old)) return [];
