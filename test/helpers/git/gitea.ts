@@ -27,6 +27,8 @@ export class Gitea {
   token = '';
   #directory = '';
   #server: ChildProcess | undefined;
+  /** The next file in this process may need them to reach a registry. */
+  readonly #machineRoots = process.env.NODE_EXTRA_CA_CERTS;
 
   constructor(
     private readonly lab: () => Lab,
@@ -89,7 +91,8 @@ export class Gitea {
   }
 
   async remove(): Promise<void> {
-    delete process.env.NODE_EXTRA_CA_CERTS;
+    if (this.#machineRoots === undefined) delete process.env.NODE_EXTRA_CA_CERTS;
+    else process.env.NODE_EXTRA_CA_CERTS = this.#machineRoots;
     await this.stop();
     rmSync(this.#directory, { recursive: true, force: true });
   }
