@@ -31,10 +31,10 @@ export class ReleasingCluster extends FollowingCluster {
   }
 
   /** Runs a command that waits. */
-  wait(line: string, meanwhile?: () => void) {
+  wait(line: string, meanwhile?: () => unknown) {
     const onSleep = () => {
       this.pass(0.3);
-      meanwhile?.();
+      return meanwhile?.();
     };
     return cli(this, line.split(' '), { folder: this.api.folder, onSleep });
   }

@@ -175,5 +175,5 @@ async function followRun(context: CommandContext, values: FlagValues, stack: str
   }
   const services = await getStackServices(context, stack);
   const unchanged = services.map(({ ID }) => ({ Kind: 'service', ID, Action: 'none' as const }));
-  await waitForSteps(context, stack, Steps ?? unchanged, values);
+  await waitForSteps(context, stack, Deployment, Steps ?? unchanged, values);
 }

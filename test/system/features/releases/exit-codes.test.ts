@@ -104,6 +104,35 @@ describe('a command that waits for a release', () => {
     assert.equal(cluster.build, '2');
   });
 
+  /** Runs another command while `line` waits. */
+  async function waitDuring(line: string, other: () => string) {
+    let interruption: Promise<unknown> | undefined;
+    const { code, err } = await cluster.wait(line, () => {
+      interruption ??= cluster.change(`${other()} -d`, 0);
+      return interruption;
+    });
+    return `${code} ${err}`;
+  }
+
+  it('fails if a later deployment or a rollback supersedes it, and only warns with the defaults of 0.4', async () => {
+    const web = (tag: string) => file(service('web', tag));
+    await deploy(service('web', '1'));
+    const text = await waitDuring(web('2'), () => web('3'));
+    assert.match(text, /^1 Deployment 2 was superseded before it finished: deployment 3 has changed shop_web/);
+    assert.equal(cluster.build, '3');
+    assert.match((await cluster.shoal(/: shoal (.*)\n$/.exec(text)![1]!)).out, /^2 .*superseded/m);
+    assert.match(await waitDuring(web('4'), () => 'stack rollback shop'), /^1 Deployment 4 was superseded/);
+    cluster.setCluster(defaultsFields('0.4'));
+    assert.match(await waitDuring(web('5'), () => web('6')), /^0 .*was superseded/s);
+  });
+
+  it('succeeds if a later deployment is the same, or changes only other services', async () => {
+    const both = (web: string, worker: string) => file(service('web', web), service('worker', worker));
+    await cluster.change(`${both('1', 'w1')} -d`);
+    assert.equal(await waitDuring(both('2', 'w1'), () => both('2', 'w1')), '0 ');
+    assert.equal(await waitDuring(both('3', 'w1'), () => both('3', 'w2')), '0 ');
+  });
+
   it('fails if no node can run it, once the services of its build are back', async () => {
     await deploy(service('web', '1'), service('worker', '1'));
     const text = await cluster.exits(1, file(service('web', '2', huge), service('worker', '2')));

@@ -30,7 +30,7 @@ const timeout_ms_default = 600_000;
 export async function followDeployment(
   context: CommandContext,
   stack: string,
-  { Steps = [], RolledBackTo }: DeployResult,
+  { Number: number, Steps = [], RolledBackTo }: DeployResult,
   values: FlagValues,
 ): Promise<void> {
   printSteps(context, { Steps, RolledBackTo });
@@ -40,12 +40,13 @@ export async function followDeployment(
       `Skipping jobs: ${skipped.join(', ')}. What they have changed stays. To run them: shoal stack rollback --run-jobs --to ${RolledBackTo} ${stack}\n`,
     );
   }
-  if (!values.get(detachFlag)) await waitForSteps(context, stack, Steps, values);
+  if (!values.get(detachFlag)) await waitForSteps(context, stack, number, Steps, values);
 }
 
 export async function waitForSteps(
   context: CommandContext,
   stack: string,
+  deployment: number | undefined,
   steps: readonly DeployStep[],
   values: FlagValues,
 ): Promise<void> {
@@ -55,6 +56,7 @@ export async function waitForSteps(
   const idsOf = (some: DeployStep[]) => some.map(({ ID = '' }) => ID);
   await waitForStack(context, stack, idsOf(services), {
     ...waitOptionsOf(values),
+    deployment,
     unchanged: new Set(idsOf(services.filter(({ Action }) => Action === 'none'))),
   });
 }

@@ -11,6 +11,7 @@ import { outcomeLines, watchLine } from '../../../../cli/service/output/release-
 import { getRollouts, nodeWait_ms } from '../../../../cli/service/output/rollouts.js';
 import { maskOutput } from '../../../../model/access/mask-output.js';
 import { failures_max, type Rollout } from '../../../../model/status/rollout.js';
+import { checkNotSuperseded } from './superseded.js';
 
 /** Less often after a while: a long wait needs no quick answer. */
 const pollInterval_ms = (elapsed_ms: number) => (elapsed_ms < 30_000 ? 300 : 2_000);
@@ -31,6 +32,8 @@ export interface WaitOptions {
   timesOutWithProgress?: boolean;
   /** IDs of the services that the deployment left as they were. A rollback of one has led to what the file says, and is no failure. */
   unchanged?: ReadonlySet<string>;
+  /** The deployment's number in the stack's history, if it has one. */
+  deployment?: number | undefined;
 }
 
 /**
@@ -115,7 +118,9 @@ class StackWatcher {
       const failed = inState('failed');
       if (failed.length > 0 && inState('undoing').length === 0) return await this.#fail(failed, services);
       if (inState('done').length === verdicts.length) {
-        const line = watchLine(this.#changed(services));
+        const changed = this.#changed(services);
+        if (options.deployment) await checkNotSuperseded(context, this.stack, options.deployment, changed);
+        const line = watchLine(changed);
         return line === undefined ? undefined : lines.message(line);
       }
       const elapsed_ms = now - this.#startedAt;
