@@ -21,6 +21,7 @@ export const exemptMark = acceptMark + virtualIPFlag + nodeNumberMask;
 const exemptRule = `-m mark --mark ${formatMark(exemptMark)} -j ACCEPT`;
 const jumpRule = `-j ${dockerUserChain}`;
 const returnRule = '-j RETURN';
+const insertions_max = 3;
 /** The kernel lacks the variant or the family, or the table was written by nft. */
 const unsupported = /not supported|does not exist|is incompatible|Could not fetch rule set generation id: Invalid/i;
 
@@ -120,9 +121,16 @@ export class Iptables {
 
   /** Adds our rule unless it is there: as the last one, or just before a last one like `final`. */
   private async acceptIn(chain: string, listing: readonly string[], final: RegExp): Promise<void> {
-    const rules = rulesOf(chain, listing);
+    let rules = rulesOf(chain, listing);
     if (rules.includes(acceptRule)) return;
-    await this.move(chain, rules, acceptRule, () => rules.length - (final.test(rules.at(-1) ?? '') ? 1 : 0));
+    const last = (others: readonly string[]) => others.length - (final.test(others.at(-1) ?? '') ? 1 : 0);
+    // It is inserted by number. If a script is filling the chain, it may land before a DROP, and no later scan would move it.
+    for (let attempt = 0; attempt < insertions_max; attempt++) {
+      const wanted = await this.move(chain, rules, acceptRule, last);
+      rules = rulesOf(chain, (await this.list()) ?? []);
+      if (isDeepStrictEqual(rules, wanted)) return;
+    }
+    await this.move(chain, rules, acceptRule, () => -1); // the next scan tries again
   }
 
   /** Removes our rules from all chains. Never throws. */

@@ -16,6 +16,8 @@ class Machine implements KernelTools {
   /** The engine has taken out its jump, to put it first again. */
   isCreatingNetwork = false;
   nftTable = '';
+  /** Rules that another program puts first in the chain, one just before each of our insertions. */
+  racingRules: string[] = [];
   constructor(
     readonly nft: Map<string, string[]>,
     readonly legacy?: Map<string, string[]>,
@@ -36,6 +38,7 @@ class Machine implements KernelTools {
     const rules = filter.get(chain) ?? (['FORWARD', 'INPUT'].includes(chain) ? [] : undefined);
     if (rules === undefined) throw new ShoalError('unavailable', 'No chain/target/match by that name.');
     filter.set(chain, rules);
+    if (action === '-I' && chain === 'DOCKER-USER') rules.unshift(...this.racingRules.splice(0, 1));
     const at = rules.indexOf(rest.join(' '));
     const hidden = chain === 'FORWARD' && this.hasImplicitJump(filter) ? 1 : 0;
     if (action === '-I') rules.splice(Number(rest[0]) - 1 - hidden, 0, rest.slice(1).join(' '));
@@ -102,6 +105,17 @@ describe('the accept rule in DOCKER-USER', () => {
     assert.deepEqual(machine.nft.get('DOCKER-USER'), ['-s 192.0.2.0/24 -j DROP', ours, '-j RETURN']);
     await machine.chain.remove();
     assert.deepEqual(machine.nft.get('DOCKER-USER'), ['-s 192.0.2.0/24 -j DROP', '-j RETURN']);
+  });
+
+  it('ends up after rules that a script inserts at the same time', async () => {
+    for (const count of [1, 2, 5]) {
+      const machine = new Machine(engine('-j RETURN'));
+      const drops = Array.from({ length: count }, (_, at) => `-s 192.0.2.${at} -j DROP`);
+      machine.racingRules = drops.toReversed();
+      await machine.chain.ensureAccepted();
+      await machine.chain.ensureAccepted();
+      assert.deepEqual(machine.nft.get('DOCKER-USER'), [...drops, ours, '-j RETURN']);
+    }
   });
 
   it('is the last rule of a chain without a final return, and the only one of an empty chain', async () => {
