@@ -205,12 +205,21 @@ describe('a Compose project on a worker, with PostgreSQL under writes, and a cli
     const task = async () => (await engineOutput(server(), 'ps', '-q', '--filter=name=^notes_app')).trim();
     const inTask = async (script: string) => engineOutput(server(), 'exec', '-u0', await task(), 'sh', '-c', script);
     write(notes());
-    await deployNotes();
+    assert.equal((await deployNotes()).code, 0);
     await inTask('echo stack >/notes/owner');
+    const volumes = () => shoalOutput(manager(), 'volume', 'ls');
+    await eventually(async () => (await volumes()).includes('notes_app.1.anon.notes'), 'the node has reported it');
     await compose(`-p old -f ${checkout()}/compose.yml up -d`);
     write(notes({ entrypoint: ['false'] }));
-    assert.match((await deployNotes('--takeover=old')).stderr, /was undone/);
+    const { stderr } = await deployNotes('--takeover=old');
+    assert.match(stderr, /was undone/);
     await eventually(async () => (await task()) !== '', 'the former service runs');
-    assert.equal((await inTask('cat /notes/owner')).trim(), 'stack');
+    const state = await Promise.all([
+      volumes(),
+      status(),
+      shoalOutput(manager(), 'service', 'ps', '--no-trunc', 'notes_app'),
+      engineOutput(server(), 'ps', '-a', '--no-trunc', '--format={{.Names}} {{.Status}} {{.Mounts}}'),
+    ]);
+    assert.equal((await inTask('cat /notes/owner || true')).trim(), 'stack', [stderr, ...state].join('\n'));
   });
 });
