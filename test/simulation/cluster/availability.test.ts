@@ -1,5 +1,5 @@
 import { itInFull } from '../../helpers/seeds.js';
-import { simulateSeeds } from '../run-seeds.js';
+import { simulateEach, simulateSeeds } from '../run-seeds.js';
 
 describe('a cluster whose tasks and nodes come and go', function () {
   this.timeout(3_600_000);
@@ -26,4 +26,12 @@ describe('a cluster whose tasks and nodes come and go', function () {
 
   it('never runs a slot twice that has the label shoal.at-most-one', () =>
     simulateSeeds('leases', { short: 1, full: 10 }, ['starts', 'kills']));
+
+  itInFull('gives its lease to the next task after a quick scale down and up', () =>
+    simulateEach('leases', [93041306], '0.3'),
+  );
+
+  itInFull('fails a repeated update whose task starts late, and does not listen', () =>
+    simulateEach('readiness', [93062327], '0.5'),
+  );
 });

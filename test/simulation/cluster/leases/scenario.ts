@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
+import { isDesiredUp } from '../../../../src/model/task/task-states.js';
 import type { ServiceSpec } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 import type { World } from '../../world.js';
@@ -126,6 +127,8 @@ class LeasesScenario extends ScriptedScenario {
     await this.setAvailability([drained], 'active');
     await replace('a scale down and up', async () => {
       await this.scale(0);
+      // Otherwise the leader may see only the second change, and keep the task.
+      await this.pass(1_000, () => ![...this.cluster.leader!.view!.list('Task')].some(isDesiredUp));
       await this.scale(1);
     });
     const before = this.started.size;
