@@ -22,7 +22,7 @@ export class Database {
   newest: State | undefined;
   home: Host | undefined;
   /** What else the next task may find. */
-  private alternatives: ((found: State | undefined) => boolean)[] = [];
+  private alternatives: { isAllowed(found: State | undefined): boolean; isPending(): boolean }[] = [];
   private writes = 0;
 
   constructor(
@@ -46,8 +46,9 @@ export class Database {
     return (this.home?.volumes.writersOf(this.volume).length ?? 0) > 0;
   }
 
-  allowStart(isAllowed: (found: State | undefined) => boolean): void {
-    this.alternatives.push(isAllowed);
+  /** `isPending`: whether the data is yet to come. A task that is starting when it is asked for still gets the former data. */
+  allowStart(isAllowed: (found: State | undefined) => boolean, isPending = () => false): void {
+    this.alternatives.push({ isAllowed, isPending });
   }
 
   write(changed: Partial<State> = {}): void {
@@ -58,11 +59,11 @@ export class Database {
     const found = host.volumes.read(this.volume) as State | undefined;
     const isExpected = found === this.newest || (found === undefined && !this.isRecoverable());
     assert.ok(
-      isExpected || this.alternatives.some((isAllowed) => isAllowed(found)),
+      isExpected || this.alternatives.some(({ isAllowed }) => isAllowed(found)),
       `a task starts on ${host.name} with ${nameOf(found)} instead of ${nameOf(this.newest)}`,
     );
     this.cluster.trace.add(`a task starts on ${host.name} with ${nameOf(found)}`);
-    this.alternatives = [];
+    this.alternatives = this.alternatives.filter(({ isAllowed, isPending }) => isPending() && !isAllowed(found));
     this.home = host;
     this.store({ database: `database ${this.writes + 1}`, ...found, parent: found });
   }

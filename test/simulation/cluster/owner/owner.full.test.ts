@@ -25,6 +25,8 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps a standby whose last round its lost source has not reported, when an older backup is restored', () =>
     simulateEach('owner', [91052312], unreportedRoundDefaults));
 
+  it('promotes a copy while a crashed task is starting again', () => simulateEach('owner', [93052309], '0.5'));
+
   it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
 
   it('keeps the data in an anonymous volume, and never has two writers on it', () =>

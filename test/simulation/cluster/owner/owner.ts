@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { isUnderWay } from '../../../../src/manager/volumes/changes.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
 import type { VolumeChange, VolumeCopy } from '../../../../src/model/types.js';
 import type { Commit } from '../../../../src/store/view.js';
@@ -43,7 +44,7 @@ export abstract class Owner extends MachinesScenario {
     this.data.check();
   }
 
-  private expectData({ Kind, CopyID, Restore }: VolumeChange): void {
+  private expectData({ ID, Kind, CopyID, Restore }: VolumeChange): void {
     if (Kind === 'move') return;
     this.counts[Restore ? 'restores' : 'promotions']++;
     const source = this.data
@@ -52,7 +53,9 @@ export abstract class Owner extends MachinesScenario {
     if (this.incompleteFinds().includes(CopyID)) return;
     assert.ok(source, `a ${Kind} begins from something that has no data`);
     this.tell(`a ${Kind} of ${describeState(source)}`);
-    this.database.allowStart((found) => contains(found, source.state));
+    const isPending = () =>
+      [...this.cluster.checks.latest()!.list('VolumeChange')].some((one) => one.ID === ID && isUnderWay(one));
+    this.database.allowStart((found) => contains(found, source.state), isPending);
   }
 
   /** Managers cannot tell whether a copy that they have found is complete. Its node refuses the promotion. */
