@@ -7,7 +7,9 @@ import { nextJobStatus } from '../../model/service/job-iterations.js';
 import { openReleaseOf } from '../../model/service/release.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { withStoredDefaults } from '../../model/service/spec-defaults.js';
-import type { Service, ServiceInit, ServiceSpec } from '../../model/types.js';
+import { isTaskReady } from '../../model/task/readiness.js';
+import { isDesiredUp } from '../../model/task/task-states.js';
+import type { Service, ServiceInit, ServiceSpec, Task } from '../../model/types.js';
 import { validateServiceSpec } from '../../model/validate/service.js';
 import { validateTemplates } from '../../template/index.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
@@ -48,9 +50,14 @@ export function updatedService(update: ServiceUpdate): Service {
     BackgroundWrites: null, // a client that has missed this update would undo it
   });
   const service = withUnsetUpdateKeys(withRollback(updated, update), given);
-  // No update would begin again for the tasks that are already starting, and nothing would judge them.
-  const goesOn = openReleaseOf(service) && before.UpdateStatus?.State === 'updating' && !replacesTasks(before, spec);
-  return goesOn ? { ...service, UpdateStatus: before.UpdateStatus } : service;
+  return keepsUpdateStatus(service, update) ? { ...service, UpdateStatus: before.UpdateStatus } : service;
+}
+
+/** No update would begin again for the tasks that are already starting, and nothing would judge them. */
+function keepsUpdateStatus(after: Service, { before, view }: ServiceUpdate): boolean {
+  if (before.UpdateStatus?.State !== 'updating' || replacesTasks(before, after.Spec!)) return false;
+  const hasYetToListen = (task: Task) => isDesiredUp(task) && task.Readiness?.IsRequired && !isTaskReady(task);
+  return openReleaseOf(after) !== undefined || [...view.tasksOfService(before.ID)].some(hasYetToListen);
 }
 
 /** Applies the rules of features, and decides where a rollback leads and whether it is automatic. */

@@ -30,8 +30,4 @@ describe('a cluster whose tasks and nodes come and go', function () {
   itInFull('gives its lease to the next task after a quick scale down and up', () =>
     simulateEach('leases', [93041306], '0.3'),
   );
-
-  itInFull('fails a repeated update whose task starts late, and does not listen', () =>
-    simulateEach('readiness', [93062327], '0.5'),
-  );
 });

@@ -203,9 +203,8 @@ export class ReconcileQueue {
 }
 
 /**
- * Whether a changed task requires a new plan for its service. Of status reports, only two kinds do: a task has ended or, where a service awaits
- * progress, a replacement is ready, held back or running. Most reports are of other kinds. With those, a service would be planned several times a second while
- * its tasks start.
+ * Whether a changed task requires a new plan for its service. Most status reports do not: otherwise a service would be planned several times a
+ * second while its tasks start.
  */
 function affectsPlan(before: Task | undefined, after: Task | undefined, awaitingProgress: boolean): boolean {
   if (before === undefined || after === undefined || before.Version?.Index !== after.Version?.Index) return true;
@@ -218,8 +217,6 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (hasReason(after.Status, 'unmanaged-predecessor')) return true; // it may be held needlessly
   if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))
     return true;
-  // A repeated update has no status until a plan finds that its task does not listen.
-  if (after.Readiness?.IsRequired && awaitsPorts(after)) return true;
   // Its successor is judged by what it reports.
   if (after.Probe?.IsReference || (awaitingProgress && before.Status?.Listening?.IsUnused)) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';

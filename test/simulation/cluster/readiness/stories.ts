@@ -233,6 +233,15 @@ for (const replicas of [1, 3]) {
   });
 }
 
+for (const stop_s of [15, 90]) {
+  story(`fails an update that is repeated while the old task takes ${stop_s} s to stop`, async (owner) => {
+    await owner.create(`--entrypoint stubborn --stop-grace-period ${stop_s}s --listen-timeout 20s`);
+    await owner.update(`-d ${loopback}`);
+    await owner.wait(5);
+    assert.match(await owner.update(loopback, 1), cause);
+  });
+}
+
 story('serves again by the command that is suggested while a release is awaited', async (owner) => {
   await owner.create();
   await startDeafRelease(owner);
