@@ -14,10 +14,11 @@ export async function checkNotSuperseded(
   number: number,
   changed: readonly Rollout[],
 ): Promise<void> {
-  const entries = ((await getHistory(context, stack)).Deployments ?? []).filter((one) => !isImageUpdate(one));
-  if (entries.some((one) => one.Number === number && outcomeStateOf(one) === 'succeeded')) return;
   // A job that only runs again counts as updated.
   const services = changed.filter(({ Mode }) => !Mode.endsWith('job'));
+  if (services.length === 0) return;
+  const entries = ((await getHistory(context, stack)).Deployments ?? []).filter((one) => !isImageUpdate(one));
+  if (entries.some((one) => one.Number === number && outcomeStateOf(one) === 'succeeded')) return;
   for (const { Number: later = 0, Steps = [] } of entries.filter(({ Number: other = 0 }) => other > number)) {
     const names = services.filter(({ ID }) => Steps.some((step) => step.ID === ID)).map(({ Name }) => Name);
     if (names.length === 0) continue;
