@@ -154,7 +154,7 @@ describe('a file that the real SOPS has encrypted', () => {
       const warnings = async () =>
         (await cluster.shoal('git logs shop')).match(/(?<=Warning: ).*decrypted.*(?=\. If it is confidential)/g);
       assert.deepEqual(await warnings(), [
-        "the node's process list shows a decrypted value in these settings of shop_web: command, healthcheck, shoal.post-start, shoal.pre-stop",
+        "the node's process list shows a decrypted value (WHO, QUOTED) in these settings of shop_web: command, healthcheck, shoal.post-start, shoal.pre-stop",
       ]);
 
       await cluster.shoal('git redeploy --git-role admin shop');
@@ -170,8 +170,8 @@ describe('a file that the real SOPS has encrypted', () => {
         '.env': env,
       });
       assert.deepEqual(await warnings(), [
-        'viewers can read a decrypted value in these settings of shop_web: Hostname, shoal.http.host',
-        'viewers can read a decrypted value in these settings of shop_default: of',
+        'viewers can read a decrypted value (SHARE, SITE) in these settings of shop_web: Hostname, shoal.http.host',
+        'viewers can read a decrypted value (SHARE) in these settings of shop_default: of',
       ]);
       const { ContainerSpec } = cluster.api.backend.view.byName('Service', 'shop_web')!.Spec!.TaskTemplate!;
       assert.equal(maskOutput('mount :/pelican failed', secretsInSpec(ContainerSpec)), 'mount ******** failed');
@@ -184,6 +184,52 @@ describe('a file that the real SOPS has encrypted', () => {
       await assertMasked('shop_old');
       await cluster.shoal('service rm shop_web');
       await assertMasked('shop_new');
+    } finally {
+      await cluster.stop();
+    }
+  });
+
+  it('stops a commit that would show a password, key or token to viewers, but not a domain or a tag', async () => {
+    const cluster = await new GitCluster(1).start();
+    try {
+      const compose = (web: string, more = '') => ({ 'compose.yaml': `{services: {web: {${web}}}, ${more}}` });
+      cluster.tree.commit(compose('image: "web:1"'));
+      await cluster.shoal(`stack deploy --git ${cluster.url} --watch --git-role admin shop`);
+      const recipient = (await cluster.shoal('git inspect --format {{.AgeRecipient}} shop')).trim();
+      const variables = 'API_TOKEN=flamingo\nALIAS=flamingo\nAUTH_DOMAIN=login.example.com\nAUTHENTIK_TAG=2026.10\n';
+      await cluster.push({ '.env': sops(['--encrypt', '--age', recipient], 'app.env', variables) });
+      const deployed = () => cluster.api.backend.view.byName('Service', 'shop_web')!.Spec;
+      const before = deployed();
+      const route = (labels: string) =>
+        `deploy: {labels: {shoal.http.host: $AUTH_DOMAIN, shoal.http.port: "80", ${labels}}}`;
+
+      for (const [setting, web, more] of [
+        ['shop_web: Hostname', 'hostname: $ALIAS'],
+        ['shop_web: Target', 'volumes: ["/data/$API_TOKEN"]'],
+        ['shop_web: shoal.http.path', route('shoal.http.path: /$API_TOKEN')],
+        ['shop_default: of', 'init: true', 'networks: {default: {labels: {of: $API_TOKEN}}}'],
+      ]) {
+        await cluster.push(compose(`image: "web:1", ${web}`, more));
+        const said = JSON.stringify(await cluster.runs()) + (await cluster.tryShoal('git logs shop')).out;
+        assert.ok(
+          said.includes(`viewers could read a decrypted value (API_TOKEN) in these settings of ${setting}.`),
+          said,
+        );
+        assert.doesNotMatch(said, /flamingo/);
+        assert.deepEqual(deployed(), before);
+      }
+
+      const plugin = 'traefik.http.middlewares.sso.plugin.oidc.client: $API_TOKEN';
+      await cluster.push(
+        compose(`image: "web:1", user: $AUTHENTIK_TAG, environment: [T=$API_TOKEN], ${route(plugin)}`),
+      );
+      assert.deepEqual(cluster.containerOf('shop_web')!.Env, ['T=flamingo']);
+      const viewer = await tokenClient(cluster.api, (await cluster.shoal('token create --role view viewer')).trim());
+      for (const command of ['service inspect shop_web', 'status', 'git logs shop', 'stack history shop']) {
+        const { out, err } = await cluster.tryShoal(command, viewer, viewer.host);
+        assert.match(out, /shop|web|1 of 1 are up/, err);
+        assert.doesNotMatch(out + err, /flamingo/);
+      }
     } finally {
       await cluster.stop();
     }

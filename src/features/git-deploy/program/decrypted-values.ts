@@ -5,7 +5,8 @@ import type { DeployRequest, ServiceSpec } from '../../../model/api-types.js';
 import { parseJSON, stringifyJSON } from '../../../model/encoding/exact-json.js';
 import { fromJSON, toJSON } from '../../../model/encoding/message-json.js';
 import { splitPair } from '../../../model/text.js';
-import type { RepositoryFiles } from './repository-files.js';
+import type { ServiceSpec as StoredSpec } from '../../../model/types.js';
+import { isConfidential, type RepositoryFiles } from './repository-files.js';
 
 // Keeps the values that SOPS had encrypted from viewers.
 
@@ -16,8 +17,8 @@ const structuralLabels =
   /^(?:com\.docker\.|shoal\.(?:depends-on|project\.|volume\.(?:backup\.covers|directories|unpinned)))/;
 /** These run as processes. */
 const commands = /^(?:command|healthcheck|shoal\.(?:post-start|pre-stop|.*\.command))$/;
-/** Routes, certificates and the status show what these labels configure, except for headers and passwords. */
-const appliedLabels = /^(?:shoal|traefik)\.(?!.*(?:headers|basicauth))/i;
+/** Routes, certificates and the status show what these labels configure, except for headers, passwords and Traefik's plugins. */
+const appliedLabels = /^(?:shoal|traefik)\.(?!.*(?:headers|basicauth|digestauth|\.plugin\.))/i;
 
 /** Lists the settings with decrypted values in labels of the container and its volumes. */
 export function maskDecryptedSettings({ Labels, TaskTemplate }: ServiceSpec, files: RepositoryFiles): void {
@@ -45,43 +46,63 @@ function addToList(object: { Labels?: Record<string, string> | null }, label: st
   object.Labels = { ...object.Labels, [label]: [...listed].join() };
 }
 
-/** Warnings about the decrypted values that masking does not hide. It searches what a viewer gets, so that no setting is forgotten. */
-export function exposureWarnings(request: DeployRequest, files: RepositoryFiles): string[] {
+/** A setting's name, and one of its texts. */
+type Text = [name: string, text: string];
+
+/**
+ * Throws if viewers could read a confidential value, and returns warnings about the other decrypted values that masking does not hide. It searches what a
+ * viewer gets, so that no setting is forgotten.
+ */
+export function checkExposure(request: DeployRequest, files: RepositoryFiles): string[] {
   if (files.secrets.size === 0) return [];
   const { Services = [], Networks = [], Secrets = [], Configs = [] } = request;
-  const exposedIn = (settings: [string, string][]) =>
-    settings.flatMap(([name, text]) => (files.reveals(text) ? (name === text ? 'the name of a label' : name) : []));
-  const warningOf = (object: string, place: string, names: readonly string[]) =>
-    names.length > 0
-      ? [
-          `${place} a decrypted value in these settings of ${object}: ${[...new Set(names)].join(', ')}. If it is confidential, pass it as a variable or a secret instead`,
-        ]
-      : [];
-  const ofServices = Services.flatMap(({ Spec }) => {
-    const spec = fromJSON('ServiceSpec', parseJSON(stringifyJSON(Spec))); // as the daemon receives it
-    const { Command, Args, Healthcheck, Labels } = spec.TaskTemplate!.ContainerSpec!;
-    const masked = exposedIn(
-      textsIn({ command: [Command, Args], healthcheck: Healthcheck?.Test, labels: [spec.Labels, Labels] }),
+  const advice = 'pass it as an environment variable or a secret instead';
+  const describe = (object: string, texts: readonly Text[], isWanted: typeof isConfidential = () => true) => {
+    const found = texts.flatMap(([name, text]) =>
+      files
+        .revealedBy(text)
+        .filter(([value, variable]) => isWanted(variable, value))
+        .map(([, variable]) => ({ variable, setting: name === text ? 'the name of a label' : name })),
     );
-    const shown = exposedIn(textsIn(toJSON('ServiceSpec', concealServiceSpec(spec)!)));
-    const applied = masked.filter((name) => appliedLabels.test(name) && !commands.test(name));
-    return [
-      ...warningOf(spec.Name, 'viewers can read', [...shown, ...applied]),
-      ...warningOf(
-        spec.Name,
-        "the node's process list shows",
-        masked.filter((name) => commands.test(name)),
-      ),
-    ];
-  });
-  const ofOthers = [...Networks, ...Secrets, ...Configs].flatMap((spec) =>
-    warningOf(spec.Name!, 'viewers can read', exposedIn(textsIn({ ...spec, Data: undefined }))),
-  );
-  return [...ofServices, ...ofOthers];
+    const list = (key: 'variable' | 'setting') => [...new Set(found.flatMap((one) => one[key] || []))].join(', ');
+    const source = list('variable') && ` (${list('variable')})`;
+    return found.length > 0 ? [`a decrypted value${source} in these settings of ${object}: ${list('setting')}`] : [];
+  };
+  const objects = [
+    ...Services.map(({ Spec }) => textsOfService(fromJSON('ServiceSpec', parseJSON(stringifyJSON(Spec))))), // as the daemon receives it
+    ...[...Networks, ...Secrets, ...Configs].map((spec) => ({
+      name: spec.Name!,
+      readable: textsIn({ ...spec, Data: undefined }),
+      executed: [],
+    })),
+  ];
+  const [refused] = objects.flatMap(({ name, readable }) => describe(name, readable, isConfidential));
+  if (refused)
+    throw new Error(
+      `viewers could read ${refused}. If it is confidential, ${advice}. Otherwise move it to a file that is not encrypted`,
+    );
+  return objects
+    .flatMap(({ name, readable, executed }) => [
+      ...describe(name, readable).map((text) => `viewers can read ${text}`),
+      ...describe(name, executed).map((text) => `the node's process list shows ${text}`),
+    ])
+    .map((text) => `${text}. If it is confidential, ${advice}`);
+}
+
+/** `readable`: by viewers. `executed`: as arguments of processes. */
+function textsOfService(spec: StoredSpec): { name: string; readable: Text[]; executed: Text[] } {
+  const { Command, Args, Healthcheck, Labels } = spec.TaskTemplate!.ContainerSpec!;
+  const masked = textsIn({ command: [Command, Args], healthcheck: Healthcheck?.Test, labels: [spec.Labels, Labels] });
+  const applied = masked.filter(([name]) => appliedLabels.test(name) && !commands.test(name));
+  return {
+    name: spec.Name,
+    readable: [...textsIn(toJSON('ServiceSpec', concealServiceSpec(spec)!)), ...applied],
+    executed: masked.filter(([name]) => commands.test(name)),
+  };
 }
 
 /** Each with the name of its field. Names count too, since that of a label can have a variable. */
-function textsIn(value: unknown, name = ''): [name: string, text: string][] {
+function textsIn(value: unknown, name = ''): Text[] {
   if (typeof value === 'string') return [[name, value]];
   if (Array.isArray(value)) return value.flatMap((item) => textsIn(item, name));
   return Object.entries(value ?? {}).flatMap(([field, part]) => [[field, field], ...textsIn(part, field)]);

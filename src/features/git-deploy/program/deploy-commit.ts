@@ -19,7 +19,7 @@ import type { DeployJob } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
-import { exposureWarnings, maskDecryptedSettings, refuseDecryptedConfigs } from './decrypted-values.js';
+import { checkExposure, maskDecryptedSettings, refuseDecryptedConfigs } from './decrypted-values.js';
 import { LocationError } from './git-command.js';
 import type { RepositoryFiles } from './repository-files.js';
 
@@ -47,11 +47,12 @@ export async function deployCommit(
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
       if (adviceOnVariables(job, files) !== '') refuseUnsetVariables(plan.project);
       refuseDecryptedConfigs(plan.project, files);
+      const warnings = checkExposure(deployRequestOf(plan), files);
       digests = await digestsOfBuilds(plan.project, files);
       const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);
       if (Digest === job.lastDigest) throw new UnchangedCommit();
       await daemon.call('report', { Digest });
-      for (const warning of exposureWarnings(deployRequestOf(plan), files)) context.err.write(`Warning: ${warning}\n`);
+      for (const warning of warnings) context.err.write(`Warning: ${warning}\n`);
       const isAccepted = options?.AcceptsDataLoss && ['', Digest].includes(options.AcceptedDigest);
       context.client.setHeader!(dataLossHeader, isAccepted ? 'accept' : 'refuse');
       const served = (await servedHostsOf(getStackRoutes(context, stack))) ?? [];

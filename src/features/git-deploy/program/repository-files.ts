@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { parseDotenv } from '../../../compose/dotenv.js';
+import { concealValue } from '../../../model/access/secret-text.js';
 import { messageOf } from '../../../model/errors.js';
 import { decodeText, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
@@ -12,6 +13,13 @@ import { decryptSops, isEncryptedBySops } from './sops.js';
 const secretLength_min = 6;
 const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
 
+/** `AUTH_DOMAIN` and `AUTHENTIK_TAG` only look like secrets. */
+const publicName = /_(?:host|hostname|domain|name|image|tag|version|location)$/i;
+
+/** Whether a variable has a password, key or token, judging by its name and form. Owners often encrypt all variables, also a domain or a tag. */
+export const isConfidential = (variable: string, value: string): boolean =>
+  variable !== '' && concealValue(publicName.test(variable) ? '' : variable, value) !== value;
+
 /** With the `code` that `fileErrorMessage` prints. */
 function fileError(path: string, code: string): Error {
   return Object.assign(new Error(fileErrorMessage(path, { code })), { code });
@@ -19,12 +27,12 @@ function fileError(path: string, code: string): Error {
 
 /** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
 export class RepositoryFiles {
-  /** The values that were decrypted, except for short ones. */
-  readonly secrets = new Set<string>();
+  /** The values that were decrypted, except for short ones, each with its variable. That is empty for the values of other files than env files. */
+  readonly secrets = new Map<string, string>();
   /** NAME=VALUE, of decrypted env files. */
   readonly #variables = new Set<string>();
-  /** The words of the files that were not encrypted. */
-  readonly #plainWords = new Set<string>();
+  /** The contents of the files that were not encrypted. */
+  readonly #plainTexts = new Set<string>();
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
@@ -45,13 +53,13 @@ export class RepositoryFiles {
 
   /** Whether a setting has a decrypted value, or contains one. */
   isDecrypted(name: string, value: string): boolean {
-    return this.#variables.has(`${name}=${value}`) || [...this.secrets].some((secret) => value.includes(secret));
+    return this.#variables.has(`${name}=${value}`) || [...this.secrets.keys()].some((secret) => value.includes(secret));
   }
 
-  /** Whether a text contains a decrypted value. A word that the repository also has in plain text, such as `postgres`, is no secret. */
-  reveals(text: string): boolean {
-    const isPlain = (secret: string) => secret === this.job.stack || this.#plainWords.has(secret);
-    return [...this.secrets].some((secret) => text.includes(secret) && !isPlain(secret));
+  /** The entries of `secrets` that a text contains. What the repository also has in plain text, such as `postgres`, is no secret. */
+  revealedBy(text: string): [value: string, variable: string][] {
+    const isPlain = (secret: string) => [this.job.stack, ...this.#plainTexts].some((plain) => plain.includes(secret));
+    return [...this.secrets].filter(([secret]) => text.includes(secret) && !isPlain(secret));
   }
 
   async read(path: string): Promise<Buffer> {
@@ -66,7 +74,7 @@ export class RepositoryFiles {
     const stored = readStored(path);
     this.mayUseVariables ||= stored.includes('$') || stored.includes('env_file') || isEncryptedBySops(stored);
     if (!isEncryptedBySops(stored)) {
-      for (const word of stored.toString().split(/[^\w.-]+/)) this.#plainWords.add(word);
+      this.#plainTexts.add(stored.toString());
       return stored;
     }
     const key = { identity: this.job.AgeIdentity, recipient: this.job.AgeRecipient };
@@ -75,10 +83,18 @@ export class RepositoryFiles {
     });
     const variables = variablesIn(content);
     for (const [name, value] of variables) this.#variables.add(`${name}=${value}`);
-    for (const secret of [...secrets, ...variables.values()])
-      if (secret.length >= secretLength_min) this.secrets.add(secret).add(JSON.stringify(secret).slice(1, -1)); // as in the label of a hook
+    for (const secret of secrets) this.#addSecret(secret, '');
+    for (const [name, value] of variables) this.#addSecret(value, name);
     this.decryptedPaths.add(path);
     return content;
+  }
+
+  /** Of several variables with one value, a confidential one counts. */
+  #addSecret(value: string, variable: string): void {
+    const known = this.secrets.get(value);
+    if (value.length < secretLength_min || (known && !isConfidential(variable, value))) return;
+    const quoted = JSON.stringify(value).slice(1, -1); // as in the label of a hook
+    this.secrets.set(value, variable).set(quoted, variable);
   }
 
   /** Of a file or directory, without times. `names`: only these paths below it. */
