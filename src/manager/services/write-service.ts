@@ -7,9 +7,7 @@ import { nextJobStatus } from '../../model/service/job-iterations.js';
 import { openReleaseOf } from '../../model/service/release.js';
 import { isJob, serviceMode } from '../../model/service/service-mode.js';
 import { withStoredDefaults } from '../../model/service/spec-defaults.js';
-import { isTaskReady } from '../../model/task/readiness.js';
-import { isDesiredUp } from '../../model/task/task-states.js';
-import type { Service, ServiceInit, ServiceSpec, Task } from '../../model/types.js';
+import type { Service, ServiceInit, ServiceSpec } from '../../model/types.js';
 import { validateServiceSpec } from '../../model/validate/service.js';
 import { validateTemplates } from '../../template/index.js';
 import { replacesTasks } from '../reconcile/updates/replaces-tasks.js';
@@ -50,14 +48,9 @@ export function updatedService(update: ServiceUpdate): Service {
     BackgroundWrites: null, // a client that has missed this update would undo it
   });
   const service = withUnsetUpdateKeys(withRollback(updated, update), given);
-  return keepsUpdateStatus(service, update) ? { ...service, UpdateStatus: before.UpdateStatus } : service;
-}
-
-/** No update would begin again for the tasks that are already starting, and nothing would judge them. */
-function keepsUpdateStatus(after: Service, { before, view }: ServiceUpdate): boolean {
-  if (before.UpdateStatus?.State !== 'updating' || replacesTasks(before, after.Spec!)) return false;
-  const hasYetToListen = (task: Task) => isDesiredUp(task) && task.Readiness?.IsRequired && !isTaskReady(task);
-  return openReleaseOf(after) !== undefined || [...view.tasksOfService(before.ID)].some(hasYetToListen);
+  // No update would begin again for the tasks that are already starting, and nothing would judge them.
+  const goesOn = openReleaseOf(service) && before.UpdateStatus?.State === 'updating' && !replacesTasks(before, spec);
+  return goesOn ? { ...service, UpdateStatus: before.UpdateStatus } : service;
 }
 
 /** Applies the rules of features, and decides where a rollback leads and whether it is automatic. */
@@ -75,7 +68,9 @@ function withRollback(updated: Service, update: ServiceUpdate): Service {
  */
 export function rollbackAfterPinning(service: Service, update: ServiceUpdate): Partial<Service> {
   const { PreviousSpec, PreviousRegistryAuth, Release } = withRollback(service, update);
-  return { PreviousSpec, PreviousRegistryAuth, Release };
+  // The status was kept while the image seemed the same.
+  const hadGoneOn = service.UpdateStatus?.State === 'updating' && replacesTasks(update.before, service.Spec!);
+  return { PreviousSpec, PreviousRegistryAuth, Release, ...(hadGoneOn && { UpdateStatus: null }) };
 }
 
 function withFeatureRules(after: Service, update: ServiceUpdate): Service {

@@ -217,6 +217,8 @@ function affectsPlan(before: Task | undefined, after: Task | undefined, awaiting
   if (hasReason(after.Status, 'unmanaged-predecessor')) return true; // it may be held needlessly
   if (awaitingProgress && (awaitsPorts(before) || isHeldBack(after) || hasReason(after.Status, 'lease-held')))
     return true;
+  // A repeated update has no status until a plan finds that its task does not listen.
+  if (after.Readiness?.IsRequired && awaitsPorts(after)) return true;
   // Its successor is judged by what it reports.
   if (after.Probe?.IsReference || (awaitingProgress && before.Status?.Listening?.IsUnused)) return true;
   const awaited = after.DesiredState === 'ready' ? 'ready' : 'running';

@@ -57,8 +57,12 @@ function awaitsOtherServer(reconciler: ServiceReconciler, task: Task): boolean {
  */
 export function updatesByClosedPort(reconciler: ServiceReconciler): boolean {
   const { service, slots, now } = reconciler;
-  if (service.UpdateStatus !== null || now - Date.parse(service.UpdatedAt) > usualStart_ms) return false;
-  return [...slots.values()].some(({ live }) => live.some((task) => owesPort(reconciler, task)));
+  if (service.UpdateStatus !== null) return false;
+  const isRecent = (time: string) => now - Date.parse(time) <= usualStart_ms;
+  const hasChanged = isRecent(service.UpdatedAt);
+  // The task of a repeated update may start much later, when the old one has stopped.
+  const counts = ({ Readiness, Status }: Task) => hasChanged || (Readiness?.IsRequired && isRecent(Status!.RunningAt));
+  return [...slots.values()].some(({ live }) => live.some((task) => owesPort(reconciler, task) && counts(task)));
 }
 
 function owesPort(reconciler: ServiceReconciler, task: Task): boolean {

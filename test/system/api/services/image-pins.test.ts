@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { NamedImage } from '../../../../src/manager/images/choose-image.js';
 import { requiredLevelOfSpec } from '../../../../src/model/encoding/field-levels.js';
 import { describePin } from '../../../../src/model/service/image-pin.js';
+import { dataLossHeader } from '../../../../src/model/volume/data-loss.js';
 import { ApiFixture, type FakeEngine } from '../../../helpers/api-fixture.js';
 
 const digestOf = (letter: string) => `sha256:${letter.repeat(64)}`;
@@ -90,6 +91,22 @@ describe('the image that a service is pinned to', () => {
       assert.equal(pin(), isNew ? 'b' : 'a');
     });
   }
+
+  it('begins another update if it changes during a release, so that canaries can try it', async () => {
+    build('a');
+    await create();
+    const inRelease = { ...stored(), Release: { State: 'open' }, UpdateStatus: { State: 'updating' } };
+    api.backend.commit({ Operations: [{ Action: 'update', Service: inRelease }] } as never);
+    const redeploy = () =>
+      post(`/services/app/update?version=${stored().Version?.Index}&resolveImage=true`, spec(), {
+        [dataLossHeader]: 'refuse',
+      });
+    await redeploy();
+    assert.equal(stored().UpdateStatus?.State, 'updating');
+    build('b');
+    await redeploy();
+    assert.deepEqual([pin(), stored().UpdateStatus], ['b', null]);
+  });
 
   it('is what a rollback leads to after a forced run has brought a new build', async () => {
     const job = (A: number, ForceUpdate: number) =>
