@@ -196,7 +196,14 @@ describe('a file that the real SOPS has encrypted', () => {
       cluster.tree.commit(compose('image: "web:1"'));
       await cluster.shoal(`stack deploy --git ${cluster.url} --watch --git-role admin shop`);
       const recipient = (await cluster.shoal('git inspect --format {{.AgeRecipient}} shop')).trim();
-      const variables = 'API_TOKEN=flamingo\nALIAS=flamingo\nAUTH_DOMAIN=login.example.com\nAUTHENTIK_TAG=2026.10\n';
+      const variables = `API_TOKEN=flamingo7
+ALIAS=flamingo7
+AUTH_DOMAIN=login.example.com
+AUTHENTIK_TAG=2026.10
+DB_PASSWORD=docker
+SSL_KEY=/keys/site.pem
+SITE_KEY_unencrypted=public-1
+`;
       await cluster.push({ '.env': sops(['--encrypt', '--age', recipient], 'app.env', variables) });
       const deployed = () => cluster.api.backend.view.byName('Service', 'shop_web')!.Spec;
       const before = deployed();
@@ -207,6 +214,10 @@ describe('a file that the real SOPS has encrypted', () => {
         ['shop_web: Hostname', 'hostname: $ALIAS'],
         ['shop_web: Target', 'volumes: ["/data/$API_TOKEN"]'],
         ['shop_web: shoal.http.path', route('shoal.http.path: /$API_TOKEN')],
+        [
+          'shop_web: shoal.http.routes.no-headers.path',
+          route('shoal.http.routes.no-headers.host: b.example.com, shoal.http.routes.no-headers.path: /$API_TOKEN'),
+        ],
         ['shop_default: of', 'init: true', 'networks: {default: {labels: {of: $API_TOKEN}}}'],
       ]) {
         await cluster.push(compose(`image: "web:1", ${web}`, more));
@@ -221,14 +232,28 @@ describe('a file that the real SOPS has encrypted', () => {
 
       const plugin = 'traefik.http.middlewares.sso.plugin.oidc.client: $API_TOKEN';
       await cluster.push(
-        compose(`image: "web:1", user: $AUTHENTIK_TAG, environment: [T=$API_TOKEN], ${route(plugin)}`),
+        compose(
+          `image: "web:1", user: $AUTHENTIK_TAG, working_dir: $SSL_KEY, hostname: $SITE_KEY_unencrypted, environment: [T=$API_TOKEN], ${route(plugin)}`,
+        ),
       );
-      assert.deepEqual(cluster.containerOf('shop_web')!.Env, ['T=flamingo']);
+      assert.deepEqual(cluster.containerOf('shop_web')!.Env, ['T=flamingo7']);
       const viewer = await tokenClient(cluster.api, (await cluster.shoal('token create --role view viewer')).trim());
       for (const command of ['service inspect shop_web', 'status', 'git logs shop', 'stack history shop']) {
         const { out, err } = await cluster.tryShoal(command, viewer, viewer.host);
         assert.match(out, /shop|web|1 of 1 are up/, err);
         assert.doesNotMatch(out + err, /flamingo/);
+      }
+
+      for (const [text, token] of [
+        ['API_TOKEN=heron7\nDB_PASSWORD=docker\n', 'heron7'],
+        ['', 'flamingo7'],
+      ]) {
+        await cluster.shoal('git redeploy --env-file stored.env shop', { files: { 'stored.env': text! } });
+        assert.deepEqual(cluster.containerOf('shop_web')!.Env, [`T=${token}`]);
+        assert.equal(
+          /override these of the encrypted .env: API_TOKEN\./.test(await cluster.shoal('git logs shop')),
+          text !== '',
+        );
       }
     } finally {
       await cluster.stop();

@@ -18,7 +18,8 @@ const structuralLabels =
 /** These run as processes. */
 const commands = /^(?:command|healthcheck|shoal\.(?:post-start|pre-stop|.*\.command))$/;
 /** Routes, certificates and the status show what these labels configure, except for headers, passwords and Traefik's plugins. */
-const appliedLabels = /^(?:shoal|traefik)\.(?!.*(?:headers|basicauth|digestauth|\.plugin\.))/i;
+const appliedLabels =
+  /^(?:shoal\.(?!.*-headers$)|traefik\.(?!\w+\.middlewares\.[^.]+\.(?:headers|basicauth|digestauth|plugin)\.))/i;
 
 /** Lists the settings with decrypted values in labels of the container and its volumes. */
 export function maskDecryptedSettings({ Labels, TaskTemplate }: ServiceSpec, files: RepositoryFiles): void {
@@ -79,7 +80,7 @@ export function checkExposure(request: DeployRequest, files: RepositoryFiles): s
   const [refused] = objects.flatMap(({ name, readable }) => describe(name, readable, isConfidential));
   if (refused)
     throw new Error(
-      `viewers could read ${refused}. If it is confidential, ${advice}. Otherwise move it to a file that is not encrypted`,
+      `viewers could read ${refused}. If it is confidential, ${advice}. Otherwise write the value in the Compose file`,
     );
   return objects
     .flatMap(({ name, readable, executed }) => [

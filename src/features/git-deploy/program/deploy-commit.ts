@@ -47,6 +47,10 @@ export async function deployCommit(
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
       if (adviceOnVariables(job, files) !== '') refuseUnsetVariables(plan.project);
       refuseDecryptedConfigs(plan.project, files);
+      if (files.overridden.size > 0)
+        context.err.write(
+          `Warning: the variables stored with the stack override these of the encrypted .env: ${[...files.overridden].join(', ')}. To replace the stored ones: ${redeployCommand(stack, '--env-file FILE')}\n`,
+        );
       const warnings = checkExposure(deployRequestOf(plan), files);
       digests = await digestsOfBuilds(plan.project, files);
       const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);

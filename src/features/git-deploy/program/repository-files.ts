@@ -13,12 +13,14 @@ import { decryptSops, isEncryptedBySops } from './sops.js';
 const secretLength_min = 6;
 const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
 
-/** `AUTH_DOMAIN` and `AUTHENTIK_TAG` only look like secrets. */
-const publicName = /_(?:host|hostname|domain|name|image|tag|version|location)$/i;
+/** Narrower than the names that are masked, which include `AUTH_URL` and `CERT_RESOLVER`. */
+const confidentialName = /(?:password|passwd|passphrase|secret|token|apikey|(?:^|_)(?:pass|pwd?|key|salt))_?\d*$/i;
+/** A path, or a word that a setting may contain by chance, such as `default`. */
+const ordinaryValue = /^(?:\.{0,2}\/|[a-z]{1,11}$)/i;
 
-/** Whether a variable has a password, key or token, judging by its name and form. Owners often encrypt all variables, also a domain or a tag. */
+/** Whether a value is a password, key or token, judging by its variable or its form. Owners often encrypt all variables, also a domain or a tag. */
 export const isConfidential = (variable: string, value: string): boolean =>
-  variable !== '' && concealValue(publicName.test(variable) ? '' : variable, value) !== value;
+  (confidentialName.test(variable) && !ordinaryValue.test(value)) || concealValue('', value) !== value;
 
 /** With the `code` that `fileErrorMessage` prints. */
 function fileError(path: string, code: string): Error {
@@ -27,15 +29,17 @@ function fileError(path: string, code: string): Error {
 
 /** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
 export class RepositoryFiles {
-  /** The values that were decrypted, except for short ones, each with its variable. That is empty for the values of other files than env files. */
+  /** The values that were decrypted, except for short ones, each with its variable if the file can be read as an env file. */
   readonly secrets = new Map<string, string>();
   /** NAME=VALUE, of decrypted env files. */
   readonly #variables = new Set<string>();
-  /** The contents of the files that were not encrypted. */
+  /** The files as they are stored. Encrypted ones have plain parts too. */
   readonly #plainTexts = new Set<string>();
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
+  /** The decrypted variables to which the stack's own give another value. */
+  readonly overridden = new Set<string>();
   /** Whether a file that was read has a `$`, names an env file, or is encrypted. */
   mayUseVariables = false;
 
@@ -66,17 +70,20 @@ export class RepositoryFiles {
     const { Variables } = this.job;
     if (Variables === '' || !this.envFiles.has(path)) return this.#readDecrypted(path);
     const hasFile = statSync(path, { throwIfNoEntry: false })?.isFile();
-    return Buffer.from(hasFile ? `${decodeText(await this.#readDecrypted(path), path)}\n${Variables}` : Variables);
+    if (!hasFile) return Buffer.from(Variables);
+    const content = await this.#readDecrypted(path);
+    const stored = variablesIn(Buffer.from(Variables));
+    for (const [name, value] of this.decryptedPaths.has(path) ? variablesIn(content) : [])
+      if ((stored.get(name) ?? value) !== value) this.overridden.add(name);
+    return Buffer.from(`${decodeText(content, path)}\n${Variables}`);
   }
 
   async #readDecrypted(path: string): Promise<Buffer> {
     this.requireInside(path);
     const stored = readStored(path);
     this.mayUseVariables ||= stored.includes('$') || stored.includes('env_file') || isEncryptedBySops(stored);
-    if (!isEncryptedBySops(stored)) {
-      this.#plainTexts.add(stored.toString());
-      return stored;
-    }
+    this.#plainTexts.add(stored.toString());
+    if (!isEncryptedBySops(stored)) return stored;
     const key = { identity: this.job.AgeIdentity, recipient: this.job.AgeRecipient };
     const { content, secrets } = await decryptSops(stored, path, key).catch((error) => {
       throw fileError(path, messageOf(error));
