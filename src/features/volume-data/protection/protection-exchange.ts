@@ -9,7 +9,7 @@ import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { timestamp } from '../../../model/async/clock.js';
 import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-level.js';
-import type { FromNode, ProtectedVolumes, Task } from '../../../model/types.js';
+import type { FromNode, ProtectedVolumes, Task, VolumeLocation } from '../../../model/types.js';
 import type { Change, Commit } from '../../../store/view.js';
 import { protectedVolumes } from './protected-volumes.js';
 
@@ -17,10 +17,15 @@ import { protectedVolumes } from './protected-volumes.js';
 const batch_ms_min = 50;
 const relevantKinds = ['Cluster', 'Node', 'Service', 'Volume', 'VolumeChange', 'VolumeCopy', 'VolumeLocation'];
 
+const beginsToKeep = ({ kind, before, after }: Change) =>
+  kind === 'VolumeLocation' && (after as VolumeLocation)?.IsKept && !(before as VolumeLocation)?.IsKept;
+
 /** Tells nodes which volumes to protect, and stores why they cannot, on any manager. */
 export class ProtectionExchange implements DispatcherFeature {
   readonly #sent = new WeakMap<FeatureSession, ProtectedVolumes>();
   #isScheduled = false;
+  /** Whether the lists that were sent may lack an anonymous volume, which would be removed with its container. */
+  #hasNewKeptVolume = false;
 
   constructor(private readonly context: DispatcherContext) {}
 
@@ -31,6 +36,7 @@ export class ProtectionExchange implements DispatcherFeature {
   recordCommit({ changes }: Commit): void {
     const isRelevant = ({ kind, before, after }: Change) =>
       kind === 'Task' ? namedMountsOf(((after ?? before) as Task).Spec).length > 0 : relevantKinds.includes(kind);
+    this.#hasNewKeptVolume ||= changes.some(beginsToKeep);
     if (changes.some((change) => this.#mayReleaseVolumes(change))) this.#sendChangedLists();
     else if (changes.some(isRelevant)) this.#schedule();
   }
@@ -41,7 +47,7 @@ export class ProtectionExchange implements DispatcherFeature {
     if (kind !== 'Task' || was === undefined || was.DesiredState === 'remove') return false;
     const isRemoved = task ? task.DesiredState === 'remove' : !this.context.store.get('Service', was.ServiceID);
     const session = isRemoved && this.context.sessionOf(was.NodeID);
-    return Boolean(session && this.#sent.get(session)?.Names.length);
+    return Boolean(session && (this.#hasNewKeptVolume || this.#sent.get(session)?.Names.length));
   }
 
   receive({ nodeID }: FeatureSession, { ProtectionReport }: FromNode): void {
@@ -69,6 +75,7 @@ export class ProtectionExchange implements DispatcherFeature {
   #sendChangedLists(): void {
     const { store, sessionOf } = this.context;
     const lists = protectedVolumes(store);
+    this.#hasNewKeptVolume = false;
     for (const node of store.list('Node')) {
       const session = sessionOf(node.ID);
       // Restored managers first learn what a node has: until then it keeps the list of the former ones.
