@@ -11,6 +11,7 @@ import { oneOffStories } from './cluster/one-off/stories.js';
 import { simulateOutages } from './cluster/outages/scenario.js';
 import { simulateAnonymousVolume } from './cluster/owner/anonymous-volume.js';
 import { simulateComposeTakeover } from './cluster/owner/compose-takeover.js';
+import { newVolumeStories } from './cluster/owner/new-volume-stories.js';
 import { simulateOwner } from './cluster/owner/scenario.js';
 import { simulateProxies } from './cluster/proxies/scenario.js';
 import { probeStories } from './cluster/readiness/probe-stories.js';
@@ -63,6 +64,7 @@ export const scenarios = {
   owner: inWorld(simulateOwner),
   'owner-anonymous': simulateAnonymousVolume,
   'owner-takeover': inWorld(simulateComposeTakeover),
+  'new-volume': (seed) => inWorld(simulateStories(newVolumeStories))(seed, newClusterDefaults),
   idle: inWorld(simulateIdle),
   far: inWorld(simulateFarApart),
   proxies: inWorld(simulateProxies),

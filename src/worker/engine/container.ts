@@ -194,6 +194,7 @@ export interface Container extends ContainerSummary {
   /** The short id, unless the user set another one. */
   hostname: string;
   imageID?: string;
+  volumeNames?: readonly string[];
   /** Whether it was ever started. Before that the exit code means nothing. */
   started: boolean;
   pid: number;

@@ -133,6 +133,7 @@ export function parseContainer(answer: Docker.ContainerInspectInfo): Container {
     hostname: answer.Config?.Hostname ?? '',
     ...(answer.Image && { imageID: answer.Image }),
     phase,
+    volumeNames: (answer.Mounts ?? []).flatMap(({ Name }) => Name || []),
     started: (state.StartedAt ?? neverStarted) !== neverStarted,
     pid: state.Pid ?? 0,
     exitCode: state.ExitCode ?? 0,

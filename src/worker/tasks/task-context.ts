@@ -32,7 +32,7 @@ export interface TaskContext extends Runtime {
   logRotation: LogRotation;
   files: TaskFiles;
   networks: NodeNetworks;
-  volumes?: Pick<NodeVolumes, 'require'> | undefined;
+  volumes?: Pick<NodeVolumes, 'require' | 'awaitReport'> | undefined;
   features: readonly NodeFeature[];
   ports: NodePorts;
   observation: PortObservation;

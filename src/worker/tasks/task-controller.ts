@@ -376,6 +376,7 @@ export class TaskController {
       const container = this.existingContainer();
       await this.taskContainer.forwardPorts(container);
       await this.readiness.observePorts(container, this.status.State === 'running');
+      if (this.status.State === 'starting') await this.awaitVolumeReport(container);
     } catch (error) {
       if (shouldRun(this.goal)) this.failure = explainError(error, reason('ports-unavailable', {}));
       return false;
@@ -385,6 +386,12 @@ export class TaskController {
     // The engine may have restarted meanwhile, and lost the container without an event.
     if (!this.eventsDuringInspect.every((agree) => agree(known))) this.known = 'unknown';
     return this.known === known && known?.phase === 'running' && !this.loop.hasEnded && !isFinal(this.status.State);
+  }
+
+  /** A task that counts as running may be replaced or removed at once, and managers keep only the anonymous volumes that they know. */
+  private async awaitVolumeReport({ volumeNames = [] }: Container): Promise<void> {
+    if (this.task.OneOff || this.task.JobIteration !== null) return; // theirs are never kept
+    await this.context.volumes?.awaitReport(volumeNames, this.startAborted.signal);
   }
 
   /** From this report on, other nodes send clients to the task. */

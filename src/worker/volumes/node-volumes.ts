@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '../../model/async/backoff.js';
-import { waitAtMost } from '../../model/async/pause.js';
+import { pause, waitAtMost } from '../../model/async/pause.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
 import type { Runtime } from '../../model/runtime.js';
@@ -16,6 +16,8 @@ import { ContentsWatch } from './contents-watch.js';
 const listInterval_ms = 300_000;
 /** After a list the next one waits this many times as long as it took: the engine has other work when hundreds of tasks start. */
 const restFactor = 3;
+/** An engine waits 15 s for a volume plugin that does not respond, and a list may be under way. Beyond that, a task is not to depend on lists. */
+const reportWait_ms_max = 30_000;
 const retryRange_ms = { least: 250, most: 5_000 };
 const removed_max = 1_000;
 
@@ -34,6 +36,8 @@ export class NodeVolumes {
   readonly #removed = new Set<string>();
   readonly #contents: ContentsWatch;
   #stream: EventStream | undefined;
+  /** Set while tasks wait for a list that has not begun; aborted at its end. */
+  #nextList: AbortController | undefined;
   #isStale = false;
   #isStopped = false;
   #wake = () => {};
@@ -52,6 +56,14 @@ export class NodeVolumes {
         reason: reason('volume-missing', { volume: name }),
       });
     }
+  }
+
+  /** Resolves once the anonymous volumes among `names` are reported, or the attempt has failed or taken too long. */
+  async awaitReport(names: readonly string[], signal: AbortSignal): Promise<void> {
+    if (names.filter(isGeneratedName).every((name) => this.#isReported(name))) return;
+    this.#nextList ??= new AbortController();
+    this.#markStale();
+    await pause(this.options.clock, reportWait_ms_max, AbortSignal.any([signal, this.#nextList.signal]));
   }
 
   /** Managers let a task leave an empty volume behind only once that was read after the task's end. */
@@ -94,8 +106,13 @@ export class NodeVolumes {
     while (!hasEnded && !this.#isStopped) {
       this.#isStale = false;
       const start_ms = clock.monotonic();
-      const volumes = await this.#list();
-      if (hasEnded || this.#isStopped) return;
+      const awaited = this.#nextList;
+      this.#nextList = undefined;
+      const volumes = await this.#list().catch((error) => {
+        awaited?.abort();
+        throw error;
+      });
+      if (hasEnded || this.#isStopped) return awaited?.abort();
       onListed();
       this.options.limitations?.set('volumes-unlisted', undefined);
       const names = new Set(volumes.map(({ Name }) => Name));
@@ -103,7 +120,8 @@ export class NodeVolumes {
       for (const name of names) this.#removed.delete(name);
       before = [...names];
       this.#publish(volumes);
-      await this.#pause((clock.monotonic() - start_ms) * restFactor, () => hasEnded);
+      awaited?.abort();
+      await this.#pause((clock.monotonic() - start_ms) * restFactor, () => hasEnded || this.#nextList !== undefined);
       await this.#pause(listInterval_ms, () => hasEnded || this.#isStale);
     }
   }
@@ -149,8 +167,12 @@ export class NodeVolumes {
     if (kind === 'destroy') this.#recordRemoval(name);
     else this.#removed.delete(name);
     // A volume is created before its container can be listed: whose it is may be known only when it is mounted.
-    const isKnown = kind === 'mount' && this.report?.Volumes.some(({ Name }) => Name === name);
+    const isKnown = kind === 'mount' && this.#isReported(name);
     if (!isKnown || this.#contents.isIdle(name)) this.#markStale();
+  }
+
+  #isReported(name: string): boolean {
+    return this.report?.Volumes.some(({ Name }) => Name === name) ?? false;
   }
 
   #recordRemoval(name: string): void {

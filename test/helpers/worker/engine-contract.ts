@@ -265,6 +265,7 @@ export function engineContract(under: () => EngineUnderTest): void {
     assert.deepEqual([isGeneratedName(name), target, isReadOnly, others], [true, '/data', false, []]);
     const listed = (await under().engine.list({})).find((one) => one.id === id);
     assert.deepEqual(listed?.mounts, [{ source: name, target, isReadOnly }]);
+    assert.deepEqual((await under().engine.inspect(id))?.volumeNames, [name]);
     const { Driver, Options, Labels } = (await volumes.list()).find(({ Name }) => Name === name)!;
     assert.deepEqual([Driver, Options, Labels.colour, await volumes.has(name)], ['local', {}, 'blue', true]);
 

@@ -339,7 +339,7 @@ export class SimulatedEngine implements Engine {
   inspect(id: string): Promise<Container | undefined> {
     return this.answer('inspect', () => {
       const found = this.containers.get(id) ?? [...this.containers.values()].find((one) => one.name === id);
-      return found?.inspect();
+      return found && { ...found.inspect(), volumeNames: this.volumes.namesOf(found) };
     });
   }
 

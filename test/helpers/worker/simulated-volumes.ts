@@ -55,6 +55,10 @@ export class SimulatedVolumes implements EngineVolumes {
     this.mounted.set(id, volumes);
   }
 
+  namesOf({ id }: SimulatedContainer): string[] {
+    return (this.mounted.get(id) ?? []).map(({ name }) => name);
+  }
+
   mountsOf({ id, config }: SimulatedContainer): ContainerMount[] {
     const binds = (config.HostConfig.Mounts ?? []).filter(({ Type }) => Type === 'bind');
     return [

@@ -67,6 +67,30 @@ describe("the report of a node's volumes", () => {
     );
   });
 
+  describe('when a task waits for it', () => {
+    const unlisted = 'f'.repeat(64);
+    /** Whether the wait has ended after that time. */
+    async function endsWithin(time_ms: number, name: string, signal = new AbortController().signal) {
+      let hasEnded = false;
+      void volumes.awaitReport([name], signal).then(() => (hasEnded = true));
+      await clock.advance(time_ms);
+      return hasEnded;
+    }
+
+    it('holds a task with a new anonymous volume for a limited time, and no other, while the engine hangs', async () => {
+      engine.volumes.list = () => new Promise(() => {});
+      assert.equal(await endsWithin(1, 'named'), true);
+      assert.equal(await endsWithin(1, unlisted, AbortSignal.abort()), true);
+      assert.equal(await endsWithin(29_000, unlisted), false);
+      assert.equal(await endsWithin(31_000, unlisted), true);
+    });
+
+    it('holds no task once a list has failed', async () => {
+      engine.volumes.list = () => Promise.reject(new Error('a plugin has failed'));
+      assert.equal(await endsWithin(1, unlisted), true);
+    });
+  });
+
   it('is sent again only when it has changed', async () => {
     await clock.advance(3_600_000);
     assert.deepEqual([names(), changes], [['data'], 1]);
