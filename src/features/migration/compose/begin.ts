@@ -15,7 +15,7 @@ import type { ComposeTakeover, DeployRequest, OperationInit, StackService } from
 import { uploadOf } from '../../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { type ComposeProject, describeProject, findProject, isRunning, type ProjectContainer } from './find-project.js';
-import { recordFormerStack } from './former-stack.js';
+import { recordFormerStack, unrecordedVolumes } from './former-stack.js';
 import { obstaclesTo, outdatedContainers, whyLeftBehind } from './obstacles.js';
 import { adoptData, dataOf, ownDataOf, projectVolumeNames } from './project-data.js';
 
@@ -70,6 +70,8 @@ export async function planComposeTakeover(
         .filter(({ ID }) => !before.get('Service', ID));
       const obstacles = obstaclesTo(after, stack, project, created, dataLossChoice(context) === 'accept');
       if (dataLossChoice(context) !== 'accept') obstacles.push(...outdatedContainers(before, project));
+      const planning = { view: before, now: api.clock.now(), newID: () => newID(api.random) };
+      obstacles.push(...unrecordedVolumes(planning, after));
       if (obstacles.length > 0)
         refuse(
           `the Compose project ${describeProject(project)} cannot be taken over, and nothing was changed:\n  ${obstacles.join('\n  ')}`,
@@ -80,7 +82,6 @@ export async function planComposeTakeover(
       if (replaced.length === 0)
         refuse(`the Compose project ${describeProject(project)} has none of the stack's services`);
       const adoptions = replaced.flatMap((one) => adoptData(after, project, one, before.index, api.random));
-      const planning = { view: before, now: api.clock.now(), newID: () => newID(api.random) };
       const { Former, operations } = recordFormerStack(planning, after, stack, adoptions);
       const Takeover = complete('ComposeTakeover', {
         ID: stack,

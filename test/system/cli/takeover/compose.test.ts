@@ -264,6 +264,25 @@ describe('shoal stack deploy --takeover', () => {
     assert.deepEqual([dataOfDatabase()[2], copies], [newer, [anonymous]]);
   });
 
+  it('replaces no service whose anonymous volume is reported, but not yet kept', async () => {
+    await deploy('');
+    const [{ ID: TaskID, NodeID }, Name] = [database(), 'e'.repeat(64)];
+    const Description = { Name, Driver: 'local', Anonymous: { TaskID, Target: '/index' }, Contents: 'data' as const };
+    const Owner = { Stack: 'shop', ServiceName: 'shop_db', Slot: 1 };
+    cluster.changeLeader('volume aliases');
+    cluster.api.backend.commit({
+      Operations: [{ Action: 'create', Volume: { ID: 'new', NodeID, Description, Owner } }],
+    });
+    const takeOver = async () =>
+      (await deploy('--takeover=old --accept-data-loss', { web: { image: brokenImage } })).err;
+    assert.match(await takeOver(), /nothing was changed:\s+service shop_db: its volumes are still being recorded/);
+    cluster.changeLeader();
+    cluster.settle();
+    assert.match(await takeOver(), /was undone/);
+    cluster.live(60);
+    assert.equal(dataOfDatabase()[2], Name);
+  });
+
   it('names a replaced service that it cannot restore', async () => {
     await deploy('', { web: { ports: ['8080:80'] } });
     const meanwhile = whileStarting(() => cli(cluster, 'service create -d --name other -p 8080:80 web:1'.split(' ')));
