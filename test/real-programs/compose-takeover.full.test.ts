@@ -207,15 +207,13 @@ describe('a Compose project on a worker, with PostgreSQL under writes, and a cli
     write(notes());
     assert.equal((await deployNotes()).code, 0);
     await inTask('echo stack >/notes/owner');
-    const volumes = () => shoalOutput(manager(), 'volume', 'ls');
-    await eventually(async () => (await volumes()).includes('notes_app.1.anon.notes'), 'the node has reported it');
     await compose(`-p old -f ${checkout()}/compose.yml up -d`);
     write(notes({ entrypoint: ['false'] }));
     const { stderr } = await deployNotes('--takeover=old');
     assert.match(stderr, /was undone/);
     await eventually(async () => (await task()) !== '', 'the former service runs');
     const state = await Promise.all([
-      volumes(),
+      shoalOutput(manager(), 'volume', 'ls'),
       status(),
       shoalOutput(manager(), 'service', 'ps', '--no-trunc', 'notes_app'),
       engineOutput(server(), 'ps', '-a', '--no-trunc', '--format={{.Names}} {{.Status}} {{.Mounts}}'),
