@@ -16,7 +16,7 @@ import { ContentsWatch } from './contents-watch.js';
 const listInterval_ms = 300_000;
 /** After a list the next one waits this many times as long as it took: the engine has other work when hundreds of tasks start. */
 const restFactor = 3;
-/** An engine waits 15 s for a volume plugin that does not respond, and a list may be under way. Beyond that, a task is not to depend on lists. */
+/** A volume plugin that does not respond slows every list down, and must not keep tasks from starting. */
 const reportWait_ms_max = 30_000;
 const retryRange_ms = { least: 250, most: 5_000 };
 const removed_max = 1_000;
