@@ -27,6 +27,8 @@ describe('an owner who does ordinary things in random order', function () {
 
   it('promotes a copy while a crashed task is starting again', () => simulateEach('owner', [93052309], '0.5'));
 
+  it('restores a backup while a crashed task is starting again', () => simulateEach('owner', [94052319], '0.5'));
+
   it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
 
   it('keeps the data in an anonymous volume, and never has two writers on it', () =>

@@ -55,7 +55,8 @@ export abstract class Owner extends MachinesScenario {
     this.tell(`a ${Kind} of ${describeState(source)}`);
     const isPending = () =>
       [...this.cluster.checks.latest()!.list('VolumeChange')].some((one) => one.ID === ID && isUnderWay(one));
-    this.database.allowStart((found) => contains(found, source.state), isPending);
+    // A copy may get another round. A snapshot does not change, so a task that finds more has started before the restore.
+    this.database.allowStart((found) => (Restore ? found === source.state : contains(found, source.state)), isPending);
   }
 
   /** Managers cannot tell whether a copy that they have found is complete. Its node refuses the promotion. */
@@ -94,6 +95,11 @@ export abstract class Owner extends MachinesScenario {
       const { code, output } = await this.attempt(line);
       const incomplete = this.incompleteFinds().find((id) => line.includes(id));
       if (code !== 0 && incomplete) return this.type(`shoal volume discard --force ${incomplete}`);
+      // A crashed task has started again meanwhile. The snapshot is rightly refused, and the status says to back up again.
+      if (code !== 0 && output.includes('a container has run during the pause')) {
+        await this.type(line);
+        continue;
+      }
       // It is advised for the cluster's state, and fails too if only the volume has no good backup.
       const isGood = (id: string) => {
         const { Last, LastGood } = this.view.get('VolumeBackup', id) ?? {};
