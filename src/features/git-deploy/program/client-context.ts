@@ -27,7 +27,7 @@ export class RunOutput extends Writable {
 
   /** Without decrypted values, and with paths from the top of the repository. */
   clean(text: string): string {
-    return maskKnown(text, [...this.files.secrets.keys()]).replaceAll(`${this.files.root}/`, '');
+    return maskKnown(text, [...this.files.decrypted.secrets.keys()]).replaceAll(`${this.files.root}/`, '');
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: (error?: Error) => void): void {

@@ -1,118 +1,53 @@
-import { type Project, resolveProjectPath } from '../../../compose/project.js';
-import { concealServiceSpec } from '../../../model/access/conceal.js';
-import { maskedLabel, maskedVolumeLabel } from '../../../model/access/masked-settings.js';
-import type { DeployRequest, ServiceSpec } from '../../../model/api-types.js';
-import { parseJSON, stringifyJSON } from '../../../model/encoding/exact-json.js';
-import { fromJSON, toJSON } from '../../../model/encoding/message-json.js';
-import { splitPair } from '../../../model/text.js';
-import type { ServiceSpec as StoredSpec } from '../../../model/types.js';
-import { isConfidential, type RepositoryFiles } from './repository-files.js';
+import { concealValue } from '../../../model/access/secret-text.js';
 
-// Keeps the values that SOPS had encrypted from viewers.
+/** Shorter values, such as `true`, occur in any text. */
+const secretLength_min = 6;
 
-type Settings = Readonly<Record<string, string | undefined>> | null | undefined;
+/** Narrower than the names that are masked, which include `AUTH_URL` and `CERT_RESOLVER`. */
+const confidentialName = /(?:password|passwd|passphrase|secret|token|apikey|(?:^|_)(?:pass|pwd?|key|salt))_?\d*$/i;
+/** A path, or a word that a setting may contain by chance, such as `default`. */
+const ordinaryValue = /^(?:\.{0,2}\/|[a-z]{1,11}$)/i;
 
-/** A viewer's status is worked out from them. They hold names and paths, which often contain a decrypted word such as `postgres`. */
-const structuralLabels =
-  /^(?:com\.docker\.|shoal\.(?:depends-on|project\.|volume\.(?:backup\.covers|directories|unpinned)))/;
-/** These run as processes. */
-const commands = /^(?:command|healthcheck|shoal\.(?:post-start|pre-stop|.*\.command))$/;
-/** Routes, certificates and the status show what these labels configure, except for headers, passwords and Traefik's plugins. */
-const appliedLabels =
-  /^(?:shoal\.(?!.*-headers$)|traefik\.(?!\w+\.middlewares\.[^.]+\.(?:headers|basicauth|digestauth|plugin)\.))/i;
+/** Whether a value is a password, key or token, judging by its variable or its form. Owners often encrypt all variables, also a domain or a tag. */
+export const isConfidential = (variable: string, value: string): boolean =>
+  (confidentialName.test(variable) && !ordinaryValue.test(value)) || concealValue('', value) !== value;
 
-/** Lists the settings with decrypted values in labels of the container and its volumes. */
-export function maskDecryptedSettings({ Labels, TaskTemplate }: ServiceSpec, files: RepositoryFiles): void {
-  const decryptedAmong = (settings: readonly (readonly [string, (string | undefined)?])[]) =>
-    settings.flatMap(([name, value = '']) =>
-      files.isDecrypted(name, value) && !structuralLabels.test(name) ? name : [],
-    );
-  const decryptedIn = (...maps: Settings[]) => decryptedAmong(maps.flatMap((map) => Object.entries(map ?? {})));
-  const container = TaskTemplate!.ContainerSpec!;
-  const names = decryptedIn(Labels, container.Labels, TaskTemplate!.LogDriver?.Options, {
-    command: [container.Command, container.Args].flat().join(' '),
-    healthcheck: container.Healthcheck?.Test?.join(' '),
-  });
-  for (const { VolumeOptions: volume } of container.Mounts ?? []) {
-    const ofVolume = decryptedIn(volume?.Labels, volume?.DriverConfig?.Options);
-    if (volume) addToList(volume, maskedVolumeLabel.name, ofVolume);
-    names.push(...ofVolume);
+/** What SOPS had encrypted in the files that a deployment has read. */
+export class DecryptedValues {
+  /** The values that were decrypted, except for short ones, each with its variable if the file can be read as an env file. */
+  readonly secrets = new Map<string, string>();
+  /** NAME=VALUE, of decrypted env files. */
+  readonly #variables = new Set<string>();
+  /** The stack's name, and the files as they are stored. Encrypted ones have plain parts too. */
+  readonly #plainTexts = new Set<string>();
+
+  /** The values of one file, and its variables if it is an env file. */
+  add(secrets: Iterable<string>, variables: ReadonlyMap<string, string>): void {
+    for (const [name, value] of variables) this.#variables.add(`${name}=${value}`);
+    for (const secret of secrets) this.#addSecret(secret, '');
+    for (const [name, value] of variables) this.#addSecret(value, name);
   }
-  addToList(container, maskedLabel.name, [...decryptedAmong((container.Env ?? []).map(splitPair)), ...names]);
-}
 
-function addToList(object: { Labels?: Record<string, string> | null }, label: string, names: readonly string[]): void {
-  if (names.length === 0) return;
-  const listed = new Set([...(object.Labels?.[label]?.split(',') ?? []), ...names]);
-  object.Labels = { ...object.Labels, [label]: [...listed].join() };
-}
+  addPlainText(text: string): void {
+    this.#plainTexts.add(text);
+  }
 
-/** A setting's name, and one of its texts. */
-type Text = [name: string, text: string];
+  /** Whether a setting has a decrypted value, or contains one. */
+  isDecrypted(name: string, value: string): boolean {
+    return this.#variables.has(`${name}=${value}`) || [...this.secrets.keys()].some((secret) => value.includes(secret));
+  }
 
-/**
- * Throws if viewers could read a confidential value, and returns warnings about the other decrypted values that masking does not hide. It searches what a
- * viewer gets, so that no setting is forgotten.
- */
-export function checkExposure(request: DeployRequest, files: RepositoryFiles): string[] {
-  if (files.secrets.size === 0) return [];
-  const { Services = [], Networks = [], Secrets = [], Configs = [] } = request;
-  const advice = 'pass it as an environment variable or a secret instead';
-  const describe = (object: string, texts: readonly Text[], isWanted: typeof isConfidential = () => true) => {
-    const found = texts.flatMap(([name, text]) =>
-      files
-        .revealedBy(text)
-        .filter(([value, variable]) => isWanted(variable, value))
-        .map(([, variable]) => ({ variable, setting: name === text ? 'the name of a label' : name })),
-    );
-    const list = (key: 'variable' | 'setting') => [...new Set(found.flatMap((one) => one[key] || []))].join(', ');
-    const source = list('variable') && ` (${list('variable')})`;
-    return found.length > 0 ? [`a decrypted value${source} in these settings of ${object}: ${list('setting')}`] : [];
-  };
-  const objects = [
-    ...Services.map(({ Spec }) => textsOfService(fromJSON('ServiceSpec', parseJSON(stringifyJSON(Spec))))), // as the daemon receives it
-    ...[...Networks, ...Secrets, ...Configs].map((spec) => ({
-      name: spec.Name!,
-      readable: textsIn({ ...spec, Data: undefined }),
-      executed: [],
-    })),
-  ];
-  const [refused] = objects.flatMap(({ name, readable }) => describe(name, readable, isConfidential));
-  if (refused)
-    throw new Error(
-      `viewers could read ${refused}. If it is confidential, ${advice}. Otherwise write the value in the Compose file`,
-    );
-  return objects
-    .flatMap(({ name, readable, executed }) => [
-      ...describe(name, readable).map((text) => `viewers can read ${text}`),
-      ...describe(name, executed).map((text) => `the node's process list shows ${text}`),
-    ])
-    .map((text) => `${text}. If it is confidential, ${advice}`);
-}
+  /** The entries of `secrets` that a text contains. What the repository also has in plain text, such as `postgres`, is no secret. */
+  revealedBy(text: string): [value: string, variable: string][] {
+    const isPlain = (secret: string) => [...this.#plainTexts].some((plain) => plain.includes(secret));
+    return [...this.secrets].filter(([secret]) => text.includes(secret) && !isPlain(secret));
+  }
 
-/** `readable`: by viewers. `executed`: as arguments of processes. */
-function textsOfService(spec: StoredSpec): { name: string; readable: Text[]; executed: Text[] } {
-  const { Command, Args, Healthcheck, Labels } = spec.TaskTemplate!.ContainerSpec!;
-  const masked = textsIn({ command: [Command, Args], healthcheck: Healthcheck?.Test, labels: [spec.Labels, Labels] });
-  const applied = masked.filter(([name]) => appliedLabels.test(name) && !commands.test(name));
-  return {
-    name: spec.Name,
-    readable: [...textsIn(toJSON('ServiceSpec', concealServiceSpec(spec)!)), ...applied],
-    executed: masked.filter(([name]) => commands.test(name)),
-  };
-}
-
-/** Each with the name of its field. Names count too, since that of a label can have a variable. */
-function textsIn(value: unknown, name = ''): Text[] {
-  if (typeof value === 'string') return [[name, value]];
-  if (Array.isArray(value)) return value.flatMap((item) => textsIn(item, name));
-  return Object.entries(value ?? {}).flatMap(([field, part]) => [[field, field], ...textsIn(part, field)]);
-}
-
-export function refuseDecryptedConfigs(project: Project, { decryptedPaths }: RepositoryFiles): void {
-  for (const [name, { file }] of project.configs)
-    if (file && decryptedPaths.has(resolveProjectPath(file, project)))
-      throw new Error(
-        `configs.${name}: ${file} is encrypted, but the API shows the content of configs. List it in secrets`,
-      );
+  /** Of several variables with one value, a confidential one counts. */
+  #addSecret(value: string, variable: string): void {
+    const known = this.secrets.get(value);
+    if (value.length < secretLength_min || (known && !isConfidential(variable, value))) return;
+    const quoted = JSON.stringify(value).slice(1, -1); // as in the label of a hook
+    this.secrets.set(value, variable).set(quoted, variable);
+  }
 }

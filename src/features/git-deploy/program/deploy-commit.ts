@@ -19,7 +19,7 @@ import type { DeployJob } from '../protocol.js';
 import { redeployCommand } from '../wording.js';
 import { buildChangedImages, digestOfValue, digestsOfBuilds, withOwnImageNames } from './changed-images.js';
 import type { DaemonConnection } from './daemon-connection.js';
-import { checkExposure, maskDecryptedSettings, refuseDecryptedConfigs } from './decrypted-values.js';
+import { checkExposure, maskDecryptedSettings, refuseDecryptedConfigs } from './exposure.js';
 import { LocationError } from './git-command.js';
 import type { RepositoryFiles } from './repository-files.js';
 
@@ -41,7 +41,7 @@ export async function deployCommit(
     defaultBuildMode: 'sources',
     commandWith: (flag) => `shoal deploy ${flag}`,
     nameImages: (project) => withOwnImageNames(stack, project),
-    changeService: (spec) => maskDecryptedSettings(spec, files),
+    changeService: (spec) => maskDecryptedSettings(spec, files.decrypted),
     async checkPlan(plan, kept) {
       if (plan.services.length === 0)
         throw new Error(`the commit has no services. To remove the stack: shoal stack rm ${stack}`);
@@ -51,9 +51,10 @@ export async function deployCommit(
         context.err.write(
           `Warning: the variables stored with the stack override these of the encrypted .env: ${[...files.overridden].join(', ')}. To replace the stored ones: ${redeployCommand(stack, '--env-file FILE')}\n`,
         );
-      const warnings = checkExposure(deployRequestOf(plan), files);
+      const request = deployRequestOf(plan);
+      const warnings = checkExposure(request, files.decrypted);
       digests = await digestsOfBuilds(plan.project, files);
-      const Digest = digestOfValue([deployRequestOf(plan), kept, digests, digestsOfMounts(plan, files)]);
+      const Digest = digestOfValue([request, kept, digests, digestsOfMounts(plan, files)]);
       if (Digest === job.lastDigest) throw new UnchangedCommit();
       await daemon.call('report', { Digest });
       for (const warning of warnings) context.err.write(`Warning: ${warning}\n`);

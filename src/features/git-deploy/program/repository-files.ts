@@ -2,25 +2,14 @@ import { createHash } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { parseDotenv } from '../../../compose/dotenv.js';
-import { concealValue } from '../../../model/access/secret-text.js';
 import { messageOf } from '../../../model/errors.js';
 import { decodeText, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import type { DeployJob } from '../protocol.js';
+import { DecryptedValues } from './decrypted-values.js';
 import { decryptSops, isEncryptedBySops } from './sops.js';
 
-/** Shorter values, such as `true`, occur in any text. */
-const secretLength_min = 6;
 const lfsPointer = Buffer.from('version https://git-lfs.github.com/spec/');
-
-/** Narrower than the names that are masked, which include `AUTH_URL` and `CERT_RESOLVER`. */
-const confidentialName = /(?:password|passwd|passphrase|secret|token|apikey|(?:^|_)(?:pass|pwd?|key|salt))_?\d*$/i;
-/** A path, or a word that a setting may contain by chance, such as `default`. */
-const ordinaryValue = /^(?:\.{0,2}\/|[a-z]{1,11}$)/i;
-
-/** Whether a value is a password, key or token, judging by its variable or its form. Owners often encrypt all variables, also a domain or a tag. */
-export const isConfidential = (variable: string, value: string): boolean =>
-  (confidentialName.test(variable) && !ordinaryValue.test(value)) || concealValue('', value) !== value;
 
 /** With the `code` that `fileErrorMessage` prints. */
 function fileError(path: string, code: string): Error {
@@ -29,12 +18,7 @@ function fileError(path: string, code: string): Error {
 
 /** All that a deployment reads of a checkout. Decrypted contents stay in memory, so no build context or upload can contain them. */
 export class RepositoryFiles {
-  /** The values that were decrypted, except for short ones, each with its variable if the file can be read as an env file. */
-  readonly secrets = new Map<string, string>();
-  /** NAME=VALUE, of decrypted env files. */
-  readonly #variables = new Set<string>();
-  /** The files as they are stored. Encrypted ones have plain parts too. */
-  readonly #plainTexts = new Set<string>();
+  readonly decrypted = new DecryptedValues();
   readonly decryptedPaths = new Set<string>();
   /** The `.env` files to which the stack's variables are added, also where the repository lacks them. */
   readonly envFiles = new Set<string>();
@@ -46,24 +30,15 @@ export class RepositoryFiles {
   constructor(
     readonly root: string,
     private readonly job: Pick<DeployJob, 'stack' | 'Variables' | 'AgeIdentity' | 'AgeRecipient'>,
-  ) {}
+  ) {
+    this.decrypted.addPlainText(job.stack);
+  }
 
   /** Throws if the path, or a symbolic link in it, leads outside the repository. The path need not exist. */
   requireInside(path: string): void {
     let existing = path;
     while (!existsSync(existing)) existing = dirname(existing);
     if (!isPathWithin(realpathSync(existing), this.root)) throw fileError(path, 'is outside the repository');
-  }
-
-  /** Whether a setting has a decrypted value, or contains one. */
-  isDecrypted(name: string, value: string): boolean {
-    return this.#variables.has(`${name}=${value}`) || [...this.secrets.keys()].some((secret) => value.includes(secret));
-  }
-
-  /** The entries of `secrets` that a text contains. What the repository also has in plain text, such as `postgres`, is no secret. */
-  revealedBy(text: string): [value: string, variable: string][] {
-    const isPlain = (secret: string) => [this.job.stack, ...this.#plainTexts].some((plain) => plain.includes(secret));
-    return [...this.secrets].filter(([secret]) => text.includes(secret) && !isPlain(secret));
   }
 
   async read(path: string): Promise<Buffer> {
@@ -82,26 +57,15 @@ export class RepositoryFiles {
     this.requireInside(path);
     const stored = readStored(path);
     this.mayUseVariables ||= stored.includes('$') || stored.includes('env_file') || isEncryptedBySops(stored);
-    this.#plainTexts.add(stored.toString());
+    this.decrypted.addPlainText(stored.toString());
     if (!isEncryptedBySops(stored)) return stored;
     const key = { identity: this.job.AgeIdentity, recipient: this.job.AgeRecipient };
     const { content, secrets } = await decryptSops(stored, path, key).catch((error) => {
       throw fileError(path, messageOf(error));
     });
-    const variables = variablesIn(content);
-    for (const [name, value] of variables) this.#variables.add(`${name}=${value}`);
-    for (const secret of secrets) this.#addSecret(secret, '');
-    for (const [name, value] of variables) this.#addSecret(value, name);
+    this.decrypted.add(secrets, variablesIn(content));
     this.decryptedPaths.add(path);
     return content;
-  }
-
-  /** Of several variables with one value, a confidential one counts. */
-  #addSecret(value: string, variable: string): void {
-    const known = this.secrets.get(value);
-    if (value.length < secretLength_min || (known && !isConfidential(variable, value))) return;
-    const quoted = JSON.stringify(value).slice(1, -1); // as in the label of a hook
-    this.secrets.set(value, variable).set(quoted, variable);
   }
 
   /** Of a file or directory, without times. `names`: only these paths below it. */
