@@ -12,25 +12,17 @@ import { referencedNetworkIDs } from '../../../store/networks.js';
 import { Store } from '../../../store/store.js';
 import { encodeTransaction } from '../../../store/transaction-codec.js';
 import type { View } from '../../../store/view.js';
-import { recordContents } from '../../volume-data/mounts/record-contents.js';
+import { recordingSteps } from '../../volume-data/mounts/record-contents.js';
 import { newCopy } from '../../volume-data/mounts/retire-volumes.js';
-import {
-  engineNameOf,
-  implicitLocations,
-  type MountPlan,
-  trackMounts,
-  volumeAt,
-} from '../../volume-data/mounts/track-mounts.js';
+import { engineNameOf, type MountPlan, volumeAt } from '../../volume-data/mounts/track-mounts.js';
 
 // A stack may have services before its takeover. A rollback could not bring them back: it needs a client, and knows nothing of their data.
 
 /** Obstacles: the leader needs a few commits to keep a new anonymous volume, and until then `recordFormerStack` would miss it. */
 export function unrecordedVolumes(planning: MountPlan, after: View): string[] {
   const { view: before } = planning;
-  const isPending = (service: Service) => {
-    const locations = implicitLocations(before).filter(({ ServiceName }) => ServiceName === service.Spec!.Name);
-    return [...trackMounts(planning, service, true), ...recordContents(before, service, locations)].length > 0;
-  };
+  const steps = recordingSteps(planning);
+  const isPending = (service: Service) => steps.some((step) => step(service).length > 0);
   return [...before.list('Service')]
     .filter((one) => !after.get('Service', one.ID) && tracksData(one) && isPending(one))
     .map(({ Spec }) => `service ${Spec!.Name}: its volumes are still being recorded. Deploy again in a moment`);

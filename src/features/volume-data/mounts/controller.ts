@@ -9,7 +9,6 @@ import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { namedMountsOf, namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
-import { groupBy } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
@@ -41,9 +40,9 @@ import { workOf } from '../changes/progress.js';
 import { waitsForVolumeNode } from './empty-volumes.js';
 import { inheritVolumes } from './inherit-volumes.js';
 import { isLastRecord, updateDirectoryAliases } from './project-directories.js';
-import { recordContents } from './record-contents.js';
+import { recordingSteps } from './record-contents.js';
 import { retireLeftovers, retireVolumes } from './retire-volumes.js';
-import { hasBackupsOrCopies, implicitLocations, type MountPlan, trackMounts, volumeAt } from './track-mounts.js';
+import { hasBackupsOrCopies, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
 import { isDisposable } from './writable-mounts.js';
 
 /** A dry run has no nodes that would report volumes. */
@@ -70,15 +69,9 @@ export class MountController implements Controller {
       ? [...this.#changed].flatMap((name) => view.byName('Service', name) ?? [])
       : [...view.list('Service')];
     const planning = { view, now, newID: () => newID(random) };
-    const withAnonymous = new Set(
-      Array.from(view.list('Volume'), ({ Description, Owner }) => Description?.Contents && Owner?.ServiceName),
-    );
-    const locations = groupBy(implicitLocations(view), ({ ServiceName }) => ServiceName);
-    const forEach = (step: (service: Service, name: string) => OperationInit[]) => () =>
-      services.filter(tracksData).flatMap((service) => step(service, service.Spec?.Name ?? ''));
+    const forEach = (step: (service: Service) => OperationInit[]) => () => services.filter(tracksData).flatMap(step);
     for (const step of [
-      forEach((service, name) => trackMounts(planning, service, withAnonymous.has(name))),
-      forEach((service, name) => (locations.has(name) ? recordContents(view, service, locations.get(name)!) : [])),
+      ...recordingSteps(planning).map(forEach),
       forEach((service) => inheritVolumes(view, service)),
       retireVolumes,
       updateDirectoryAliases,

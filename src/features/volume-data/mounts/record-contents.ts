@@ -1,12 +1,29 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { groupBy } from '../../../model/collections.js';
 import type { OperationInit, Service, Volume, VolumeLocation } from '../../../model/types.js';
 import { imageIdentitiesOf } from '../../../model/volume/kept-volumes.js';
 import type { View } from '../../../store/view.js';
-import { engineNameOf, volumeAt } from './track-mounts.js';
+import { engineNameOf, implicitLocations, type MountPlan, trackMounts, volumeAt } from './track-mounts.js';
 import { contentsOfVolume, isDisposable, latestTasksOf } from './writable-mounts.js';
 
+/** The steps that record a service's managed directories and anonymous volumes, in order. All is on record once none returns an operation. */
+export function recordingSteps(planning: MountPlan): ((service: Service) => OperationInit[])[] {
+  const { view } = planning;
+  const withAnonymous = new Set(
+    Array.from(view.list('Volume'), ({ Description, Owner }) => Description?.Contents && Owner?.ServiceName),
+  );
+  const locations = groupBy(implicitLocations(view), ({ ServiceName }) => ServiceName);
+  return [
+    (service) => trackMounts(planning, service, withAnonymous.has(service.Spec!.Name)),
+    (service) => {
+      const own = locations.get(service.Spec!.Name);
+      return own ? recordContents(view, service, own) : [];
+    },
+  ];
+}
+
 /** Copies into the locations of the service's anonymous volumes what their nodes have found: a report lasts only as long as a container. */
-export function recordContents(view: View, service: Service, locations: readonly VolumeLocation[]): OperationInit[] {
+function recordContents(view: View, service: Service, locations: readonly VolumeLocation[]): OperationInit[] {
   const tasks = latestTasksOf(view, service);
   return locations.flatMap((location): OperationInit | [] => {
     const [task, volume, { ID, Contents: recorded }] = [tasks.get(location.Slot), volumeAt(view, location), location];
