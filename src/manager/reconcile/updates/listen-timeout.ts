@@ -61,8 +61,9 @@ export function updatesByClosedPort(reconciler: ServiceReconciler): boolean {
   const isRecent = (time: string) => now - Date.parse(time) <= usualStart_ms;
   const hasChanged = isRecent(service.UpdatedAt);
   // The task of a repeated update may start much later, when the old one has stopped.
-  const counts = ({ Readiness, Status }: Task) => hasChanged || (Readiness?.IsRequired && isRecent(Status!.RunningAt));
-  return [...slots.values()].some(({ live }) => live.some((task) => owesPort(reconciler, task) && counts(task)));
+  const counts = ({ Readiness, Status }: Task) =>
+    hasChanged || (Readiness?.IsRequired && Status && isRecent(Status.RunningAt));
+  return [...slots.values()].some(({ live }) => live.some((task) => counts(task) && owesPort(reconciler, task)));
 }
 
 function owesPort(reconciler: ServiceReconciler, task: Task): boolean {
