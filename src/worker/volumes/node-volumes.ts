@@ -108,19 +108,19 @@ export class NodeVolumes {
       const start_ms = clock.monotonic();
       const awaited = this.#nextList;
       this.#nextList = undefined;
-      const volumes = await this.#list().catch((error) => {
+      try {
+        const volumes = await this.#list();
+        if (hasEnded || this.#isStopped) return;
+        onListed();
+        this.options.limitations?.set('volumes-unlisted', undefined);
+        const names = new Set(volumes.map(({ Name }) => Name));
+        for (const name of before) if (!names.has(name)) this.#recordRemoval(name); // engines drop events for slow listeners
+        for (const name of names) this.#removed.delete(name);
+        before = [...names];
+        this.#publish(volumes);
+      } finally {
         awaited?.abort();
-        throw error;
-      });
-      if (hasEnded || this.#isStopped) return awaited?.abort();
-      onListed();
-      this.options.limitations?.set('volumes-unlisted', undefined);
-      const names = new Set(volumes.map(({ Name }) => Name));
-      for (const name of before) if (!names.has(name)) this.#recordRemoval(name); // engines drop events for slow listeners
-      for (const name of names) this.#removed.delete(name);
-      before = [...names];
-      this.#publish(volumes);
-      awaited?.abort();
+      }
       await this.#pause((clock.monotonic() - start_ms) * restFactor, () => hasEnded || this.#nextList !== undefined);
       await this.#pause(listInterval_ms, () => hasEnded || this.#isStale);
     }
