@@ -90,14 +90,14 @@ export abstract class Owner extends MachinesScenario {
     return result;
   }
 
-  protected async type(commands: string): Promise<void> {
+  protected async type(commands: string, mayRepeat = true): Promise<void> {
     for (const line of commands.split(' && ')) {
       const { code, output } = await this.attempt(line);
       const incomplete = this.incompleteFinds().find((id) => line.includes(id));
       if (code !== 0 && incomplete) return this.type(`shoal volume discard --force ${incomplete}`);
       // A crashed task has started again meanwhile. The snapshot is rightly refused, and the status says to back up again.
-      if (code !== 0 && output.includes('a container has run during the pause')) {
-        await this.type(line);
+      if (code !== 0 && mayRepeat && output.includes('a container has run during the pause')) {
+        await this.type(line, false);
         continue;
       }
       // It is advised for the cluster's state, and fails too if only the volume has no good backup.
