@@ -54,7 +54,7 @@ const rows = {
   releases: {
     values: { '0.1': 'unverified', '0.5': 'verified' },
     effect:
-      'A release of "shoal stack deploy" starts beside the old one where that is safe, is tested with requests, and is rolled back if it fails',
+      'A release of "shoal stack deploy" starts beside the old one where that is safe, is tested with requests, and is rolled back if it fails. A deployment that a later one supersedes exits with 1',
   },
   'drain-timeout': {
     values: { '0.1': 'stop-grace-period', '0.5': 'separate' },
