@@ -28,10 +28,21 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const isSame = (one: Mount) => sourceOfMount(one) === Source && subpathOf(one) === subpathOf(mount);
     const successor = mountsOfService(next).find((one) => cleanPath(one.Target) === Target);
     if (successor && isSame(successor)) return [];
+    const wasLost = (source: string | undefined, target: string) =>
+      old.DataLosses?.Losses.some((loss) => loss.Source === source && loss.Target === target);
+    const path = projectPathOf(old.Spec!.Labels, Target);
+    // The same relative path has another source if the project has moved.
+    const written = path && path !== projectPathOf(Labels, Target) ? path : Source;
+    const keepIt = `leave ${written} mounted at ${Target}`;
     const moved = mountsOfService(next).find(isSame);
     if (moved) {
       const message = `new tasks of ${Name} have the data of ${Source} in ${moved.Target}, and no longer in ${Target}`;
-      return nodesWithData(before, old, mount).length > 0 ? { services: [Name], message } : [];
+      const previous = old.PreviousSpec?.TaskTemplate?.ContainerSpec?.Mounts.find(isSame);
+      const isReturn = previous?.Target === moved.Target || wasLost(Source, cleanPath(moved.Target));
+      // After a typo in the target, the program writes into its container. Another mount at the old path shows intent.
+      const remedy = successor || isReturn ? undefined : keepIt;
+      const loss = { services: [Name], message, remedy, subject: { Source, Target } };
+      return nodesWithData(before, old, mount).length > 0 ? loss : [];
     }
     const reachesIt = (one: Mount) =>
       isSame(one) || (!one.ReadOnly && hostPathOf(mount) && isPathWithin(Source, hostPathOf(one) ?? '-'));
@@ -41,12 +52,8 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const nodes = abbreviatedList([...new Set(nodeIDs)].map((id) => nodeNameByID(before, id)));
     const instead = successor && sourceOfMount(successor);
     const message = `new tasks of ${Name} start without the data in ${Target}: it stays in ${Source} on ${nodes}${instead ? `, and they get ${instead}` : ''}`;
-    const isRepair = old.DataLosses?.Losses.some((loss) => loss.Source === instead && loss.Target === Target);
     const hint = hostPathOf(mount) ? '' : `; in a stack file, give the volume "name: ${Source}"`;
-    const path = projectPathOf(old.Spec!.Labels, Target);
-    // The same relative path has another source if the project has moved.
-    const written = path && path !== projectPathOf(Labels, Target) ? path : Source;
-    const remedy = isRepair ? undefined : `leave ${written} mounted at ${Target}${hint}`;
+    const remedy = wasLost(instead, Target) ? undefined : `${keepIt}${hint}`;
     return { services: [Name], message, remedy, subject: { Source, Target } };
   });
 }

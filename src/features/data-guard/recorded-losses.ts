@@ -3,6 +3,7 @@ import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js'
 import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
 import type { OperationInit, RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
+import { cleanPath } from '../../model/volume/directories.js';
 import { suitsImage } from '../../model/volume/kept-volumes.js';
 import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
@@ -22,7 +23,11 @@ export function openLosses(view: View, service: Service, now_ms: number): Record
       return !isCoveredImplicitly(service.Spec) || backupLabelsOf(view, service.Spec);
     if (Label && Source) return managedDirectoriesOf(view, service.Spec).includes(Source);
     if (Label) return Label in service.Spec!.Labels;
-    if (Source) return mountsOfService(service).some((mount) => sourceOfMount(mount) === Source);
+    const mounts = mountsOfService(service);
+    if (Source)
+      return (
+        mounts.some((one) => sourceOfMount(one) === Source) && mounts.some((one) => cleanPath(one.Target) === Target)
+      );
     // The anonymous volume from before the change is kept again, or another one was promoted or restored.
     return [...view.list('VolumeLocation')].some((location) => {
       const { serviceName, target } = parseAnonymousName(location.Volume) ?? {};

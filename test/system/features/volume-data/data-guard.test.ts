@@ -245,9 +245,34 @@ describe('the check of data before a change', () => {
     assert.match(await run('service update --mount-add src=shop_old,dst=/tables shop_db', 1), /another mount replaces/);
   });
 
-  it('names a volume that moves to another path, without stopping', async () => {
-    const output = await run('service update --mount-rm /data --mount-add src=shop_data,dst=/date shop_db');
-    assert.match(output, /shop_data in \/date, and no longer in \/data/);
+  describe('a volume that moves to another path', () => {
+    const typo = 'service update --mount-rm /data --mount-add src=shop_data,dst=/date shop_db';
+    const notice = /shop_data in \/date, and no longer in \/data/;
+
+    it('stops the command until it is accepted, but not its rollback', async () => {
+      assert.match(await run(typo, 1), /no longer in \/data\s+To keep it, leave shop_data mounted at \/data/);
+      assert.match(await run(`${typo} --accept-data-loss`), notice);
+      assert.deepEqual(problems(), []);
+      assert.match(await run('service rollback shop_db'), /shop_data in \/data, and no longer in \/date/);
+    });
+
+    it("is a problem after a change by Docker's client, and the correction needs no flag", async () => {
+      await api.deploy(mounting('shop_db', 'shop', { Source: 'shop_data', Target: '/date' }));
+      await run('service update --env-add A=1 shop_db');
+      assert.match(JSON.stringify(problems()), notice);
+      await run('service update --mount-rm /date --mount-add src=shop_data,dst=/data shop_db');
+      assert.deepEqual(problems(), []);
+    });
+
+    it('is only named if another mount takes its place', async () => {
+      const mounts = '--mount-add src=shop_new,dst=/data --mount-add src=shop_data,dst=/date';
+      assert.match(await run(`service update ${mounts} shop_db`), notice);
+    });
+
+    it('is only named with older defaults', async () => {
+      api.backend.useDefaults('0.4');
+      assert.match(await run(typo), notice);
+    });
   });
 
   it('stops for a dropped volume, a changed directory, erased labels and a removed node, but not with older defaults', async () => {
