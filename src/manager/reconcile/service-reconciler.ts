@@ -110,10 +110,10 @@ export class ServiceReconciler {
     return this.context.now;
   }
 
-  /** Whether the next step depends on a task starting to run: in a rolling update, or where a slot has a successor. */
+  /** Whether the next step depends on a task starting to run: in a rolling update, or where a slot has a successor or a task that may be adopted. */
   get awaitsProgress(): boolean {
     if (isUpdating(this.service.UpdateStatus)) return true;
-    for (const { live } of this.slots.values()) if (live.length > 1) return true;
+    for (const { live, awaitsAdoption } of this.slots.values()) if (live.length > 1 || awaitsAdoption) return true;
     return false;
   }
 

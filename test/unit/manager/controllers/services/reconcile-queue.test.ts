@@ -170,6 +170,13 @@ describe('the queue of services to plan', () => {
               number,
             })),
           ],
+          // A stand-in starts to run while the task of a node that is back waits to be adopted.
+          [
+            [
+              { kind: 'create', at: 1, number: 1 },
+              ...(['work', 'down', 'up', 'work'] as const).map((kind) => ({ kind, at: 0, number: 0 })),
+            ],
+          ],
         ],
       },
     );
