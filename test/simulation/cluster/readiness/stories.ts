@@ -20,8 +20,8 @@ const loopback = '--env-add ADDRESS=127.0.0.1';
 const cause = /listens on 127.0.0.1:80, but published port 8080 points to port 80/;
 
 /** Returns once its first task runs: the old one may drain for some seconds. */
-async function startDeafRelease(owner: Owner): Promise<void> {
-  await owner.update(`-d ${loopback}`);
+async function startRelease(owner: Owner, flags: string): Promise<void> {
+  await owner.update(`-d ${flags}`);
   const hasStarted = () =>
     owner.tasks.some(({ SpecVersion, Status }) => SpecVersion === owner.service.SpecVersion && Status?.RunningAt);
   for (let waited_s = 0; waited_s < 20 && !hasStarted(); waited_s++) await owner.wait(1);
@@ -31,8 +31,8 @@ for (const flags of ['--update-monitor 60s', '--canary-replicas 1']) {
   story(`fails an update whose new task has crashed and was restarted without a manager (${flags})`, async (owner) => {
     const [manager, worker] = [owner.hosts[0]!, owner.hosts[1]!];
     await owner.create('--replicas 2 --constraint node.role==worker');
-    await owner.update(`-d --env-add NEW=1 --update-delay 60s ${flags}`);
-    await owner.wait(10);
+    await startRelease(owner, `--env-add NEW=1 --update-delay 60s ${flags}`);
+    await owner.wait(5);
     manager.kill();
     const updated = () => worker.engine.running().filter((one) => variablesOf(one).NEW);
     worker.engine.exit(updated()[0]!.id, 1);
@@ -91,7 +91,7 @@ for (const [flags, fewest] of [
 
   story(`shows within 30 s why a release does not listen, and pauses it after 5 minutes (${flags})`, async (owner) => {
     await owner.create(flags);
-    await startDeafRelease(owner);
+    await startRelease(owner, loopback);
     await owner.wait(29);
     assert.match(owner.problems, cause);
     await owner.wait(260);
@@ -244,7 +244,7 @@ for (const stop_s of [15, 90]) {
 
 story('serves again by the command that is suggested while a release is awaited', async (owner) => {
   await owner.create();
-  await startDeafRelease(owner);
+  await startRelease(owner, loopback);
   await owner.wait(30);
   await owner.shoal(/shoal (service rollback \S+)/.exec(await owner.shoal('status', 1))![1]!);
   assert.deepEqual([owner.endpoints.length, owner.problems], [1, '']);
@@ -279,7 +279,7 @@ story('fails canaries that do not listen', async (owner) => {
 
 story('keeps a broken release out of rotation through restarts of all daemons', async (owner) => {
   await owner.create('--replicas 3 --listen-timeout 40s');
-  await startDeafRelease(owner);
+  await startRelease(owner, loopback);
   await owner.wait(30);
   for (const host of owner.hosts) void host.restart('stop', 500);
   await owner.wait(30);
