@@ -94,7 +94,10 @@ export class Histories {
 
   private started(host: Host, container: SimulatedContainer): void {
     this.starts++;
-    const own = new Map(volumeNamesOf(container).map((name) => [name, this.historyOf(host, container, name)]));
+    // A node without a manager cannot know of a promotion. A container that it restarts continues with its own data, as if it had not crashed.
+    const beforeRestart = host.process?.worker?.hasSession === false ? this.ofContainers.get(container) : undefined;
+    const own =
+      beforeRestart ?? new Map(volumeNamesOf(container).map((name) => [name, this.historyOf(host, container, name)]));
     for (const [name, { home, last }] of own) {
       const where = `${container.name} starts on ${host.name}, where ${name}`;
       const found = host.volumes.read(name);

@@ -1,9 +1,30 @@
 import { simulateEach } from '../../run-seeds.js';
 
+const localRestartDefaults = [
+  '0.4',
+  'shoal.rollback.target=previous',
+  'shoal.mass-silence.period=0s',
+  'shoal.node-encryption=auto',
+  'shoal.http.proxy-subnet=off',
+  'shoal.image-lookup=all-nodes',
+  'shoal.image-expiry=builds',
+  'shoal.adaptive-heartbeat=off',
+  'shoal.http.default-port=fixed',
+  'shoal.http.breaking-changes=allow',
+  'shoal.http.orders-per-token=0',
+  'shoal.http.internal-dns=off',
+  'shoal.volume.backup.default-timeout=0s',
+  'shoal.volume.anonymous=discard',
+  'shoal.outbound-proxy=off',
+].join();
+
 describe('copies and backups of volumes in a simulated cluster', function () {
   this.timeout(3_600_000);
 
   it('stay whole with seeds that once failed', () => simulateEach('volume-copies', [19, 21, 81, 99, 183, 273], '0.1'));
+
+  it('stay whole when an isolated source restarts a task after a promotion', () =>
+    simulateEach('volume-copies', [95050509], localRestartDefaults));
 
   it('fail over with seeds that once failed', () => simulateEach('volume-failover', [20, 125], '0.1'));
 
