@@ -37,10 +37,9 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const moved = mountsOfService(next).find(isSame);
     if (moved) {
       const message = `new tasks of ${Name} have the data of ${Source} in ${moved.Target}, and no longer in ${Target}`;
-      const previous = old.PreviousSpec?.TaskTemplate?.ContainerSpec?.Mounts.find(isSame);
-      const isReturn = previous?.Target === moved.Target || wasLost(Source, cleanPath(moved.Target));
       // After a typo in the target, the program writes into its container. Another mount at the old path shows intent.
-      const remedy = successor || isReturn ? undefined : keepIt;
+      // A return to the previous target does not: after a correction, that is the typo.
+      const remedy = successor || wasLost(Source, cleanPath(moved.Target)) ? undefined : keepIt;
       const loss = { services: [Name], message, remedy, subject: { Source, Target } };
       return nodesWithData(before, old, mount).length > 0 ? loss : [];
     }

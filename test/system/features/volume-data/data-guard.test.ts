@@ -247,21 +247,41 @@ describe('the check of data before a change', () => {
 
   describe('a volume that moves to another path', () => {
     const typo = 'service update --mount-rm /data --mount-add src=shop_data,dst=/date shop_db';
+    const correction = 'service update --mount-rm /date --mount-add src=shop_data,dst=/data shop_db';
+    const deployTypo = () => api.deploy(mounting('shop_db', 'shop', { Source: 'shop_data', Target: '/date' }));
     const notice = /shop_data in \/date, and no longer in \/data/;
 
-    it('stops the command until it is accepted, but not its rollback', async () => {
+    it('stops the command until it is accepted, in both directions', async () => {
       assert.match(await run(typo, 1), /no longer in \/data\s+To keep it, leave shop_data mounted at \/data/);
       assert.match(await run(`${typo} --accept-data-loss`), notice);
       assert.deepEqual(problems(), []);
-      assert.match(await run('service rollback shop_db'), /shop_data in \/data, and no longer in \/date/);
+      assert.match(await run('service rollback shop_db', 1), /shop_data in \/data, and no longer in \/date/);
+      await run('service rollback --accept-data-loss shop_db');
+      assert.match(await run(typo, 1), notice);
     });
 
     it("is a problem after a change by Docker's client, and the correction needs no flag", async () => {
-      await api.deploy(mounting('shop_db', 'shop', { Source: 'shop_data', Target: '/date' }));
+      await deployTypo();
       await run('service update --env-add A=1 shop_db');
       assert.match(JSON.stringify(problems()), notice);
-      await run('service update --mount-rm /date --mount-add src=shop_data,dst=/data shop_db');
+      await run(correction);
       assert.deepEqual(problems(), []);
+    });
+
+    for (const [name, repair] of Object.entries({ correction, rollback: 'service rollback shop_db' }))
+      it(`is refused or reported again after its ${name}`, async () => {
+        await deployTypo();
+        await run(repair);
+        assert.deepEqual(problems(), []);
+        assert.match(await run(typo, 1), notice);
+        await deployTypo();
+        assert.match(JSON.stringify(problems()), notice);
+      });
+
+    it('stops a rollback of the correction', async () => {
+      await deployTypo();
+      await run(correction);
+      assert.match(await run('service rollback shop_db', 1), notice);
     });
 
     it('is only named if another mount takes its place', async () => {
