@@ -20,7 +20,7 @@ export interface DataLoss {
   /** It is no loss if the client's next request is about the other service, as may be with `docker stack deploy`. So it is not stored. */
   isUncertain?: boolean;
   /** What shows later that it was undone. */
-  subject?: Partial<Pick<RecordedLoss, 'Source' | 'Target' | 'Label'>>;
+  subject?: Partial<Pick<RecordedLoss, 'Source' | 'Target' | 'NewTarget' | 'Label'>>;
 }
 
 const changedKinds = ['Service', 'Node', 'Cluster', 'VolumeChange'] as const;

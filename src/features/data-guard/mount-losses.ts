@@ -28,20 +28,15 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const isSame = (one: Mount) => sourceOfMount(one) === Source && subpathOf(one) === subpathOf(mount);
     const successor = mountsOfService(next).find((one) => cleanPath(one.Target) === Target);
     if (successor && isSame(successor)) return [];
-    const wasLost = (source: string | undefined, target: string) =>
-      old.DataLosses?.Losses.some((loss) => loss.Source === source && loss.Target === target);
     const path = projectPathOf(old.Spec!.Labels, Target);
     // The same relative path has another source if the project has moved.
     const written = path && path !== projectPathOf(Labels, Target) ? path : Source;
-    const keepIt = `leave ${written} mounted at ${Target}`;
     const moved = mountsOfService(next).find(isSame);
     if (moved) {
-      const message = `new tasks of ${Name} have the data of ${Source} in ${moved.Target}, and no longer in ${Target}`;
-      // After a typo in the target, the program writes into its container. Another mount at the old path shows intent.
-      // A return to the previous target does not: after a correction, that is the typo.
-      const remedy = successor || wasLost(Source, cleanPath(moved.Target)) ? undefined : keepIt;
-      const loss = { services: [Name], message, remedy, subject: { Source, Target } };
-      return nodesWithData(before, old, mount).length > 0 ? loss : [];
+      if (nodesWithData(before, old, mount).length === 0) return [];
+      const loss = lossOfMove(old, written, Target, moved);
+      // Another mount at the old path shows intent.
+      return successor ? { ...loss, remedy: undefined } : loss;
     }
     const reachesIt = (one: Mount) =>
       isSame(one) || (!one.ReadOnly && hostPathOf(mount) && isPathWithin(Source, hostPathOf(one) ?? '-'));
@@ -52,9 +47,31 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const instead = successor && sourceOfMount(successor);
     const message = `new tasks of ${Name} start without the data in ${Target}: it stays in ${Source} on ${nodes}${instead ? `, and they get ${instead}` : ''}`;
     const hint = hostPathOf(mount) ? '' : `; in a stack file, give the volume "name: ${Source}"`;
-    const remedy = wasLost(instead, Target) ? undefined : `${keepIt}${hint}`;
+    const remedy = wasLost(old, instead, Target) ? undefined : `leave ${written} mounted at ${Target}${hint}`;
     return { services: [Name], message, remedy, subject: { Source, Target } };
   });
+}
+
+const wasLost = ({ DataLosses }: Service, source: string | undefined, target: string) =>
+  DataLosses?.Losses.some(({ Source, Target }) => Source === source && Target === target);
+
+/**
+ * After a typo in the target, the program writes into its container. Only the repair of a stored loss is known to be no typo: the
+ * rollback of a correction restores one. `written`: the source as the owner knows it.
+ */
+function lossOfMove(old: Service, written: string, from: string, moved: Mount): DataLoss {
+  const [{ Name }, Source, NewTarget] = [old.Spec!, sourceOfMount(moved), cleanPath(moved.Target)];
+  const message = `new tasks of ${Name} have the data of ${Source} in ${moved.Target}, and no longer in ${from}`;
+  if (wasLost(old, Source, NewTarget)) return { services: [Name], message };
+  // After two typos in a row, the data belongs where it was before the first.
+  const Target = old.DataLosses?.Losses.find((one) => one.Source === Source && one.NewTarget === from)?.Target ?? from;
+  const wasMountedThere = mountsOfService(old).some((one) => cleanPath(one.Target) === NewTarget);
+  return {
+    services: [Name],
+    message,
+    remedy: `leave ${written} mounted at ${Target}, unless the program uses ${NewTarget}`,
+    subject: { Source, Target, ...(!wasMountedThere && { NewTarget }) },
+  };
 }
 
 /** The data of a removed service of the same name that nothing mounts. Names are reused for unrelated services, so only a replaced project directory stops a command. */

@@ -5,11 +5,13 @@ import { quoteShellWord } from '../../model/shell-words.js';
 import type { RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { acceptLossFlagName } from '../../model/volume/data-loss.js';
+import { cleanPath } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { endedBackups } from '../volume-data/backups/ended-backups.js';
 import { backupLabels } from '../volume-data/backups/labels.js';
 import { lateWriteProblems } from './late-writes.js';
+import { mountsOfService, sourceOfMount } from './mount-losses.js';
 import type {} from './problem-codes.js';
 import { openLosses } from './recorded-losses.js';
 
@@ -44,21 +46,41 @@ const recordedProblems = (view: View, now_ms: number) =>
     return { ...problem, Alternatives: [dismissal] };
   });
 
-function repairOf(
-  view: View,
-  { Spec }: Service,
-  { At, Source, Target, Label }: RecordedLoss,
-): { Remedy: string; Command?: string } {
-  const { Name, TaskTemplate } = Spec!;
-  const where = 'also in the stack file or tool that deploys the service';
+const where = 'also in the stack file or tool that deploys the service';
+
+interface Repair {
+  Remedy: string;
+  Command?: string;
+}
+
+/** A mount at a mistyped target is removed too, or the corrected file would count as the next loss. */
+function repairOfMount(service: Service, { Source, Target }: RecordedLoss): Repair {
+  const mountAt = (target?: string) => mountsOfService(service).find((one) => cleanPath(one.Target) === target);
+  const moved = service
+    .DataLosses!.Losses.filter((one) => one.Source === Source && one.Target === Target)
+    .map(({ NewTarget }) => mountAt(NewTarget))
+    .find((one) => one && sourceOfMount(one) === Source);
+  const subpath = moved?.VolumeOptions?.Subpath;
+  const mount = [
+    `type=${Source.startsWith('/') ? 'bind' : 'volume'},source=${Source},target=${Target}`,
+    ...(subpath ? [`volume-subpath=${subpath}`] : []),
+    ...(mountAt(Target)?.ReadOnly ? ['readonly'] : []),
+  ];
+  const removal = moved ? `--mount-rm ${quoteShellWord(moved.Target)} ` : '';
+  const rescue = mountAt(Target)
+    ? ''
+    : `New files in ${Target} are deleted with their container, so first save them with shoal cp. `;
+  return {
+    Remedy: `${rescue}Mount ${Source} again, ${where}:`,
+    Command: `shoal service update ${removal}--mount-add ${quoteShellWord(mount.join(','))} ${service.Spec!.Name}`,
+  };
+}
+
+function repairOf(view: View, service: Service, loss: RecordedLoss): Repair {
+  const { Name, TaskTemplate } = service.Spec!;
+  const { At, Source, Target, Label } = loss;
   if (Label) return { Remedy: `Set the label ${Label} and its settings again, ${where}.` };
-  if (Source) {
-    const isReadOnly = TaskTemplate?.ContainerSpec?.Mounts.some((one) => one.Target === Target && one.ReadOnly);
-    const mount = quoteShellWord(
-      `type=${Source.startsWith('/') ? 'bind' : 'volume'},source=${Source},target=${Target}${isReadOnly ? ',readonly' : ''}`,
-    );
-    return { Remedy: `Mount ${Source} again, ${where}:`, Command: `shoal service update --mount-add ${mount} ${Name}` };
-  }
+  if (Source) return repairOfMount(service, loss);
   const copy = [...view.list('VolumeCopy')].find(
     (one) =>
       one.Retired?.ServiceName === Name &&

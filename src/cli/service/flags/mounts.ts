@@ -4,6 +4,7 @@ import { bindRecursions } from '../../../model/service/bind-recursions.js';
 import { splitKeyValues } from '../../../model/shell-words.js';
 import { splitPair } from '../../../model/text.js';
 import { toLinuxPath } from '../../../model/volume/client-path.js';
+import { cleanPath } from '../../../model/volume/directories.js';
 import { parseBoolean } from '../../base/command-line/flag.js';
 import { parseBytes } from '../../base/output/units.js';
 
@@ -146,7 +147,8 @@ export function mergeMounts(mounts: readonly Mount[], removed: readonly string[]
     if (byTarget.has(mount.Target ?? '')) throw new Error(`duplicate mount target: ${mount.Target}`);
     byTarget.set(mount.Target ?? '', mount);
   }
-  const kept = mounts.filter((mount) => !byTarget.has(mount.Target ?? '') && !removed.includes(mount.Target ?? ''));
+  const replaced = [...byTarget.keys()].map(cleanPath);
+  const kept = mounts.filter(({ Target = '' }) => !replaced.includes(cleanPath(Target)) && !removed.includes(Target));
   const sorted = (mount: Mount) => `${mount.Source ?? ''}\u0000${mount.Target ?? ''}`;
   return [...kept, ...[...byTarget.values()].filter((mount) => !removed.includes(mount.Target ?? ''))].sort((a, b) =>
     sorted(a) < sorted(b) ? -1 : 1,

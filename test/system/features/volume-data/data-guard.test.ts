@@ -248,7 +248,12 @@ describe('the check of data before a change', () => {
   describe('a volume that moves to another path', () => {
     const typo = 'service update --mount-rm /data --mount-add src=shop_data,dst=/date shop_db';
     const correction = 'service update --mount-rm /date --mount-add src=shop_data,dst=/data shop_db';
-    const deployTypo = () => api.deploy(mounting('shop_db', 'shop', { Source: 'shop_data', Target: '/date' }));
+    const deployAt = (Target: string, more = {}) =>
+      api.deploy(mounting('shop_db', 'shop', { Source: 'shop_data', Target, ...more }));
+    const targets = () =>
+      mountsOfService(service())
+        .map(({ Target }) => Target)
+        .sort();
     const notice = /shop_data in \/date, and no longer in \/data/;
 
     it('stops the command until it is accepted, in both directions', async () => {
@@ -261,7 +266,7 @@ describe('the check of data before a change', () => {
     });
 
     it("is a problem after a change by Docker's client, and the correction needs no flag", async () => {
-      await deployTypo();
+      await deployAt('/date');
       await run('service update --env-add A=1 shop_db');
       assert.match(JSON.stringify(problems()), notice);
       await run(correction);
@@ -270,16 +275,39 @@ describe('the check of data before a change', () => {
 
     for (const [name, repair] of Object.entries({ correction, rollback: 'service rollback shop_db' }))
       it(`is refused or reported again after its ${name}`, async () => {
-        await deployTypo();
+        await deployAt('/date');
         await run(repair);
         assert.deepEqual(problems(), []);
         assert.match(await run(typo, 1), notice);
-        await deployTypo();
+        await deployAt('/date');
         assert.match(JSON.stringify(problems()), notice);
       });
 
+    for (const typos of [['/date'], ['/date/'], ['/date', '/dat', '/da']])
+      it(`is moved back from ${typos.join(', ')} by the command that the status suggests`, async () => {
+        for (const target of typos) await deployAt(target);
+        assert.match(problems()[0]!.Remedy, /New files in \/data are deleted with their container/);
+        await run(problems()[0]!.Command);
+        assert.deepEqual([problems(), targets()], [[], ['/data']]);
+        assert.match(await run(typo, 1), notice);
+      });
+
+    it('keeps its subpath in the suggested command', async () => {
+      await run('service update --accept-data-loss --mount-add src=shop_data,dst=/data,volume-subpath=db shop_db');
+      await deployAt('/date', { VolumeOptions: { Subpath: 'db' } });
+      await run(problems()[0]!.Command);
+      assert.deepEqual([targets(), mountsOfService(service())[0]!.VolumeOptions?.Subpath], [['/data'], 'db']);
+    });
+
+    it('keeps a second mount that it had before the change', async () => {
+      await run('service update --mount-add src=shop_data,dst=/export shop_db');
+      await deployAt('/export');
+      await run(problems()[0]!.Command);
+      assert.deepEqual([problems(), targets()], [[], ['/data', '/export']]);
+    });
+
     it('stops a rollback of the correction', async () => {
-      await deployTypo();
+      await deployAt('/date');
       await run(correction);
       assert.match(await run('service rollback shop_db', 1), notice);
     });
@@ -381,6 +409,12 @@ describe('the check of data before a change', () => {
     const { PreviousSpec } = service();
     await run(problems()[0]!.Alternatives![0]!.Command);
     assert.deepEqual([problems(), service().PreviousSpec], [[], PreviousSpec]);
+  });
+
+  it('suggests a command that also replaces a mount whose target ends with a slash', async () => {
+    await api.deploy(mounting('shop_db', 'shop', { Source: 'shop_new', Target: '/data/' }));
+    await run(problems()[0]!.Command);
+    assert.deepEqual([problems(), mountsOfService(service()).map(sourceOfMount)], [[], ['shop_data']]);
   });
 
   it('reports backup labels that a whole specification has erased, also before the first backup', async () => {
