@@ -18,6 +18,6 @@ export interface FeaturePlanning {
   /** For one plan. */
   visitorRequests?(view: View): RequestFinder;
   blocksRollback?(view: View, service: Service, previous: ServiceSpec): boolean;
-  /** The feature's own fields of a service whose failed update is rolled back now. */
+  /** The fields that the feature decides, of a service whose failed update is rolled back now. */
   afterRollback?(service: Service, now_ms: number, reasons: readonly Reason[]): Partial<Service>;
 }

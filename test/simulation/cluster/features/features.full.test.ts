@@ -33,5 +33,8 @@ describe('services with random combinations of all features', function () {
   it('keep the release of a cron job whose run has completed while its daemon was away', () =>
     simulateEach('features', [75260202], '0.5'));
 
+  it('keep the replicas of a cron job when a deployment over a failed release is rolled back', () =>
+    simulateEach('features', [96010103], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });
