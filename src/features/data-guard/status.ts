@@ -69,7 +69,7 @@ function repairOfMount(service: Service, { Source, Target }: RecordedLoss): Repa
   const removal = moved ? `--mount-rm ${quoteShellWord(moved.Target)} ` : '';
   const rescue = mountAt(Target)
     ? ''
-    : `New files in ${Target} are deleted with their container, so first save them with shoal cp. `;
+    : `New files in ${Target} are deleted with their container, so first save them with "shoal cp". `;
   return {
     Remedy: `${rescue}Mount ${Source} again, ${where}:`,
     Command: `shoal service update ${removal}--mount-add ${quoteShellWord(mount.join(','))} ${service.Spec!.Name}`,
