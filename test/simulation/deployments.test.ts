@@ -8,4 +8,7 @@ describe('generated stacks', function () {
 
   it('have a dry run that says start-first for a task that first waits for its dependency', () =>
     simulateEach('deployments', [88010104], '0.5'));
+
+  it('keep a global sidecar that is never restarted through an update of the service that it joins', () =>
+    simulateEach('deployments', [96020204], '0.4'));
 });

@@ -7,6 +7,7 @@ import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import { mayUseItsNode } from '../placement/volume-changes.js';
 import { followCompanions, nodeOfCompanions } from '../placement/waiting-companions.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
+import { isEligibleNode } from '../slots/global.js';
 import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { isBesideCanary } from '../updates/canary-slots.js';
@@ -93,7 +94,8 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
   if (nodes.condition(task.NodeID) === 'gone') reconciler.plan.orphanTask(task, reconciler.now);
   reconciler.stopTask(slot, spareIfLost(reconciler, slot, task));
   if (replaceable && restartPreviousRelease(reconciler, slot, task)) return;
-  if (replaceable && !hasSuccessor(reconciler, slot, task) && !hasRunningTask(reconciler, slot)) {
+  const followsOnItsNode = follows && reconciler.isGlobal && isEligibleNode(reconciler, nodes.get(slot.nodeID));
+  if ((replaceable || followsOnItsNode) && !hasSuccessor(reconciler, slot, task) && !hasRunningTask(reconciler, slot)) {
     const startAfter = lost ? inheritedDelay(reconciler, task) : undefined;
     reconciler.createTask(slot, { replaces: task, ...(startAfter !== undefined && { startAfter, isCounted: true }) });
   }

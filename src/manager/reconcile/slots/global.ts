@@ -1,13 +1,17 @@
 import { isSchedulable } from '../../../model/node/availability.js';
+import type { Node } from '../../../model/types.js';
 import { removeSlot } from '../cleanup/task-history.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from './replicated.js';
+
+export const isEligibleNode = (reconciler: ServiceReconciler, node: Node | undefined): boolean =>
+  node !== undefined && isSchedulable(node) && reconciler.matchesConstraints(node);
 
 /** Creates a task on every eligible node that has none, and removes the slots of nodes that have left the cluster. */
 export function fillEligibleNodes(reconciler: ServiceReconciler): void {
   const eligible = new Set<string>();
   for (const node of reconciler.context.view.list('Node')) {
-    if (isSchedulable(node) && reconciler.matchesConstraints(node)) eligible.add(node.ID);
+    if (isEligibleNode(reconciler, node)) eligible.add(node.ID);
   }
   const vacated = discardPending(reconciler, eligible);
   stopOnIneligibleNodes(reconciler);
