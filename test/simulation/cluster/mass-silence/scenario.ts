@@ -117,12 +117,14 @@ class MassSilenceScenario extends CopyingScenario {
     await this.pass(30_000);
     await this.setAvailability(this.cluster.managers, 'pause');
     await this.update('web');
-    await this.pass(this.world.between(0, 1_000));
+    const isOutdated = ({ SpecVersion }: Task) => SpecVersion !== this.stored('web').SpecVersion;
+    // The whole update can take less than a second.
+    const isHalfDone = () => this.serving('web').filter(isOutdated).length <= webReplicas / 2;
+    await this.pass(this.world.between(0, 1_000), isHalfDone);
     await this.cutOffWorkers();
     await this.activate();
     await this.pass(5_000);
     this.cluster.heal();
-    const isOutdated = ({ SpecVersion }: Task) => SpecVersion !== this.stored('web').SpecVersion;
     await this.until('outdated tasks serve until their turn', 30_000, () => this.serving('web').some(isOutdated));
     await this.until('the update completes', 180_000, () => this.stored('web').UpdateStatus?.State === 'completed');
     assert.equal(this.serving('web').filter((task) => !isOutdated(task)).length, webReplicas);
