@@ -18,6 +18,9 @@ export const sourceOfMount = (mount: Mount): string => hostPathOf(mount) ?? moun
 
 export const mountsOfService = ({ Spec }: Service): readonly Mount[] => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
 
+export const mountAt = (service: Service, cleanTarget: string | undefined): Mount | undefined =>
+  mountsOfService(service).find(({ Target }) => cleanPath(Target) === cleanTarget);
+
 /** The named volumes and host directories that tasks have written to, and that their successors will not have. */
 export function mountLosses({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
   const { Name, Labels } = next.Spec!;
@@ -26,12 +29,13 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     const [Source, Target] = [sourceOfMount(mount), cleanPath(mount.Target)];
     if (mount.ReadOnly || Source === '' || isUnpinnedTarget(next.Spec, Target)) return [];
     const isSame = (one: Mount) => sourceOfMount(one) === Source && subpathOf(one) === subpathOf(mount);
-    const successor = mountsOfService(next).find((one) => cleanPath(one.Target) === Target);
+    const successor = mountAt(next, Target);
     if (successor && isSame(successor)) return [];
     const path = projectPathOf(old.Spec!.Labels, Target);
     // The same relative path has another source if the project has moved.
     const written = path && path !== projectPathOf(Labels, Target) ? path : Source;
-    const moved = mountsOfService(next).find(isSame);
+    const same = mountsOfService(next).filter(isSame);
+    const moved = same.find((one) => !mountAt(old, cleanPath(one.Target))) ?? same[0];
     if (moved) {
       if (nodesWithData(before, old, mount).length === 0) return [];
       const loss = lossOfMove(old, written, Target, moved);
@@ -65,12 +69,11 @@ function lossOfMove(old: Service, written: string, from: string, moved: Mount): 
   if (wasLost(old, Source, NewTarget)) return { services: [Name], message };
   // After two typos in a row, the data belongs where it was before the first.
   const Target = old.DataLosses?.Losses.find((one) => one.Source === Source && one.NewTarget === from)?.Target ?? from;
-  const wasMountedThere = mountsOfService(old).some((one) => cleanPath(one.Target) === NewTarget);
   return {
     services: [Name],
     message,
     remedy: `leave ${written} mounted at ${Target}, unless the program uses ${NewTarget}`,
-    subject: { Source, Target, ...(!wasMountedThere && { NewTarget }) },
+    subject: { Source, Target, ...(!mountAt(old, NewTarget) && { NewTarget }) },
   };
 }
 

@@ -5,13 +5,12 @@ import { quoteShellWord } from '../../model/shell-words.js';
 import type { RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { acceptLossFlagName } from '../../model/volume/data-loss.js';
-import { cleanPath } from '../../model/volume/directories.js';
 import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { endedBackups } from '../volume-data/backups/ended-backups.js';
 import { backupLabels } from '../volume-data/backups/labels.js';
 import { lateWriteProblems } from './late-writes.js';
-import { mountsOfService, sourceOfMount } from './mount-losses.js';
+import { mountAt, sourceOfMount } from './mount-losses.js';
 import type {} from './problem-codes.js';
 import { openLosses } from './recorded-losses.js';
 
@@ -55,23 +54,23 @@ interface Repair {
 
 /** A mount at a mistyped target is removed too, or the corrected file would count as the next loss. */
 function repairOfMount(service: Service, { Source, Target }: RecordedLoss): Repair {
-  const mountAt = (target?: string) => mountsOfService(service).find((one) => cleanPath(one.Target) === target);
+  const present = mountAt(service, Target);
   const moved = service
     .DataLosses!.Losses.filter((one) => one.Source === Source && one.Target === Target)
-    .map(({ NewTarget }) => mountAt(NewTarget))
+    .map(({ NewTarget }) => mountAt(service, NewTarget))
     .find((one) => one && sourceOfMount(one) === Source);
   const subpath = moved?.VolumeOptions?.Subpath;
   const mount = [
     `type=${Source.startsWith('/') ? 'bind' : 'volume'},source=${Source},target=${Target}`,
     ...(subpath ? [`volume-subpath=${subpath}`] : []),
-    ...(mountAt(Target)?.ReadOnly ? ['readonly'] : []),
+    ...(present?.ReadOnly ? ['readonly'] : []),
   ];
   const removal = moved ? `--mount-rm ${quoteShellWord(moved.Target)} ` : '';
-  const rescue = mountAt(Target)
+  const rescue = present
     ? ''
     : `New files in ${Target} are deleted with their container, so first save them with "shoal cp". `;
   return {
-    Remedy: `${rescue}Mount ${Source} again, ${where}:`,
+    Remedy: `${rescue}${moved ? `Only if the program uses ${Target}, mount` : 'Mount'} ${Source} again, ${where}:`,
     Command: `shoal service update ${removal}--mount-add ${quoteShellWord(mount.join(','))} ${service.Spec!.Name}`,
   };
 }

@@ -286,7 +286,7 @@ describe('the check of data before a change', () => {
     for (const typos of [['/date'], ['/date/'], ['/date', '/dat', '/da']])
       it(`is moved back from ${typos.join(', ')} by the command that the status suggests`, async () => {
         for (const target of typos) await deployAt(target);
-        assert.match(problems()[0]!.Remedy, /New files in \/data are deleted with their container/);
+        assert.match(problems()[0]!.Remedy, /New files in \/data are deleted .* Only if the program uses \/data,/);
         await run(problems()[0]!.Command);
         assert.deepEqual([problems(), targets()], [[], ['/data']]);
         assert.match(await run(typo, 1), notice);
@@ -302,6 +302,16 @@ describe('the check of data before a change', () => {
     it('keeps a second mount that it had before the change', async () => {
       await run('service update --mount-add src=shop_data,dst=/export shop_db');
       await deployAt('/export');
+      await run(problems()[0]!.Command);
+      assert.deepEqual([problems(), targets()], [[], ['/data', '/export']]);
+    });
+
+    it('is moved back beside a second mount', async () => {
+      await run('service update --mount-add src=shop_data,dst=/export shop_db');
+      const Mounts = ['/export', '/date'].map((Target) => ({ Type: 'volume', Source: 'shop_data', Target }));
+      const ContainerSpec = { ...renamed.TaskTemplate.ContainerSpec, Mounts };
+      const spec = { ...renamed, TaskTemplate: { ContainerSpec } };
+      await api.deploy(spec);
       await run(problems()[0]!.Command);
       assert.deepEqual([problems(), targets()], [[], ['/data', '/export']]);
     });
