@@ -81,6 +81,10 @@ class BackupsScenario extends CopyingScenario {
     const series = () => repository.made[0]!.description.Series;
     const countIn = (all: readonly StoredSnapshot[]) =>
       all.filter(({ description }) => description.Series === series()).length;
+    // The simulated pause of a killed daemon lasts until its limit, which also ends that of a later backup.
+    await this.until('no task is paused', 30_000, () =>
+      this.cluster.hosts.every(({ volumes }) => volumes.freezes.size === 0),
+    );
     for (let count = countIn(repository.made), next = count + 2; count < next; count++)
       await this.until('a backup is made', 2 * period_ms, () => countIn(repository.made) > count);
     const before = countIn(repository.made);

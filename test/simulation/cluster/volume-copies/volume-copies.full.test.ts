@@ -33,5 +33,8 @@ describe('copies and backups of volumes in a simulated cluster', function () {
   it('are left for a task that starts empty when its node is removed', () =>
     simulateEach('volume-failover', [7310001], '0.3'));
 
+  it('keep their schedule once the pause of a killed daemon has ended', () =>
+    simulateEach('volume-backups', [96271523], '0.5'));
+
   it('are restored with seeds that once failed', () => simulateEach('volume-backups', [53], '0.1'));
 });
