@@ -1,5 +1,5 @@
 import * as grpc from '@grpc/grpc-js';
-import { noProxy, type RPCServices, type ServiceName, serviceDefinition } from '../model/encoding/rpc.js';
+import { isConnected, noProxy, type RPCServices, type ServiceName, serviceDefinition } from '../model/encoding/rpc.js';
 import { codeOf, type ErrorCode, errorCodes, messageOf, ShoalError } from '../model/errors.js';
 
 const statuses: Partial<Record<ErrorCode, grpc.status>> = {
@@ -116,7 +116,7 @@ export function callThrough<N extends ServiceName, M extends Method<N>>(
   let connecting: NodeJS.Timeout | undefined;
   return new Promise<ResponseOf<Definition<N>[M]>>((resolve, reject) => {
     connecting = setTimeout(() => {
-      if (client.getChannel().getConnectivityState(false) === grpc.connectivityState.READY) return;
+      if (isConnected(client)) return;
       reject(new ShoalError('unavailable', `${address}: no connection within ${connect_ms_max / 1000} s`));
     }, connect_ms_max);
     client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, options, (failure, response) => {

@@ -29,6 +29,7 @@ const addressOf = (id: number) => layout.host(id).address;
 /** A member as a process in a network namespace of its own; what it has on disk outlives it. */
 class RemoteMember {
   leads = false;
+  private lastError: string | undefined;
   private child: ChildProcess | undefined;
   private readonly waiting = new Map<number, (outcome: Partial<Outcome>) => void>();
   private orders = 0;
@@ -56,7 +57,7 @@ class RemoteMember {
     });
     child.on('exit', (code, signal) => {
       if (this.child === child) this.gone();
-      if (code !== null && code !== 0) this.failed(`member ${this.id} ended with ${code}, signal ${signal}`);
+      if (signal !== 'SIGKILL') this.failed(`member ${this.id} ended with ${code}, signal ${signal}`);
     });
   }
 
@@ -86,12 +87,21 @@ class RemoteMember {
       const settle = (outcome: Partial<Outcome>) => {
         clearTimeout(late);
         this.waiting.delete(number);
+        this.lastError = outcome.error ?? this.lastError;
         resolve(outcome);
       };
       const late = setTimeout(() => settle({ error: 'late' }), answer_ms);
       this.waiting.set(number, settle);
       this.child?.send({ number, ...order }, () => {});
     });
+  }
+
+  /** For the message of a failure: its status, its last error and its TCP connections. */
+  async describe(): Promise<string> {
+    const { lastError } = this;
+    const { status = this.isUp ? 'no response' : 'no process' } = await this.order({ status: true });
+    const connections = await run('ip', ['netns', 'exec', layout.host(this.id).namespace, 'ss', '-Hnto']);
+    return `member ${this.id}: ${status}, last error: ${lastError}\n${connections}`;
   }
 }
 
@@ -219,7 +229,10 @@ describe(`five managers as processes that are killed, stopped and cut off (TEST_
         },
         `${what} after the faults`,
         limit_ms - performance.now(),
-      );
+      ).catch(async (cause) => {
+        const states = await Promise.all(all.map((member) => member.describe()));
+        throw new Error([cause.message, ...states].join('\n'), { cause });
+      });
     for (const member of all) {
       await recovered(`member ${member.id} takes writes`, () => append(member, `last ${member.id} ${++said}`));
     }

@@ -159,6 +159,9 @@ const message_bytes_max = 64 * 1024 * 1024;
  */
 export const noProxy: grpc.ChannelOptions = { 'grpc.enable_http_proxy': 0 };
 
+export const isConnected = (client: grpc.Client): boolean =>
+  client.getChannel().getConnectivityState(false) === grpc.connectivityState.READY;
+
 /** How one node is called: its cluster port, and credentials that accept only it. */
 export interface NodeEndpoint {
   address: string;

@@ -1,4 +1,5 @@
 import * as grpc from '@grpc/grpc-js';
+import { isConnected } from '../../model/encoding/rpc.js';
 import { ShoalError } from '../../model/errors.js';
 import type { ManagerBuild } from '../../model/feature-level.js';
 import type { Runtime } from '../../model/runtime.js';
@@ -52,7 +53,7 @@ interface Peer {
   member: Member;
   client: grpc.Client;
   lanes: Map<Lane, OutboundLane>;
-  /** When the first message was sent that nothing has followed from the peer. */
+  /** When the first message was sent that nothing has followed from the peer while we were connected to it. */
   unanswered_ms: number | undefined;
 }
 
@@ -94,7 +95,8 @@ export class GrpcTransport implements Transport {
       },
       received: (from, messages) => {
         const peer = this.peers.get(from.id);
-        if (peer !== undefined) peer.unanswered_ms = undefined;
+        // The peer sends over a connection of its own. Ours may hang in its handshake, for which gRPC has no time limit.
+        if (peer !== undefined && isConnected(peer.client)) peer.unanswered_ms = undefined;
         this.receiver?.receive(messages);
       },
     };

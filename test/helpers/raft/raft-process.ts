@@ -1,4 +1,5 @@
 // One member of a Raft group as a process of its own, told what to do over its IPC channel: `ID DIRECTORY ADDRESS,ADDRESS…`.
+import { inspect } from 'node:util';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { ShoalError } from '../../../src/model/errors.js';
 import { systemRandom } from '../../../src/model/random.js';
@@ -6,17 +7,19 @@ import { nodeDisk } from '../../../src/raft/log/node-disk.js';
 import { startRaft } from '../../../src/raft/start-raft.js';
 import { ListMachine, listenForRaft, quietLog } from './grpc-cluster.js';
 
-/** `append` a text, or read: all items, or only how many there are. */
+/** `append` a text, ask for the member's `status`, or read: all items, or only how many there are. */
 export interface Order {
   number: number;
   append?: string;
   items?: boolean;
+  status?: boolean;
 }
 export interface Outcome {
   number: number;
   /** Of an append its place in the list, of a read how many items there are. */
   count?: number;
   items?: string[];
+  status?: string;
   /** Code of the ShoalError that it came to. */
   error?: string;
 }
@@ -48,6 +51,10 @@ const node = await startRaft({
 });
 
 async function follow(order: Order): Promise<Partial<Outcome>> {
+  if (order.status === true) {
+    const { members: _, ...status } = node.status();
+    return { status: inspect(status, { breakLength: Number.POSITIVE_INFINITY }) };
+  }
   if (order.append !== undefined) {
     const { result } = await node.propose(Buffer.from(order.append));
     return { count: result as number };

@@ -122,8 +122,8 @@ async function slowLink(port: number): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** A way to `port` whose connections can be cut, without either end being told. New ones pass. */
-async function cuttableLink(port: number): Promise<{ address: string; connections: number; cut(): void }> {
+/** A way to `port` whose connections can be cut, without either end being told. New ones pass, unless `cutsNew` is set. */
+async function cuttableLink(port: number) {
   const open = new Set<() => void>();
   const server = createServer((near) => {
     const far = connect(port, '127.0.0.1');
@@ -135,6 +135,7 @@ async function cuttableLink(port: number): Promise<{ address: string; connection
       far.resume();
     });
     link.connections++;
+    if (link.cutsNew) link.cut();
     near.on('close', () => far.destroy()).on('error', () => {});
     far.on('close', () => near.destroy()).on('error', () => {});
   });
@@ -143,11 +144,24 @@ async function cuttableLink(port: number): Promise<{ address: string; connection
   const link = {
     address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
     connections: 0,
+    cutsNew: false,
     cut() {
       for (const cut of open) cut();
     },
   };
   return link;
+}
+
+/** The system's clock, whose monotonic time a test can advance. */
+function skippingClock(): Clock & { skipped_ms: number } {
+  return {
+    skipped_ms: 0,
+    now: () => systemClock.now(),
+    monotonic() {
+      return systemClock.monotonic() + this.skipped_ms;
+    },
+    after: (delay_ms, call) => systemClock.after(delay_ms, call),
+  };
 }
 
 describe('raft over gRPC', () => {
@@ -255,12 +269,7 @@ describe('raft over gRPC', () => {
   });
 
   it('connects again to a peer that no longer answers, and only then', async () => {
-    let skipped_ms = 0;
-    const clock: Clock = {
-      now: () => systemClock.now(),
-      monotonic: () => systemClock.monotonic() + skipped_ms,
-      after: (delay_ms, call) => systemClock.after(delay_ms, call),
-    };
+    const clock = skippingClock();
     const port = await freePort();
     const link = await cuttableLink(port);
     const [one, two] = [await station(1, { clock }), await station(2, { port, address: link.address })];
@@ -271,18 +280,38 @@ describe('raft over gRPC', () => {
       await eventually(() => two.received.length === commit, 'the heartbeat');
       two.transport.send([{ type: 'heartbeat-response', from: 2, to: 1, term: 1, readSequence: 0 }]);
       await eventually(() => one.received.length === commit, 'the answer');
-      skipped_ms += 10_000;
+      clock.skipped_ms += 10_000;
     }
     assert.equal(link.connections, 1);
     link.cut();
     one.transport.send([heartbeat(1, 2, 4)]);
     one.transport.send([heartbeat(1, 2, 5)]);
     assert.equal(link.connections, 1);
-    skipped_ms += 5_000;
+    clock.skipped_ms += 5_000;
     one.transport.send([heartbeat(1, 2, 6)]);
     await eventually(() => two.received.length === 4, 'a heartbeat over another connection');
     assert.equal(link.connections, 2);
     assert.equal((two.received[3] as { commit?: number }).commit, 6);
+  });
+
+  it('connects again to a peer that never completes the handshake, although its own messages arrive', async () => {
+    const clock = skippingClock();
+    const port = await freePort();
+    const link = await cuttableLink(port);
+    link.cutsNew = true;
+    const [one, two] = [await station(1, { clock }), await station(2, { port, address: link.address })];
+    one.transport.setPeers([two.member]);
+    two.transport.setPeers([one.member]);
+    one.transport.send([heartbeat(1, 2, 1)]);
+    await eventually(() => link.connections === 1, 'the connection');
+    link.cutsNew = false;
+    clock.skipped_ms += 5_000;
+    two.transport.send([heartbeat(2, 1)]);
+    await eventually(() => one.received.length === 1, 'the message of the peer');
+    one.transport.send([heartbeat(1, 2, 2)]);
+    await eventually(() => two.received.length > 0, 'a heartbeat over another connection');
+    assert.deepEqual(two.received, [heartbeat(1, 2, 2)]);
+    assert.equal(link.connections, 2);
   });
 
   it('keeps a stream ready to a member that it sends nothing, also after that has restarted', async () => {
