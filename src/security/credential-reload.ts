@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { PeerCertificate, SecureContext, TLSSocket } from 'node:tls';
 import * as grpc from '@grpc/grpc-js';
 
@@ -16,16 +17,32 @@ export interface PeerVerification {
   verifyChain?: (socket: TLSSocket) => void;
 }
 
+/** As gRPC's specification of connection back-off asks, and grpc-js does not implement. */
+const handshake_ms_default = 20_000;
+
+/**
+ * Ends the connection unless the peer completes TLS and begins HTTP/2 in time. If a host loses power after it has acknowledged our part of the
+ * handshake, TCP has nothing to retransmit, and the channel would wait forever.
+ */
+function limitHandshake(socket: Socket, limit_ms: number, hasResponded: () => boolean): void {
+  const timer = setTimeout(() => {
+    if (!hasResponded()) socket.destroy(new Error(`no handshake within ${limit_ms / 1000} s`));
+  }, limit_ms).unref();
+  socket.once('close', () => clearTimeout(timer));
+}
+
 /**
  * Channel credentials that use the current certificate for each new connection. They are never equal: otherwise grpc-js would share
  * connections between clients with different roles or expectations.
  */
 export class ReloadingCredentials extends grpc.ChannelCredentials {
   readonly #verification: PeerVerification;
+  readonly #handshake_ms_max: number;
 
-  constructor(trust: PeerVerification) {
+  constructor(trust: PeerVerification, handshake_ms_max = handshake_ms_default) {
     super();
     this.#verification = trust;
+    this.#handshake_ms_max = handshake_ms_max;
   }
 
   override _isSecure(): boolean {
@@ -42,6 +59,8 @@ export class ReloadingCredentials extends grpc.ChannelCredentials {
     const named = { ...options, 'grpc.ssl_target_name_override': 'swarm-node' };
     return {
       connect: async (socket) => {
+        let secured: TLSSocket | undefined;
+        limitHandshake(socket, this.#handshake_ms_max, () => secured !== undefined && secured.bytesRead > 0);
         const connected = await grpc.ChannelCredentials.createFromSecureContext(context(), {
           // Node does not call this after an error in the chain, and ignores its result without `rejectUnauthorized`.
           checkServerIdentity: (_host, certificate) => (verifyChain ? undefined : rejectionReason(certificate)),
@@ -49,8 +68,8 @@ export class ReloadingCredentials extends grpc.ChannelCredentials {
         })
           ._createSecureConnector(target, named, callCredentials)
           .connect(socket);
+        secured = connected.socket as TLSSocket;
         if (verifyChain === undefined) return connected;
-        const secured = connected.socket as TLSSocket;
         try {
           verifyChain(secured);
           const rejection = rejectionReason(secured.getPeerCertificate());
