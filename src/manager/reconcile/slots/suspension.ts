@@ -1,4 +1,3 @@
-import { isSchedulable } from '../../../model/node/availability.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { isSkippedJob } from '../../../model/service/release-jobs.js';
@@ -9,6 +8,7 @@ import { removeSlot } from '../cleanup/task-history.js';
 import { isPaused, isUpdating, updateInProgress } from '../policy.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
+import { isEligibleNode } from './global.js';
 import { countsAsReplica } from './replicated.js';
 import type { Slot } from './slot.js';
 import { isTaskEnded } from './task-state.js';
@@ -74,12 +74,7 @@ function resumeSlot(reconciler: ServiceReconciler, slot: Slot): void {
   const { service, nodes, plan } = reconciler;
   const suspended = suspendedTasksOf(slot);
   for (const task of suspended) plan.changeTask(task, { IsSuspended: undefined });
-  const node = nodes.get(slot.nodeID);
-  if (
-    slot.hasCompleted ||
-    (reconciler.isGlobal && !(node && isSchedulable(node) && reconciler.matchesConstraints(node)))
-  )
-    return;
+  if (slot.hasCompleted || (reconciler.isGlobal && !isEligibleNode(reconciler, nodes.get(slot.nodeID)))) return;
   const task = reconciler.createTask(slot);
   // The replicas that a failed update has not reached must not get its spec.
   const { Spec, SpecVersion, Http, Readiness } = suspended.at(-1)!;

@@ -1,5 +1,4 @@
 import { isEnabled } from '../../../model/feature-level.js';
-import { isSchedulable } from '../../../model/node/availability.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
@@ -13,6 +12,7 @@ import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../po
 import { isRestartingPreviousRelease } from '../restarts/previous-release.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
+import { isEligibleNode } from '../slots/global.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
 import { isInTheFuture, parseTime } from '../time.js';
@@ -180,19 +180,14 @@ function isSlotOutdated(reconciler: ServiceReconciler, slot: Slot): boolean {
   if (slot.awaitsAdoption) return false;
   if (canariesAwaitedBy(reconciler.service, slot.number)) return false;
   if (slot.live.length === 0 && isEndingCronjob(reconciler.service.Spec)) return false; // its next run gets the present spec
-  if (reconciler.isGlobal && !canTakeNewTask(reconciler, slot)) return false;
+  // The task of a global service cannot go to another node, so on a node that takes no new tasks the old one stays.
+  if (reconciler.isGlobal && !isEligibleNode(reconciler, reconciler.nodes.get(slot.nodeID))) return false;
   if (slot.live.some((task) => reconciler.isNew(task) || reconciler.specMatch.isUpToDate(task))) return false;
   const newest = slot.newest;
   if (newest === undefined || !countsAsReplica(reconciler, slot)) return false;
   if (!reconciler.specMatch.isUpToDate(newest) || shouldRestart(reconciler, slot, newest)) return true;
   // If the successor failed before it took over, the running task stays. If it was stopped or lost with its node, it is replaced.
   return slot.live.length > 0 && !hasExited(newest);
-}
-
-/** The task of a global service cannot go to another node, so on a node that takes no new tasks the old one stays. */
-function canTakeNewTask(reconciler: ServiceReconciler, slot: Slot): boolean {
-  const node = reconciler.nodes.get(slot.nodeID);
-  return node !== undefined && isSchedulable(node) && reconciler.matchesConstraints(node);
 }
 
 /** Slots without a ready task first, as replacing those interrupts nothing; then by number. */
