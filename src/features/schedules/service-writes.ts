@@ -15,6 +15,7 @@ import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { withReplicasOfRuns } from './run-replicas.js';
 import { newScheduleStatus, restartedStatus, withNextRun } from './runs.js';
 
 // A job runs again with every update (model/service/job-iterations.ts). One with a schedule runs when it is due, and by `--force`.
@@ -65,7 +66,7 @@ function withoutOwnSchedule(after: Service, { view, before }: ServiceUpdate): Se
 function updatedCronjob(after: Service, update: ServiceUpdate): Service {
   const { view, before, now } = update;
   const [isRollback, isRun] = [update.given === undefined, isForced(after, update)];
-  const service = withReplicasOfRuns(after, before, isRollback);
+  const service = withKeptReplicas(after, before, isRollback);
   const ends = service.JobStatus === null ? isEndingCronjob(after.Spec) : !isRun;
   const isBetweenRuns = ends && ![...view.tasksOfService(after.ID)].some(isDesiredUp);
   return {
@@ -103,12 +104,12 @@ function withPlainNetworks(view: View, service: Service): Service {
   return { ...service, Spec };
 }
 
-/** Runs of swarm-cronjob set the replicas. The 0 of a compose file would remove the latest run with its logs, and those of a rollback start one. */
-function withReplicasOfRuns(after: Service, before: Service, isRollback: boolean): Service {
-  const { Spec } = after;
-  if (!isEndingCronjob(Spec) || !isEndingCronjob(before.Spec) || !Spec?.Mode?.Replicated) return after;
-  const keeps = isRollback || (Spec.Mode.Replicated.Replicas === 0 && !differsOnlyInRun(after, before));
-  return keeps ? { ...after, Spec: { ...Spec, Mode: before.Spec!.Mode } } : after;
+/** A rollback keeps the replicas, and so does the 0 of a compose file. */
+function withKeptReplicas(after: Service, before: Service, isRollback: boolean): Service {
+  const Spec = withReplicasOfRuns(after.Spec, before.Spec);
+  if (!Spec) return after;
+  const keeps = isRollback || (after.Spec!.Mode!.Replicated!.Replicas === 0 && !differsOnlyInRun(after, before));
+  return keeps ? { ...after, Spec } : after;
 }
 
 /** How a run has ended follows from its tasks, which an update may remove. */
