@@ -6,6 +6,7 @@ import { isFinal } from '../../model/task/task-states.js';
 import type { Mount, OperationInit, ServiceSpec, StackProject, TaskSpec } from '../../model/types.js';
 import { cleanPath, isPathWithin, volumeDirectoriesLabel } from '../../model/volume/directories.js';
 import { checkoutSource, ownPlaceOf, stacksDirectory, uploadOf } from '../../model/volume/project-mounts.js';
+import { mountsIn } from '../../model/volume/spec-mounts.js';
 import { type View, wholeView } from '../../store/view.js';
 import type { Caller } from './caller.js';
 import { requireRole } from './permissions.js';
@@ -77,8 +78,6 @@ export function authorizeCodeChange(caller: Caller, view: View, before: ServiceS
   if (!isDeepStrictEqual(codeOf(before), codeOf(after)))
     authorizeNestedMounts(caller, view, after.TaskTemplate, `changing the service ${after.Name}`);
 }
-
-const mountsIn = (spec: ServiceSpec | null | undefined) => spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
 
 /** The spec without the mounts that reach only its stack's own place, and without the labels that concern only those. */
 export function withoutOwnMounts(view: View, operations: readonly OperationInit[], spec: ServiceSpec): ServiceSpec {

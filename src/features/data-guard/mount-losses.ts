@@ -9,6 +9,7 @@ import { directoryVolumeName, parseAnonymousName } from '../../model/volume/alia
 import { cleanPath, hostPathOf, isPathWithin } from '../../model/volume/directories.js';
 import { isUnpinnedTarget } from '../../model/volume/kept-volumes.js';
 import { projectPathOf } from '../../model/volume/project-mounts.js';
+import { mountAt, mountsIn } from '../../model/volume/spec-mounts.js';
 import { isNamedVolume, nameOfVolume, storageOf } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import type { DataChange, DataLoss } from './data-change.js';
@@ -16,26 +17,21 @@ import type { DataChange, DataLoss } from './data-change.js';
 /** The name of a volume, or a host path. */
 export const sourceOfMount = (mount: Mount): string => hostPathOf(mount) ?? mount.Source;
 
-export const mountsOfService = ({ Spec }: Service): readonly Mount[] => Spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [];
-
-export const mountAt = (service: Service, cleanTarget: string | undefined): Mount | undefined =>
-  mountsOfService(service).find(({ Target }) => cleanPath(Target) === cleanTarget);
-
 /** The named volumes and host directories that tasks have written to, and that their successors will not have. */
 export function mountLosses({ before, after }: DataChange, old: Service, next: Service): DataLoss[] {
   const { Name, Labels } = next.Spec!;
   if (volumePlacementOf(Labels) === 'ignore') return [];
-  return mountsOfService(old).flatMap((mount): DataLoss | [] => {
+  return mountsIn(old.Spec).flatMap((mount): DataLoss | [] => {
     const [Source, Target] = [sourceOfMount(mount), cleanPath(mount.Target)];
     if (mount.ReadOnly || Source === '' || isUnpinnedTarget(next.Spec, Target)) return [];
     const isSame = (one: Mount) => sourceOfMount(one) === Source && subpathOf(one) === subpathOf(mount);
-    const successor = mountAt(next, Target);
+    const successor = mountAt(next.Spec, Target);
     if (successor && isSame(successor)) return [];
     const path = projectPathOf(old.Spec!.Labels, Target);
     // The same relative path has another source if the project has moved.
     const written = path && path !== projectPathOf(Labels, Target) ? path : Source;
-    const same = mountsOfService(next).filter(isSame);
-    const moved = same.find((one) => !mountAt(old, cleanPath(one.Target))) ?? same[0];
+    const same = mountsIn(next.Spec).filter(isSame);
+    const moved = same.find((one) => !mountAt(old.Spec, cleanPath(one.Target))) ?? same[0];
     if (moved) {
       if (nodesWithData(before, old, mount).length === 0) return [];
       const loss = lossOfMove(old, written, Target, moved);
@@ -44,7 +40,7 @@ export function mountLosses({ before, after }: DataChange, old: Service, next: S
     }
     const reachesIt = (one: Mount) =>
       isSame(one) || (!one.ReadOnly && hostPathOf(mount) && isPathWithin(Source, hostPathOf(one) ?? '-'));
-    if (!successor && [...after.list('Service')].flatMap(mountsOfService).some(reachesIt)) return [];
+    if (!successor && [...after.list('Service')].flatMap(({ Spec }) => mountsIn(Spec)).some(reachesIt)) return [];
     const nodeIDs = nodesWithData(before, old, mount);
     if (nodeIDs.length === 0) return [];
     const nodes = abbreviatedList([...new Set(nodeIDs)].map((id) => nodeNameByID(before, id)));
@@ -73,7 +69,7 @@ function lossOfMove(old: Service, written: string, from: string, moved: Mount): 
     services: [Name],
     message,
     remedy: `leave ${written} mounted at ${Target}, unless the program uses ${NewTarget}`,
-    subject: { Source, Target, ...(!mountAt(old, NewTarget) && { NewTarget }) },
+    subject: { Source, Target, ...(!mountAt(old.Spec, NewTarget) && { NewTarget }) },
   };
 }
 
@@ -89,7 +85,7 @@ export function lossesOfCreated({ before, after }: DataChange, service: Service)
       if ((volume.Owner?.Stack || stackOf(service)) !== stackOf(service)) return [];
       const { Directory, ProjectPath } = volume.Description?.Alias ?? {};
       const hasIt = (other: Service) =>
-        mountsOfService(other).some((mount) =>
+        mountsIn(other.Spec).some((mount) =>
           [Directory || data.source, nameOfVolume(volume)].includes(sourceOfMount(mount)),
         ) || dataDirectoriesOf(after, other.Spec!).some(({ path }) => path === Directory);
       if ([...after.list('Service')].some(hasIt)) return [];
@@ -97,8 +93,7 @@ export function lossesOfCreated({ before, after }: DataChange, service: Service)
       const former = before
         .get('StackProject', stackOf(service))
         ?.Mounts.find((one) => one.Service === Name && one.Path && one.Source === Directory);
-      if (!former || !mountsOfService(service).some(({ Target }) => cleanPath(Target) === former.Target))
-        return { services: [Name], message };
+      if (!former || !mountAt(service.Spec, former.Target)) return { services: [Name], message };
       const { Path, Source, Target } = former;
       return { services: [Name], message, remedy: `mount ${Path} at ${Target}`, subject: { Source, Target } };
     })

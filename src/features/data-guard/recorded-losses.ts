@@ -3,15 +3,15 @@ import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js'
 import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
 import type { OperationInit, RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
-import { cleanPath } from '../../model/volume/directories.js';
 import { suitsImage } from '../../model/volume/kept-volumes.js';
+import { mountAt, mountsIn } from '../../model/volume/spec-mounts.js';
 import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { backupLabelsOf, isCoveredImplicitly } from '../volume-data/backups/settings.js';
 import { retired_days } from '../volume-data/mounts/retire-volumes.js';
 import { volumeAt } from '../volume-data/mounts/track-mounts.js';
 import { type DataLoss, viewAfter } from './data-change.js';
-import { mountsOfService, sourceOfMount } from './mount-losses.js';
+import { sourceOfMount } from './mount-losses.js';
 
 /** They are replicated with their service. */
 const losses_max = 10;
@@ -23,11 +23,8 @@ export function openLosses(view: View, service: Service, now_ms: number): Record
       return !isCoveredImplicitly(service.Spec) || backupLabelsOf(view, service.Spec);
     if (Label && Source) return managedDirectoriesOf(view, service.Spec).includes(Source);
     if (Label) return Label in service.Spec!.Labels;
-    const mounts = mountsOfService(service);
     if (Source)
-      return (
-        mounts.some((one) => sourceOfMount(one) === Source) && mounts.some((one) => cleanPath(one.Target) === Target)
-      );
+      return mountsIn(service.Spec).some((one) => sourceOfMount(one) === Source) && mountAt(service.Spec, Target);
     // The anonymous volume from before the change is kept again, or another one was promoted or restored.
     return [...view.list('VolumeLocation')].some((location) => {
       const { serviceName, target } = parseAnonymousName(location.Volume) ?? {};

@@ -4,8 +4,9 @@ import type { Mount, Service, ServiceSpec } from '../../model/types.js';
 import { cleanPath } from '../../model/volume/directories.js';
 import { allowsOverlap, haveSameImage, mountsConflict, volumeOverlapLabel } from '../../model/volume/overlap.js';
 import { projectPathOf } from '../../model/volume/project-mounts.js';
+import { mountsIn } from '../../model/volume/spec-mounts.js';
 import type { DataChange, DataLoss } from './data-change.js';
-import { mountsOfService, nodesWithData, sourceOfMount } from './mount-losses.js';
+import { nodesWithData, sourceOfMount } from './mount-losses.js';
 
 /**
  * A service that is renamed in its Compose file keeps running under its old name, on the same data. `namedIDs`: the services that the change
@@ -15,13 +16,11 @@ export function renamedWriters({ before }: DataChange, created: Service, namedID
   const [spec, stack] = [created.Spec!, stackOf(created)];
   if (stack === '' || isJob(spec.Mode) || allowsOverlap(spec.Labels)) return [];
   const isWrittenByBoth = (mount: Mount) =>
-    !mount.ReadOnly && mountsOfService(created).some((own) => !own.ReadOnly && placeOf(own) === placeOf(mount));
+    !mount.ReadOnly && mountsIn(created.Spec).some((own) => !own.ReadOnly && placeOf(own) === placeOf(mount));
   return [...before.list('Service')].flatMap((old): DataLoss | [] => {
     const { Name } = old.Spec!;
     if (stackOf(old) !== stack || namedIDs.includes(old.ID) || !runSameProgram(old.Spec!, spec)) return [];
-    const mount = mountsOfService(old).find(
-      (one) => isWrittenByBoth(one) && nodesWithData(before, old, one).length > 0,
-    );
+    const mount = mountsIn(old.Spec).find((one) => isWrittenByBoth(one) && nodesWithData(before, old, one).length > 0);
     if (mount === undefined || isJob(old.Spec!.Mode) || old.Spec!.Mode?.Replicated?.Replicas === 0) return [];
     return {
       services: [spec.Name],
@@ -58,7 +57,7 @@ export function writersOfOtherStacks({ before }: DataChange, next: Service): Dat
 
 /** Stacks share a path outside their directories, such as `../uploads` or an absolute one, on purpose. */
 function writtenProjectPaths(service: Service): Mount[] {
-  return mountsOfService(service).filter(({ ReadOnly, Target }) => {
+  return mountsIn(service.Spec).filter(({ ReadOnly, Target }) => {
     const path = projectPathOf(service.Spec!.Labels, cleanPath(Target));
     return !ReadOnly && path !== undefined && path.split('/')[0] !== '..';
   });

@@ -5,12 +5,14 @@ import { quoteShellWord } from '../../model/shell-words.js';
 import type { RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { acceptLossFlagName } from '../../model/volume/data-loss.js';
+import { cleanPath, isPathWithin } from '../../model/volume/directories.js';
+import { mountAt, mountsIn } from '../../model/volume/spec-mounts.js';
 import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { endedBackups } from '../volume-data/backups/ended-backups.js';
 import { backupLabels } from '../volume-data/backups/labels.js';
 import { lateWriteProblems } from './late-writes.js';
-import { mountAt, sourceOfMount } from './mount-losses.js';
+import { sourceOfMount } from './mount-losses.js';
 import type {} from './problem-codes.js';
 import { openLosses } from './recorded-losses.js';
 
@@ -54,10 +56,10 @@ interface Repair {
 
 /** A mount at a mistyped target is removed too, or the corrected file would count as the next loss. */
 function repairOfMount(service: Service, { Source, Target }: RecordedLoss): Repair {
-  const present = mountAt(service, Target);
+  const present = mountAt(service.Spec, Target);
   const moved = service
     .DataLosses!.Losses.filter((one) => one.Source === Source && one.Target === Target)
-    .map(({ NewTarget }) => mountAt(service, NewTarget))
+    .map(({ NewTarget }) => mountAt(service.Spec, NewTarget))
     .find((one) => one && sourceOfMount(one) === Source);
   const subpath = moved?.VolumeOptions?.Subpath;
   const mount = [
@@ -66,9 +68,11 @@ function repairOfMount(service: Service, { Source, Target }: RecordedLoss): Repa
     ...(present?.ReadOnly ? ['readonly'] : []),
   ];
   const removal = moved ? `--mount-rm ${quoteShellWord(moved.Target)} ` : '';
-  const rescue = present
-    ? ''
-    : `New files in ${Target} are deleted with their container, so first save them with "shoal cp". `;
+  const isInOtherMount = mountsIn(service.Spec).some(
+    (one) => one.Source !== '' && !one.ReadOnly && isPathWithin(Target, cleanPath(one.Target)),
+  );
+  const fate = isInOtherMount ? 'will be hidden by the mount' : 'are deleted with their container';
+  const rescue = present ? '' : `New files in ${Target} ${fate}, so first save them with "shoal cp". `;
   return {
     Remedy: `${rescue}${moved ? `Only if the program uses ${Target}, mount` : 'Mount'} ${Source} again, ${where}:`,
     Command: `shoal service update ${removal}--mount-add ${quoteShellWord(mount.join(','))} ${service.Spec!.Name}`,

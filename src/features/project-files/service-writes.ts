@@ -2,8 +2,8 @@ import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { complete } from '../../model/encoding/codec.js';
 import { stackOf } from '../../model/service/stack-label.js';
 import type { ProjectMount, RecordedLoss, Service, ServiceSpec, StackProject } from '../../model/types.js';
-import { cleanPath } from '../../model/volume/directories.js';
 import { ownPlaceOf, projectLabels } from '../../model/volume/project-mounts.js';
+import { mountAt } from '../../model/volume/spec-mounts.js';
 import type { View } from '../../store/view.js';
 import { withPlannedMounts } from './deploy/apply-plan.js';
 import { bindMountsIn, mayLeadTo } from './plan/known-paths.js';
@@ -54,9 +54,6 @@ function withStackPaths(view: View, now: number, service: Service, before?: Serv
   }
   return { ...service, Spec, ...(Losses.length > 0 && { DataLosses: { Losses } }) };
 }
-
-const mountAt = (spec: ServiceSpec | null | undefined, target: string) =>
-  spec?.TaskTemplate?.ContainerSpec?.Mounts.find(({ Target }) => cleanPath(Target) === target);
 
 /** The mount of the stack whose relative path the source may stand for. Any source fits `.`, so there the target decides. */
 function similarMount({ Mounts, Sources }: StackProject, { Source, Target }: ProjectMount): ProjectMount | undefined {

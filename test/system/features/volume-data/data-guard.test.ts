@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mountsOfService, sourceOfMount } from '../../../../src/features/data-guard/mount-losses.js';
+import { sourceOfMount } from '../../../../src/features/data-guard/mount-losses.js';
 import { dataGuardStatus } from '../../../../src/features/data-guard/status.js';
 import { lossOfImageUpdate } from '../../../../src/features/data-guard/unattended-losses.js';
 import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
@@ -10,6 +10,7 @@ import { implicitMounts, keptMountsOf, keptVolumesOf } from '../../../../src/man
 import { seededRandom } from '../../../../src/model/random.js';
 import type { VolumeContents } from '../../../../src/model/types.js';
 import { volumeNamesOf } from '../../../../src/model/volume/copies.js';
+import { mountsIn } from '../../../../src/model/volume/spec-mounts.js';
 import type { View } from '../../../../src/store/view.js';
 import { BackupCluster } from '../../../helpers/backup-cluster.js';
 import { mounting, stackLabels } from '../../../helpers/reported-volumes.js';
@@ -251,7 +252,7 @@ describe('the check of data before a change', () => {
     const deployAt = (Target: string, more = {}) =>
       api.deploy(mounting('shop_db', 'shop', { Source: 'shop_data', Target, ...more }));
     const targets = () =>
-      mountsOfService(service())
+      mountsIn(service().Spec)
         .map(({ Target }) => Target)
         .sort();
     const notice = /shop_data in \/date, and no longer in \/data/;
@@ -296,7 +297,7 @@ describe('the check of data before a change', () => {
       await run('service update --accept-data-loss --mount-add src=shop_data,dst=/data,volume-subpath=db shop_db');
       await deployAt('/date', { VolumeOptions: { Subpath: 'db' } });
       await run(problems()[0]!.Command);
-      assert.deepEqual([targets(), mountsOfService(service())[0]!.VolumeOptions?.Subpath], [['/data'], 'db']);
+      assert.deepEqual([targets(), mountsIn(service().Spec)[0]!.VolumeOptions?.Subpath], [['/data'], 'db']);
     });
 
     it('keeps a second mount that it had before the change', async () => {
@@ -314,6 +315,19 @@ describe('the check of data before a change', () => {
       await api.deploy(spec);
       await run(problems()[0]!.Command);
       assert.deepEqual([problems(), targets()], [[], ['/data', '/export']]);
+    });
+
+    it('says that new files are hidden, and not deleted, if another mount contains them', async () => {
+      const Target = '/srv/db';
+      await run(`service update --accept-data-loss --mount-rm /data --mount-add src=shop_data,dst=${Target} shop_db`);
+      const Mounts = [
+        { Type: 'volume', Source: 'shop_files', Target: '/srv/' },
+        { Type: 'volume', Source: 'shop_data', Target: '/date' },
+      ];
+      const ContainerSpec = { ...renamed.TaskTemplate.ContainerSpec, Mounts };
+      const spec = { ...renamed, TaskTemplate: { ContainerSpec } };
+      await api.deploy(spec);
+      assert.match(problems()[0]!.Remedy, /^New files in \/srv\/db will be hidden by the mount, so first save them/);
     });
 
     it('stops a rollback of the correction', async () => {
@@ -414,7 +428,7 @@ describe('the check of data before a change', () => {
     replaceTask('task1shop_db', 'next');
     api.addVolume('node2', 'shop_new');
     await run(problems()[0]!.Command);
-    assert.deepEqual([problems(), mountsOfService(service()).map(sourceOfMount)], [[], ['shop_data']]);
+    assert.deepEqual([problems(), mountsIn(service().Spec).map(sourceOfMount)], [[], ['shop_data']]);
     await api.deploy(renamed);
     const { PreviousSpec } = service();
     await run(problems()[0]!.Alternatives![0]!.Command);
@@ -424,7 +438,7 @@ describe('the check of data before a change', () => {
   it('suggests a command that also replaces a mount whose target ends with a slash', async () => {
     await api.deploy(mounting('shop_db', 'shop', { Source: 'shop_new', Target: '/data/' }));
     await run(problems()[0]!.Command);
-    assert.deepEqual([problems(), mountsOfService(service()).map(sourceOfMount)], [[], ['shop_data']]);
+    assert.deepEqual([problems(), mountsIn(service().Spec).map(sourceOfMount)], [[], ['shop_data']]);
   });
 
   it('reports backup labels that a whole specification has erased, also before the first backup', async () => {
