@@ -53,8 +53,16 @@ interface Peer {
   member: Member;
   client: grpc.Client;
   lanes: Map<Lane, OutboundLane>;
-  /** When the first message was sent that nothing has followed from the peer while we were connected to it. */
+  /** When the first message was sent that nothing has followed from the peer. */
   unanswered_ms: number | undefined;
+}
+
+/**
+ * The wait goes on while our connection is not established: grpc-js has no time limit for connecting. Meanwhile the peer's messages arrive over its own
+ * connection, and new streams fail with the error of an earlier attempt.
+ */
+function endWait(peer: Peer): void {
+  if (isConnected(peer.client)) peer.unanswered_ms = undefined;
 }
 
 /** Raft over gRPC: one long-lived stream per peer and lane, opened by the sender. Mount `definition` and `handlers` on the server. */
@@ -95,8 +103,7 @@ export class GrpcTransport implements Transport {
       },
       received: (from, messages) => {
         const peer = this.peers.get(from.id);
-        // The peer sends over a connection of its own. Ours may hang in its handshake, for which gRPC has no time limit.
-        if (peer !== undefined && isConnected(peer.client)) peer.unanswered_ms = undefined;
+        if (peer !== undefined) endWait(peer);
         this.receiver?.receive(messages);
       },
     };
@@ -163,7 +170,7 @@ export class GrpcTransport implements Transport {
     });
   }
 
-  private connect(id: number): Peer | undefined {
+  private connect(id: number, replaced: Peer | undefined): Peer | undefined {
     const member = this.reachableMember(id);
     if (member === undefined || this.self === undefined) return undefined;
     const { clock, random, log } = this.options;
@@ -176,7 +183,7 @@ export class GrpcTransport implements Transport {
       log,
       build: () => this.options.build(),
       unreachable: (lost: number) => {
-        peer.unanswered_ms = undefined; // the lane connects again itself
+        endWait(peer); // the lane opens another stream itself
         this.receiver?.unreachable(lost);
       },
     };
@@ -184,7 +191,9 @@ export class GrpcTransport implements Transport {
       member,
       client,
       unanswered_ms: undefined,
-      lanes: new Map(lanes.map((lane) => [lane, new OutboundLane(parts, member, client, lane)])),
+      lanes: new Map(
+        lanes.map((lane) => [lane, new OutboundLane(parts, member, client, lane, replaced?.lanes.get(lane))]),
+      ),
     };
     this.peers.set(id, peer);
     return peer;
@@ -223,7 +232,7 @@ export class GrpcTransport implements Transport {
       this.options.log.debug('raft peer does not answer; connecting again', { peer: peer.member });
       this.disconnect(id);
     }
-    return this.connect(id);
+    return this.connect(id, peer);
   }
 
   async stop(): Promise<void> {

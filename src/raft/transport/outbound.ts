@@ -36,8 +36,10 @@ export class OutboundLane {
     private readonly peer: Member,
     private readonly client: grpc.Client,
     private readonly name: string,
+    /** The lane of the previous connection. Its failures still count, so that the log reports a lost peer only once. */
+    replaced?: OutboundLane,
   ) {
-    this.backoff = new Backoff(backoffMin_ms, backoffMax_ms, parts.random);
+    this.backoff = replaced?.backoff ?? new Backoff(backoffMin_ms, backoffMax_ms, parts.random);
   }
 
   send(message: Message): void {

@@ -25,6 +25,7 @@ interface Station {
   received: Message[];
   unreachable: number[];
   warnings: string[];
+  infos: string[];
   close(): Promise<void>;
 }
 
@@ -37,7 +38,14 @@ async function station(
 ): Promise<Station> {
   const warnings: string[] = [];
   const say = () => {};
-  const log = { debug: say, info: say, log: say, error: say, warn: (text: string) => warnings.push(text) };
+  const infos: string[] = [];
+  const log = {
+    debug: say,
+    info: say,
+    log: (level: string, text: string) => level === 'info' && infos.push(text),
+    error: say,
+    warn: (text: string) => warnings.push(text),
+  };
   const transport = new GrpcTransport({
     clock: options.clock ?? systemClock,
     random: systemRandom,
@@ -64,7 +72,7 @@ async function station(
     await transport.stop();
     server.forceShutdown();
   };
-  const made = { member, transport, received, unreachable, warnings, close };
+  const made = { member, transport, received, unreachable, warnings, infos, close };
   open.push(made);
   return made;
 }
@@ -123,7 +131,7 @@ async function slowLink(port: number): Promise<string> {
 }
 
 /** A way to `port` whose connections can be cut, without either end being told. New ones pass, unless `cutsNew` is set. */
-async function cuttableLink(port: number) {
+async function cuttableLink(port: number, nearPort = 0) {
   const open = new Set<() => void>();
   const server = createServer((near) => {
     const far = connect(port, '127.0.0.1');
@@ -140,7 +148,7 @@ async function cuttableLink(port: number) {
     far.on('close', () => near.destroy()).on('error', () => {});
   });
   links.push(server);
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await once(server.listen(nearPort, '127.0.0.1'), 'listening');
   const link = {
     address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
     connections: 0,
@@ -152,13 +160,13 @@ async function cuttableLink(port: number) {
   return link;
 }
 
-/** The system's clock, whose monotonic time a test can advance. */
+/** The system's clock, but only the test advances its monotonic time. */
 function skippingClock(): Clock & { skipped_ms: number } {
   return {
     skipped_ms: 0,
     now: () => systemClock.now(),
     monotonic() {
-      return systemClock.monotonic() + this.skipped_ms;
+      return this.skipped_ms;
     },
     after: (delay_ms, call) => systemClock.after(delay_ms, call),
   };
@@ -312,6 +320,32 @@ describe('raft over gRPC', () => {
     await eventually(() => two.received.length > 0, 'a heartbeat over another connection');
     assert.deepEqual(two.received, [heartbeat(1, 2, 2)]);
     assert.equal(link.connections, 2);
+  });
+
+  it('connects again if the handshake hangs after a refused connection, and logs the loss only once', async () => {
+    const clock = skippingClock();
+    const [port, nearPort] = [await freePort(), await freePort()];
+    const [one, two] = [await station(1, { clock }), await station(2, { port, address: `127.0.0.1:${nearPort}` })];
+    one.transport.setPeers([two.member]);
+    const sendUntil = (isDone: () => boolean, what: string) =>
+      eventually(() => {
+        one.transport.send([heartbeat(1, 2)]);
+        return isDone();
+      }, what);
+    for (let refusals = 1; refusals <= 3; refusals++) {
+      clock.skipped_ms += 5_000;
+      one.unreachable.length = 0;
+      await sendUntil(() => one.unreachable.length > 0, 'the refusal');
+    }
+    const link = await cuttableLink(port, nearPort);
+    link.cutsNew = true;
+    await sendUntil(() => link.connections > 0, 'the connection');
+    link.cutsNew = false;
+    one.unreachable.length = 0;
+    await sendUntil(() => one.unreachable.length > 0, 'the error of the earlier attempt');
+    clock.skipped_ms += 5_000;
+    await sendUntil(() => two.received.length > 0, 'a heartbeat over another connection');
+    assert.deepEqual(one.infos, ['raft stream closed']);
   });
 
   it('keeps a stream ready to a member that it sends nothing, also after that has restarted', async () => {
