@@ -5,8 +5,7 @@ import { quoteShellWord } from '../../model/shell-words.js';
 import type { RecordedLoss, Service } from '../../model/types.js';
 import { parseAnonymousName } from '../../model/volume/aliases.js';
 import { acceptLossFlagName } from '../../model/volume/data-loss.js';
-import { cleanPath, isPathWithin } from '../../model/volume/directories.js';
-import { mountAt, mountsIn } from '../../model/volume/spec-mounts.js';
+import { mountAt } from '../../model/volume/spec-mounts.js';
 import type { View } from '../../store/view.js';
 import { clusterBackupLabels } from '../volume-data/backups/cluster-labels.js';
 import { endedBackups } from '../volume-data/backups/ended-backups.js';
@@ -68,11 +67,9 @@ function repairOfMount(service: Service, { Source, Target }: RecordedLoss): Repa
     ...(present?.ReadOnly ? ['readonly'] : []),
   ];
   const removal = moved ? `--mount-rm ${quoteShellWord(moved.Target)} ` : '';
-  const isInOtherMount = mountsIn(service.Spec).some(
-    (one) => one.Source !== '' && !one.ReadOnly && isPathWithin(Target, cleanPath(one.Target)),
-  );
-  const fate = isInOtherMount ? 'will be hidden by the mount' : 'are deleted with their container';
-  const rescue = present ? '' : `New files in ${Target} ${fate}, so first save them with "shoal cp". `;
+  const rescue = present
+    ? ''
+    : `New files in ${Target} are deleted with their container or hidden by the mount, so first save them with "shoal cp". `;
   return {
     Remedy: `${rescue}${moved ? `Only if the program uses ${Target}, mount` : 'Mount'} ${Source} again, ${where}:`,
     Command: `shoal service update ${removal}--mount-add ${quoteShellWord(mount.join(','))} ${service.Spec!.Name}`,

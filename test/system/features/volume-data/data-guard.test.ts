@@ -317,19 +317,6 @@ describe('the check of data before a change', () => {
       assert.deepEqual([problems(), targets()], [[], ['/data', '/export']]);
     });
 
-    it('says that new files are hidden, and not deleted, if another mount contains them', async () => {
-      const Target = '/srv/db';
-      await run(`service update --accept-data-loss --mount-rm /data --mount-add src=shop_data,dst=${Target} shop_db`);
-      const Mounts = [
-        { Type: 'volume', Source: 'shop_files', Target: '/srv/' },
-        { Type: 'volume', Source: 'shop_data', Target: '/date' },
-      ];
-      const ContainerSpec = { ...renamed.TaskTemplate.ContainerSpec, Mounts };
-      const spec = { ...renamed, TaskTemplate: { ContainerSpec } };
-      await api.deploy(spec);
-      assert.match(problems()[0]!.Remedy, /^New files in \/srv\/db will be hidden by the mount, so first save them/);
-    });
-
     it('stops a rollback of the correction', async () => {
       await deployAt('/date');
       await run(correction);
