@@ -1,7 +1,8 @@
 import { compareNames } from '../../../cli/base/output/name-order.js';
-import type { Mount, ServiceSpec } from '../../../model/api-types.js';
+import type { ServiceSpec } from '../../../model/api-types.js';
 import { isCronjobTool, isEndingCronjob } from '../../../model/service/cronjob.js';
 import { isJob, serviceMode } from '../../../model/service/service-mode.js';
+import { mountsIn } from '../../../model/volume/spec-mounts.js';
 import { attachmentsOf, awaitsNextRun } from '../import/plan.js';
 import { isSecretReader } from '../import/read-secrets.js';
 import type { DockerSwarm } from '../import/read-swarm.js';
@@ -100,8 +101,6 @@ function hasRunOnce({ spec, record, tasks }: Deployment): boolean {
     hasExited && tasks.every(({ DesiredState, Status }) => DesiredState === 'shutdown' || Status?.State === 'complete')
   );
 }
-
-export const mountsIn = (spec: ServiceSpec): readonly Mount[] => spec.TaskTemplate?.ContainerSpec?.Mounts ?? [];
 
 export const namesDataBySlot = (spec: ServiceSpec): boolean =>
   mountsIn(spec).some(({ Source }) => Source?.includes('.Task.Slot'));

@@ -3,7 +3,8 @@ import type { CommandContext } from '../../../cli/base/context.js';
 import { DaemonError } from '../../../cli/base/errors.js';
 import type { TakeoverSurvey } from '../../../model/api-types.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
-import { type Clusters, type MoveGroup, mountsIn } from './groups.js';
+import { mountsIn } from '../../../model/volume/spec-mounts.js';
+import type { Clusters, MoveGroup } from './groups.js';
 import { type Side, sideNames } from './record.js';
 
 // What does not move with a service. A sentence for each, with what to do.

@@ -2,6 +2,7 @@ import { CliError } from '../../../cli/base/errors.js';
 import type { ImportRequest, Mount, ServiceSpec } from '../../../model/api-types.js';
 import { isDockerSocketPath } from '../../../model/service/container-options/docker-socket.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
+import { mountsIn } from '../../../model/volume/spec-mounts.js';
 import { type ImportPlan, planImport } from '../import/plan.js';
 import { isSecretReader } from '../import/read-secrets.js';
 import type { DockerSwarm } from '../import/read-swarm.js';
@@ -13,7 +14,6 @@ import {
   hasIngressPorts,
   isExclusive,
   type MoveGroup,
-  mountsIn,
   recordOfMethod,
   type ServicePair,
 } from './groups.js';

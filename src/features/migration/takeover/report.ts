@@ -1,4 +1,5 @@
 import { alignTable, oneLine } from '../../../cli/base/output/table.js';
+import { mountsIn } from '../../../model/volume/spec-mounts.js';
 import { attachmentsOf } from '../import/plan.js';
 import {
   type Clusters,
@@ -6,7 +7,6 @@ import {
   hasMoved,
   type MoveGroup,
   type MoveMethod,
-  mountsIn,
   namesDataBySlot,
   type ServicePair,
 } from './groups.js';
