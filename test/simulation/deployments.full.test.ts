@@ -25,6 +25,9 @@ describe('generated stacks of fixed seeds', function () {
     );
   });
 
+  it('keep the pin of an image without a digest in its name, if the newer digest was rolled back', () =>
+    simulateEach('deployments', [27147001], '0.5'));
+
   it('meet every incident and every effect', () => {
     const expected = [
       ...Object.keys({ ...harmlessIncidents, ...driftIncidents }),

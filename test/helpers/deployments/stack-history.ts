@@ -124,9 +124,10 @@ export async function assertAsIfNew(deployer: CheckedDeployer, flags: readonly s
 
 /** A service that follows its image does not get a digest again that was rolled back. */
 function withKeptImage(fresh: Service, deployed: Service): Service {
-  if (!isRolledBackDigest(deployed, imageOfSpec(fresh.Spec)?.digest)) return fresh;
+  const newest = imageOfSpec(fresh.Spec)?.digest;
+  if (!isRolledBackDigest(deployed, newest)) return fresh;
   const { ContainerSpec, ImagePin } = deployed.Spec!.TaskTemplate!;
-  assert.notEqual(ContainerSpec!.Image, fresh.Spec!.TaskTemplate!.ContainerSpec!.Image);
+  assert.notEqual(imageOfSpec(deployed.Spec)!.digest, newest);
   return { ...fresh, Spec: withImageNamed(fresh.Spec!, ContainerSpec!.Image, ImagePin) };
 }
 
