@@ -30,7 +30,8 @@ async function main(args: string[]): Promise<void> {
   const keepAlive = values['keep-alive'] ?? false;
   const pause_ms = Number(values.pause ?? defaultPause_ms);
   const report: LoadReport = { requests: 0, failed: 0, errors: {}, answers: {}, replicas: {} };
-  const agent = new Agent({ keepAlive, maxSockets: clients });
+  // Kept connections are used in turn. Otherwise some stay idle, and a server that stops may close one just as a request is sent on it.
+  const agent = new Agent({ keepAlive, maxSockets: clients, scheduling: 'fifo' });
   const headers = values.host === undefined ? {} : { Host: values.host };
   let going = true;
   process.on('SIGTERM', () => {
