@@ -50,7 +50,7 @@ export async function run(args: string[]): Promise<void> {
 }
 
 async function measure(lab: Lab, title: string, work: () => Promise<string>): Promise<string[][]> {
-  const clients = Object.values(targets).map((paths) => startEdgeRequests(lab, paths));
+  const clients = await Promise.all(Object.values(targets).map((paths) => startEdgeRequests(lab, paths)));
   const stop = () => Promise.all(clients.map((client) => client.stop()));
   const began = performance.now();
   console.log(await work().finally(stop));

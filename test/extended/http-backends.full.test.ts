@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
 import { tryRun } from '../../src/lab/run.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import type { Service } from '../../src/model/types.js';
 import { eventually } from '../helpers/eventually.js';
-import { api, formCluster, networkDifferences, shoalOutput, startClient } from '../helpers/lab.js';
+import { api, formCluster, networkDifferences, shoalOutput } from '../helpers/lab.js';
+import { startLoad } from '../helpers/load-generator.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
@@ -42,11 +41,15 @@ describe('the tasks behind HTTP routes, on real engines', function () {
     });
   const isUpdate = (state: string) => comesTo(({ UpdateStatus }) => UpdateStatus?.State === state);
   async function underLoad(change: () => Promise<unknown>): Promise<LoadReport> {
-    const program = join(packageRoot(), 'dist/src/lab/load-generator.js');
-    const flags = ['--keep-alive', '--pause=30', '--host=web.test', `http://${manager().address}/`];
-    const client = startClient(lab(), [process.execPath, program, ...flags]);
-    await change().finally(() => client.stop());
-    return JSON.parse((await client.stop()).split('\n')[1] ?? '');
+    const load = await startLoad(
+      lab(),
+      '--keep-alive',
+      '--pause=30',
+      '--host=web.test',
+      `http://${manager().address}/`,
+    );
+    await change().finally(() => load.stop());
+    return load.stop();
   }
 
   before(async () => {

@@ -1,21 +1,18 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import type { LoadReport } from '../../src/lab/load-generator.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import type { StatusReport } from '../../src/model/status/report.js';
 import type { Service } from '../../src/model/types.js';
 import { TestBrowser } from '../helpers/dashboard/browser.js';
 import { SocketProxy } from '../helpers/dashboard/socket-proxy.js';
 import { eventually } from '../helpers/eventually.js';
-import { api, formCluster, getFromClient, networkDifferences, startClient } from '../helpers/lab.js';
+import { api, formCluster, getFromClient, networkDifferences } from '../helpers/lab.js';
+import { startLoad } from '../helpers/load-generator.js';
 import { useRegistry } from '../helpers/registry.js';
 import { itInFull } from '../helpers/seeds.js';
 import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 
-const loadProgram = join(packageRoot(), 'dist', 'src', 'lab', 'load-generator.js');
 const broken = 'CMD ["false"]';
 
 describe('image updates from Debian’s docker-registry, which wants a login', function () {
@@ -73,13 +70,10 @@ describe('image updates from Debian’s docker-registry, which wants a login', f
     async function losingNoRequest(work: () => Promise<void>): Promise<string[]> {
       for (const host of lab().hosts) await eventually(() => networkDifferences(host));
       const urls = lab().hosts.map(({ address }) => `http://${address}:8080/`);
-      const load = startClient(lab(), [process.execPath, loadProgram, '--pause=40', ...urls]);
-      const output = await work().then(
-        () => load.stop(),
-        (error) => load.stop().then(() => Promise.reject(error)),
-      );
-      const report = JSON.parse(output.split('\n')[1] ?? '') as LoadReport;
-      assert.equal(report.failed, 0, output);
+      const load = await startLoad(lab(), '--pause=40', ...urls);
+      await work().finally(() => load.stop());
+      const report = await load.stop();
+      assert.equal(report.failed, 0, JSON.stringify(report));
       return Object.keys(report.answers).sort();
     }
 

@@ -63,7 +63,7 @@ describe('taking over a Docker Swarm', function () {
   }
 
   async function withoutLostRequests(work: () => Promise<unknown>): Promise<void> {
-    const requests = startEdgeRequests(lab(), ['8081/']);
+    const requests = await startEdgeRequests(lab(), ['8081/']);
     await work().finally(() => requests.stop());
     const report = await requests.stop();
     assert.deepEqual(report.errors, {});

@@ -133,11 +133,14 @@ export async function getFromClient(
   return output.code === 0 ? output.stdout.trim() : undefined;
 }
 
-/** Runs a program in the background on the external client. `stop` ends it and returns its output. */
+/**
+ * Runs a program in the background on the external client. `started` resolves at its first output, or when it ends. `stop` ends it and returns its
+ * output.
+ */
 export function startClient(
   lab: Pick<Lab, 'clientPrefix'>,
   command: readonly string[],
-): { stop(by?: 'SIGINT'): Promise<string> } {
+): { started: Promise<unknown>; stop(by?: 'SIGINT'): Promise<string> } {
   const [program = '', ...args] = [...lab.clientPrefix(), ...command];
   let finished: (text: string) => void;
   const output = new Promise<string>((resolve) => {
@@ -147,6 +150,7 @@ export function startClient(
     finished(stdout + stderr),
   );
   return {
+    started: Promise.race([output, new Promise((resolve) => child.stdout?.once('data', resolve))]),
     stop(by) {
       child.kill(by ?? 'SIGTERM');
       return output;

@@ -3,10 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import type { Lab } from '../../src/lab/lab.js';
-import type { LoadReport } from '../../src/lab/load-generator.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from './eventually.js';
-import { docker, dockerOutput, relaxedHeartbeat, shoal, startClient } from './lab.js';
+import { docker, dockerOutput, relaxedHeartbeat, shoal } from './lab.js';
+import { startLoad } from './load-generator.js';
 
 // A Docker Swarm with stacks on the engines of a lab, and an empty cluster of Shoal beside it. Traffic uses host ports and dnsrr, which need no IPVS.
 
@@ -141,14 +140,12 @@ export async function deployStacks({ hosts, layout }: Lab, stacks: Stacks): Prom
 }
 
 /** Constant requests to the edge nodes, as from a load balancer: when a connection fails, the request goes to the other one. `targets`: `8081/?db`. */
-export function startEdgeRequests(lab: Lab, targets: readonly string[]): { stop(): Promise<LoadReport> } {
-  const program = join(packageRoot(), 'dist/src/lab/load-generator.js');
+export function startEdgeRequests(lab: Lab, targets: readonly string[]) {
   const urls = targets.flatMap((target) => {
     const [a, b] = lab.hosts.slice(-2).map(({ address }) => `http://${address}:${target}`);
     return [`${a},${b},${a}`, `${b},${a},${b}`];
   });
-  const client = startClient(lab, [process.execPath, program, '--pause=200', ...urls]);
-  return { stop: async () => JSON.parse((await client.stop()).split('\n')[1] ?? '') };
+  return startLoad(lab, '--pause=200', ...urls);
 }
 
 /** The arguments of `shoal swarm takeover` on a host of the lab. */

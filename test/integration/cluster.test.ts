@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import type { LoadReport } from '../../src/lab/load-generator.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
-import { docker, getFromClient, relaxedHeartbeat, shoal, shoalOutput, startClient } from '../helpers/lab.js';
+import { docker, getFromClient, relaxedHeartbeat, shoal, shoalOutput } from '../helpers/lab.js';
+import { startLoad } from '../helpers/load-generator.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
-
-const loadProgram = join(packageRoot(), 'dist', 'src', 'lab', 'load-generator.js');
 
 /** How long commands wait to see that tasks are stable. */
 const briefly = ['--update-monitor', '100ms'];
@@ -100,40 +96,27 @@ describe('three managers on three real engines', function () {
   });
 
   it('lose no request while every replica is replaced, and end on the new image', async () => {
-    const load = startClient(lab(), [
-      process.execPath,
-      loadProgram,
-      ...lab().hosts.map((one) => `http://${one.address}:8080/`),
-    ]);
+    const load = await startLoad(lab(), ...lab().hosts.map((one) => `http://${one.address}:8080/`));
     await shoalOutput(host(0), 'service', 'update', '--image', 'shoal/web:2', 'web');
     await converged(host(0), 'web', 3, (task) => task.Spec.ContainerSpec.Image.startsWith('shoal/web:2'));
-    const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
+    const report = await load.stop();
     assert.equal(report.failed, 0, JSON.stringify(report));
     assert.ok((report.answers.v1 ?? 0) > 0 && (report.answers.v2 ?? 0) > 0, JSON.stringify(report));
   });
 
   it('lose no request on kept connections while every replica is replaced', async () => {
-    const load = startClient(lab(), [
-      process.execPath,
-      loadProgram,
-      '--keep-alive',
-      ...lab().hosts.map((one) => `http://${one.address}:8080/`),
-    ]);
+    const load = await startLoad(lab(), '--keep-alive', ...lab().hosts.map((one) => `http://${one.address}:8080/`));
     await shoalOutput(host(1), 'service', 'update', '--force', 'web');
-    const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
+    const report = await load.stop();
     assert.equal(report.failed, 0, JSON.stringify(report));
   });
 
   it('lose no request while a node is drained, and keep it empty', async () => {
-    const load = startClient(lab(), [
-      process.execPath,
-      loadProgram,
-      ...lab().hosts.map((one) => `http://${one.address}:8080/`),
-    ]);
+    const load = await startLoad(lab(), ...lab().hosts.map((one) => `http://${one.address}:8080/`));
     await shoalOutput(host(0), 'node', 'update', '--availability', 'drain', 'node3');
     const drained = (await nodesOf(host(0))).find((node) => node.Description.Hostname === 'node3');
     await converged(host(0), 'web', 3, (task) => task.NodeID !== drained?.ID);
-    const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
+    const report = await load.stop();
     assert.equal(report.failed, 0, JSON.stringify(report));
   });
 

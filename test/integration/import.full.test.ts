@@ -7,13 +7,11 @@ import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { httpGet } from '../../src/lab/http.js';
 import type { LoadReport } from '../../src/lab/load-generator.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
-import { docker, dockerOutput, getFromClient, shoal, startClient } from '../helpers/lab.js';
+import { docker, dockerOutput, getFromClient, shoal } from '../helpers/lab.js';
+import { startLoad } from '../helpers/load-generator.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { runInContainer } from '../helpers/task-shell.js';
-
-const loadProgram = join(packageRoot(), 'dist', 'src', 'lab', 'load-generator.js');
 
 /** A Docker Swarm and a cluster of ours on one engine, as while its owner moves. */
 describe('importing a Docker Swarm', function () {
@@ -97,12 +95,12 @@ describe('importing a Docker Swarm', function () {
   });
 
   it('lets a published port change over without a lost request, and back', async () => {
-    const load = startClient(lab(), [process.execPath, loadProgram, `http://${host().address}:8080/`]);
+    const load = await startLoad(lab(), `http://${host().address}:8080/`);
     const release = ['--constraint-rm=node.labels.takeover==done', '--label-add=shoal.lb.busy-port=take'];
     // Docker's own mesh needs IPVS in the kernel; a port of the host does not.
     const publish = ['--publish-rm=mode=host,target=80', '--publish-add=8080:80'];
     const answer = () => getFromClient(lab(), host().address, 8080);
-    let output = '';
+    let report: LoadReport;
     try {
       await dockerOutput(
         host(),
@@ -117,9 +115,8 @@ describe('importing a Docker Swarm', function () {
       await eventually(async () => ((await answer())?.startsWith('new ') ? undefined : 'the former service answers'));
       await swarm('service', 'scale', 'web=0');
     } finally {
-      output = await load.stop();
+      report = await load.stop();
     }
-    const report = JSON.parse(output.split('\n')[1] ?? '') as LoadReport;
     assert.equal(report.failed, 0, JSON.stringify(report));
     assert.deepEqual(Object.keys(report.answers).sort(), ['new', 'v1']);
     await dockerOutput(host(), 'service', 'rm', 'web');

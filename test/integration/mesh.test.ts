@@ -1,17 +1,13 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import type { LoadReport } from '../../src/lab/load-generator.js';
 import { tryRun } from '../../src/lab/run.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
-import { dockerOutput, formCluster, networkDifferences, shoal, startClient } from '../helpers/lab.js';
+import { dockerOutput, formCluster, networkDifferences, shoal } from '../helpers/lab.js';
+import { startLoad } from '../helpers/load-generator.js';
 import { portLeadsTo } from '../helpers/network/in-rotation.js';
 import { converged, type ListedTask, nodesReady, runningOf } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
 import { nodeProgram, runInTask } from '../helpers/task-shell.js';
-
-const loadProgram = join(packageRoot(), 'dist', 'src', 'lab', 'load-generator.js');
 
 /** Says over UDP who it is and who asked. */
 const datagramServer = `const s = require('dgram').createSocket('udp4');
@@ -155,7 +151,7 @@ describe('the routing mesh in the kernel on three real engines', function () {
 
   it('loses no request while somebody takes the rules away, and has them again within seconds', async () => {
     const urls = lab().hosts.map((one) => `http://${one.address}:8080/`);
-    const load = startClient(lab(), [process.execPath, loadProgram, ...urls]);
+    const load = await startLoad(lab(), ...urls);
     for (const command of [
       'nft delete table ip shoal',
       'nft flush map ip shoal ports',
@@ -169,7 +165,7 @@ describe('the routing mesh in the kernel on three real engines', function () {
         return isWhole && sources.join() === client() ? undefined : `${command}: ${sources.join()}`;
       });
     }
-    const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
+    const report = await load.stop();
     assert.equal(report.failed, 0, JSON.stringify(report));
   });
 

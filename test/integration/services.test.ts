@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { dirname, join } from 'node:path';
 import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
-import type { LoadReport } from '../../src/lab/load-generator.js';
 import { tryRun } from '../../src/lab/run.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
-import { api, docker, formCluster, shoal, shoalOutput, startClient } from '../helpers/lab.js';
+import { api, docker, formCluster, shoal, shoalOutput } from '../helpers/lab.js';
+import { startLoad } from '../helpers/load-generator.js';
 import { hasAllCases } from '../helpers/seeds.js';
 import { converged, nodesOf, nodesReady, runningOf, tasksOf, webSpec } from '../helpers/service.js';
 import { useSharedLab } from '../helpers/shared-lab.js';
@@ -24,7 +23,6 @@ interface Preview {
   Steps: number;
 }
 
-const loadProgram = join(packageRoot(), 'dist', 'src', 'lab', 'load-generator.js');
 /** How long commands wait to see that tasks are stable. */
 const briefly = ['--update-monitor', '100ms'];
 
@@ -88,13 +86,13 @@ describe('all that a service can ask for', function () {
     const preview = JSON.parse(await must('swarm', 'update', '--rebalance', 'on', '--dry-run=json')) as Preview;
     assert.deepEqual(preview.Nodes.map(({ Started }) => Started).sort(), [0, 0, 2]);
     assert.deepEqual((await spreadOf('even'))[drained.name], undefined);
-    const load = startClient(lab(), [process.execPath, loadProgram, `http://${manager().address}:8088/`]);
+    const load = await startLoad(lab(), `http://${manager().address}:8088/`);
     await must('swarm', 'update', '--rebalance', 'on');
     await eventually(async () => {
       const counts = Object.values(await spreadOf('even'));
       return counts.join() === '2,2,2' ? undefined : `tasks on each node: ${counts.join()}`;
     });
-    const report = JSON.parse((await load.stop()).split('\n')[1] ?? '') as LoadReport;
+    const report = await load.stop();
     assert.equal(report.failed, 0, JSON.stringify(report));
     await must('swarm', 'update', '--rebalance', 'off');
     await must('service', 'rm', 'even');

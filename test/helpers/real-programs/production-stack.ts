@@ -3,11 +3,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import type { LoadReport } from '../../../src/lab/load-generator.js';
 import { type CommandOutput, run, tryRun } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { eventually } from '../eventually.js';
-import { startClient } from '../lab.js';
+import { startLoad } from '../load-generator.js';
 import { loadImage } from './images.js';
 
 export const stackFile = join(packageRoot(), 'deploy/stacks/production.yml');
@@ -82,18 +81,15 @@ function request(lab: Lab, address: string, site: string): Promise<CommandOutput
 
 /** Makes the change while clients ask the hosts for both sites: for one on kept connections, for the other on new ones. Prints the figures. */
 export async function underRequests(lab: Lab, hosts: readonly Host[], change: () => Promise<void>) {
-  const program = [process.execPath, join(packageRoot(), 'dist/src/lab/load-generator.js'), '--pause=50'];
   const urls = hosts.map(({ address }) => `http://${address}/`);
-  const clients = sites.map((site, at) =>
-    startClient(lab, [...program, `--host=${site}.example.com`, ...(at === 0 ? ['--keep-alive'] : []), ...urls]),
+  const loads = await Promise.all(
+    sites.map((site, at) =>
+      startLoad(lab, '--pause=50', `--host=${site}.example.com`, ...(at === 0 ? ['--keep-alive'] : []), ...urls),
+    ),
   );
-  let outputs: string[];
-  try {
-    await change();
-  } finally {
-    outputs = await Promise.all(clients.map((client) => client.stop()));
-  }
-  const reports = outputs.map((output) => JSON.parse(output.split('\n')[1] ?? '') as LoadReport);
+  const stop = () => Promise.all(loads.map((load) => load.stop()));
+  await change().finally(stop);
+  const reports = await stop();
   const requests = reports.reduce((sum, report) => sum + report.requests, 0);
   const failed = reports.reduce((sum, report) => sum + report.failed, 0);
   assert.ok(requests > 0);
