@@ -79,6 +79,10 @@ export function completedUpdate(now: number): UpdateStatus {
   };
 }
 
+/** Whether the status comes from `completedUpdate`: a rolling update takes time. */
+export const isCompletedBetweenRuns = (status: UpdateStatus | null): boolean =>
+  status?.State === 'completed' && status.CompletedAt === status.StartedAt;
+
 function parallelismOf(config: UpdateConfig | null): number {
   if (config === null) return 1;
   return config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;

@@ -8,13 +8,14 @@ import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
-import { isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
+import { isCompletedBetweenRuns, isPaused, isUpdating, type UpdatePolicy, updateInProgress } from '../policy.js';
 import { isRestartingPreviousRelease } from '../restarts/previous-release.js';
 import { shouldRestart } from '../restarts/restart-attempts.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isEligibleNode } from '../slots/global.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
+import { isTaskPrepared } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
 import { pauseFailedUpdate, stopFailedRelease, stopUpdate, writeUpdateStatus } from './failure-action.js';
@@ -23,7 +24,7 @@ import { explainListenTimeout, hasListenTimedOut, updatesByClosedPort } from './
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
 import { awaitsRollbackOfBuild } from './migrated-data.js';
 import { mixedImages } from './mixed-images.js';
-import { hasUntriedUpdate } from './own-changes.js';
+import { forceUpdateOf, hasUntriedUpdate } from './own-changes.js';
 import { updatesByRestart } from './update-by-restart.js';
 
 /**
@@ -145,7 +146,8 @@ export function advanceUpdate(reconciler: ServiceReconciler): void {
   const outdated = [...reconciler.slots.values()].filter((slot) => isSlotOutdated(reconciler, slot));
   const started = isUpdating(reconciler.service.UpdateStatus);
   const awaitsCanaries = openCanariesOf(reconciler.service) !== undefined;
-  const isDue = awaitsCanaries || !outdated.every((slot) => isToleratedFailure(reconciler, slot));
+  const needsUpdate = (slot: Slot) => !isToleratedFailure(reconciler, slot) && !hasMissedUpdate(reconciler, slot);
+  const isDue = awaitsCanaries || outdated.some(needsUpdate);
   if (!started && (isDue || updatesByRestart(reconciler))) {
     if (!reconciler.plan.mayWriteService()) return;
     startUpdate(reconciler);
@@ -185,9 +187,17 @@ function isSlotOutdated(reconciler: ServiceReconciler, slot: Slot): boolean {
   if (slot.live.some((task) => reconciler.isNew(task) || reconciler.specMatch.isUpToDate(task))) return false;
   const newest = slot.newest;
   if (newest === undefined || !countsAsReplica(reconciler, slot)) return false;
+  if (hasMissedUpdate(reconciler, slot)) return !isTaskPrepared(newest); // a run that has begun is not interrupted
   if (!reconciler.specMatch.isUpToDate(newest) || shouldRestart(reconciler, slot, newest)) return true;
   // If the successor failed before it took over, the running task stays. If it was stopped or lost with its node, it is replaced.
   return slot.live.length > 0 && !hasExited(newest);
+}
+
+/** Whether a cron job's run created the slot's task between the planning and the commit of an update, which was therefore stored as completed. */
+function hasMissedUpdate({ service, specMatch }: ServiceReconciler, { newest }: Slot): boolean {
+  if (!isEndingCronjob(service.Spec) || !isCompletedBetweenRuns(service.UpdateStatus)) return false;
+  const isOfLatestRun = newest !== undefined && newest.Spec?.ForceUpdate === forceUpdateOf(service);
+  return isOfLatestRun && !specMatch.hasPresentSpec(newest);
 }
 
 /** Slots without a ready task first, as replacing those interrupts nothing; then by number. */

@@ -36,5 +36,8 @@ describe('services with random combinations of all features', function () {
   it('keep the replicas of a cron job when a deployment over a failed release is rolled back', () =>
     simulateEach('features', [96010103], '0.5'));
 
+  it("keep a cron job's update completed when it is deployed at the start of a run", () =>
+    simulateEach('features', [28110002], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

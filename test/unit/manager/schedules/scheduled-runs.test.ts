@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { completedUpdate } from '../../../../src/manager/reconcile/policy.js';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
 import { ScheduledHarness } from '../../../helpers/manager/scheduled-harness.js';
 
@@ -332,6 +333,65 @@ describe('a service with a schedule', () => {
         assert.equal(cluster.images(cluster.tasks('old')).at(-1), 'job:2');
       });
     }
+
+    const storeAsBetweenRuns = () => {
+      const UpdateStatus = completedUpdate(cluster.now);
+      cluster.commit([{ Action: 'update', Service: { ...cluster.service('old'), UpdateStatus } }]);
+      return UpdateStatus;
+    };
+
+    for (const outcome of ['complete', 'running'] as const) {
+      it(`leaves an update to the next run if it was planned just before this one got its task: ${outcome}`, () => {
+        cluster.declare('old', labels, spec);
+        cluster.pass(hour);
+        const [task] = cluster.running('old');
+        setImage('job:2');
+        const UpdateStatus = storeAsBetweenRuns();
+        cluster.pass(minute);
+        assert.deepEqual([cluster.service('old').UpdateStatus, cluster.desiredUp('old')], [UpdateStatus, [task]]);
+        if (outcome === 'complete') cluster.finish(task!);
+        cluster.pass(hour);
+        assert.deepEqual(cluster.images(cluster.running('old')), ['job:2']);
+        assert.equal(cluster.service('old').UpdateStatus?.State, 'completed');
+      });
+    }
+
+    it('applies such an update to a task that no node could take, without starting it again', () => {
+      const Placement = { Constraints: ['node.labels.typo==true'] };
+      cluster.declare('old', labels, { ...spec, TaskTemplate: { ...spec.TaskTemplate, Placement } });
+      cluster.pass(hour);
+      assert.equal(cluster.desiredUp('old')[0]?.Status?.State, 'pending');
+      cluster.change('old', (changed) => {
+        changed.TaskTemplate!.Placement = null;
+      });
+      const UpdateStatus = storeAsBetweenRuns();
+      cluster.pass(minute);
+      assert.deepEqual([cluster.service('old').UpdateStatus, cluster.running('old').length], [UpdateStatus, 1]);
+    });
+
+    it('replaces the task of an earlier run, although the next one was stored as if there were none', () => {
+      cluster.declare('old', labels, spec);
+      cluster.pass(hour);
+      cluster.change('old', (changed) => {
+        changed.TaskTemplate!.ForceUpdate = 7;
+      });
+      storeAsBetweenRuns();
+      cluster.pass(minute);
+      const runs = cluster.running('old').map(({ Spec }) => Spec?.ForceUpdate);
+      assert.deepEqual(runs, [7]);
+    });
+
+    it('updates the task on a node that was paused during a rolling update, once the node is active', () => {
+      cluster.declare('old', labels, { ...spec, Mode: { Global: {} } });
+      cluster.pass(minute);
+      cluster.setNode('node1', { Availability: 'pause' });
+      setImage('job:2');
+      cluster.pass(minute);
+      assert.equal(cluster.service('old').UpdateStatus?.State, 'completed');
+      cluster.setNode('node1', { Availability: 'active' });
+      cluster.pass(minute);
+      assert.deepEqual(cluster.images(cluster.running('old')), ['job:2', 'job:2', 'job:2']);
+    });
 
     it('has no paused update after runs that the tool starts, also where one replaces another', () => {
       cluster.declare('old', labels, spec);
