@@ -28,6 +28,9 @@ describe('generated stacks of fixed seeds', function () {
   it('keep the pin of an image without a digest in its name, if the newer digest was rolled back', () =>
     simulateEach('deployments', [27147001], '0.5'));
 
+  it('announce a canary that runs beside the old task until its promotion', () =>
+    simulateEach('deployments', [30337008], '0.5'));
+
   it('meet every incident and every effect', () => {
     const expected = [
       ...Object.keys({ ...harmlessIncidents, ...driftIncidents }),

@@ -131,12 +131,15 @@ function announcedEffects(previews: readonly ObjectPreview[], err: string): Effe
       if (/^the update of \S+ would /.test(warning)) effects.tasks.push(`unfinished ${name}`);
       else effects.warnings.push(warning);
     }
-    for (const { Name, Action, FromNodeID, ToNodeID, Step, Order } of preview?.Tasks ?? []) {
+    const rows = preview?.Tasks ?? [];
+    const kept = new Set(rows.filter(({ Action }) => Action === 'keep').map(({ Name }) => Name));
+    for (const { Name, Action, FromNodeID, ToNodeID, Step, Order } of rows) {
       if (Action === 'keep') continue;
+      const isBesideKept = Action === 'start' && kept.has(Name); // a canary that waits for its promotion
       if (FromNodeID) effects.tasks.push(`stop ${Name}`);
       if (ToNodeID && Action !== 'wait') effects.tasks.push(`start ${Name}`);
       if (ToNodeID && Action !== 'wait') effects.places.push(`${Name} on ${ToNodeID}`);
-      if (Order === 'start-first') effects.overlaps.push(`overlap ${Name}`);
+      if (Order === 'start-first' || isBesideKept) effects.overlaps.push(`overlap ${Name}`);
       if (Action === 'wait' && Step) effects.tasks.push(`wait ${Name}`);
     }
   }
