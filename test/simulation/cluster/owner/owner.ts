@@ -51,10 +51,14 @@ export abstract class Owner extends MachinesScenario {
       .all()
       .find(({ copyID, snapshot }) => (Restore ? snapshot?.description.ID === Restore.SnapshotID : copyID === CopyID));
     if (this.incompleteFinds().includes(CopyID)) return;
-    assert.ok(source, `a ${Kind} begins from something that has no data`);
-    this.tell(`a ${Kind} of ${describeState(source)}`);
     const isPending = () =>
       [...this.cluster.checks.latest()!.list('VolumeChange')].some((one) => one.ID === ID && isUnderWay(one));
+    if (source === undefined && this.mayPromoteEmptyFind(CopyID)) {
+      this.database.allowStart((found) => found === undefined, isPending);
+      return;
+    }
+    assert.ok(source, `a ${Kind} begins from something that has no data`);
+    this.tell(`a ${Kind} of ${describeState(source)}`);
     // A copy may get another round. A snapshot does not change, so a task that finds more has started before the restore.
     this.database.allowStart((found) => (Restore ? found === source.state : contains(found, source.state)), isPending);
   }
@@ -66,6 +70,16 @@ export abstract class Owner extends MachinesScenario {
         ({ ID, NodeID, MayBeNewer }) => MayBeNewer && this.hostOf(NodeID)?.volumes.copies.get(ID)?.isComplete === false,
       )
       .map(({ ID }) => ID);
+  }
+
+  /**
+   * Managers cannot tell that a copy which they have found is of an empty volume. The owner may choose it over the data in use, which is then kept.
+   * For lost data it will do only if there is nothing better.
+   */
+  private mayPromoteEmptyFind(copyID: string): boolean {
+    const { home, newest } = this.database;
+    if (!this.cluster.checks.latest()!.get('VolumeCopy', copyID)?.MayBeNewer) return false;
+    return home?.volumes.read(this.volume) === newest || this.backupsAndCopies().length === 0;
   }
 
   /** Those of the current database, in the repository and on the cluster's nodes. */
