@@ -105,7 +105,8 @@ export function adviceByReason({ Status }: { Status: HasReasons }): string {
 /** What helps a task that waits. */
 export function adviceFor(view: View, task: Task): string {
   if (awaitsFittingNode(view, task)) return adviceByCode['node-unavailable']!;
-  return `${explainConstraints(view, task)} ${adviceByReason(task)} ${drainAdvice(view, task)}`.trim();
+  const advice = fitsNoAbsentNode(view, task) ? adviceByCode.constraint : adviceByReason(task);
+  return `${explainConstraints(view, task)} ${advice} ${drainAdvice(view, task)}`.trim();
 }
 
 /** `node update --availability drain` moves no data. */
@@ -122,6 +123,13 @@ function awaitsFittingNode(view: View, task: Task): boolean {
   const constraints = parseConstraints(task.Spec?.Placement?.Constraints ?? []);
   const away = task.Status?.Reasons.find(({ Code }) => Code === 'node-unavailable')?.NodeIDs ?? [];
   return away.flatMap((id) => view.get('Node', id) ?? []).some((node) => satisfies(node, constraints));
+}
+
+/** Whether most nodes are away, but would fail the constraints as the others do. */
+function fitsNoAbsentNode(view: View, { Spec, Status }: Task): boolean {
+  if (causeOf(Status) !== 'node-unavailable' || !hasReason(Status, 'constraint')) return false;
+  const constraints = parseConstraints(Spec?.Placement?.Constraints ?? []);
+  return ![...view.list('Node')].some((node) => satisfies(node, constraints));
 }
 
 /** Which constraints a pending task's nodes fail, and what they have instead: `node.labels.disk==ssd fails on a (hdd), b (not set) and 2 more.` */

@@ -16,6 +16,25 @@ const unreportedRoundDefaults = [
   'shoal.volume.anonymous=keep',
 ].join();
 
+const emptyCopyDefaults = [
+  '0.4',
+  'shoal.lb.default-hold=0s',
+  'shoal.rollback.target=previous',
+  'shoal.mass-silence.period=0s',
+  'shoal.volume.on-loss=start-empty',
+  'shoal.firewall.match=task-port',
+  'shoal.task-ports=open',
+  'shoal.image-lookup=all-nodes',
+  'shoal.log-rotation=off',
+  'shoal.http.default-port=fixed',
+  'shoal.http.breaking-changes=allow',
+  'shoal.http.orders-per-token=0',
+  'shoal.http.internal-dns=off',
+  'shoal.listen.on-timeout=continue',
+  'shoal.backup.check=off',
+  'shoal.outbound-proxy=off',
+].join();
+
 describe('an owner who does ordinary things in random order', function () {
   this.timeout(3_600_000);
 
@@ -30,6 +49,12 @@ describe('an owner who does ordinary things in random order', function () {
   it('restores a backup while a crashed task is starting again', () => simulateEach('owner', [94052319], '0.5'));
 
   it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
+
+  it('promotes a found copy of an empty volume when no data is left', () =>
+    simulateEach('owner', [30322015], emptyCopyDefaults));
+
+  it('learns that a constraint names a removed node, while most other nodes are down', () =>
+    simulateEach('owner', [30322024], '0.5'));
 
   it('keeps the data in an anonymous volume, and never has two writers on it', () =>
     simulateSeeds('owner-anonymous', { short: 1, full: 10 }, ['starts']));

@@ -138,6 +138,19 @@ describe('the status of a cluster', () => {
     assert.match(remedyWith('web', 'node.labels.disk==nvme'), /No node matches/);
   });
 
+  it('blames a constraint that no node meets, although most nodes are drained', () => {
+    for (const id of ['third', 'fourth', 'fifth']) {
+      world.addNode(id);
+      world.setNode(id, { Availability: 'drain' });
+    }
+    world.create('db', 1, { TaskTemplate: { Placement: { Constraints: ['node.labels.disk==ssd'] } } });
+    world.settle();
+    const remedy = () => problems().find(({ ID }) => ID === 'tasks-waiting:node-unavailable')!.Remedy;
+    assert.match(remedy(), /^node.labels.disk==ssd fails on .*\. No node matches/);
+    world.setNode('fifth', { Labels: { disk: 'ssd' } });
+    assert.match(remedy(), /Activate a node/);
+  });
+
   it('has an update that cannot get a node, although the service is up', () => {
     world.create('web', 1, { UpdateConfig: { Order: 'start-first' } });
     world.settle();
