@@ -125,11 +125,14 @@ function awaitsFittingNode(view: View, task: Task): boolean {
   return away.flatMap((id) => view.get('Node', id) ?? []).some((node) => satisfies(node, constraints));
 }
 
-/** Whether most nodes are away, but would fail the constraints as the others do. */
-function fitsNoAbsentNode(view: View, { Spec, Status }: Task): boolean {
-  if (causeOf(Status) !== 'node-unavailable' || !hasReason(Status, 'constraint')) return false;
+/** Whether the main reason is nodes that are away, although they too fail the constraints. False if the reason does not list them all. */
+export function fitsNoAbsentNode(view: View, { Spec, Status }: Task): boolean {
+  const [away, ...others] = Status?.Reasons ?? [];
+  if (away?.Code !== 'node-unavailable' || others.some(({ Code }) => Code !== 'constraint')) return false;
+  const nodes = away.NodeIDs.flatMap((id) => view.get('Node', id) ?? []);
+  if (nodes.length === 0 || nodes.length < away.NodeCount) return false;
   const constraints = parseConstraints(Spec?.Placement?.Constraints ?? []);
-  return ![...view.list('Node')].some((node) => satisfies(node, constraints));
+  return !nodes.some((node) => satisfies(node, constraints));
 }
 
 /** Which constraints a pending task's nodes fail, and what they have instead: `node.labels.disk==ssd fails on a (hdd), b (not set) and 2 more.` */

@@ -5,7 +5,7 @@ import type { Problem } from '../../model/status/report.js';
 import type { Task } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
-import { adviceFor } from './advice.js';
+import { adviceFor, fitsNoAbsentNode } from './advice.js';
 import { type Judgement, newProblem } from './judgement.js';
 
 /** Tasks of any services that wait for the same reason have the same remedy. */
@@ -13,7 +13,7 @@ export function waitingProblems(view: View, judgements: readonly Judgement[]): P
   const groups = new Map<string, { count: number; services: Map<string, Task>; isOutage: boolean }>();
   for (const { health, waiting, outage } of judgements) {
     for (const task of waiting) {
-      const reason = reasonCodeOf(task.Status) ?? 'unknown';
+      const reason = fitsNoAbsentNode(view, task) ? 'constraint' : (reasonCodeOf(task.Status) ?? 'unknown');
       const group = groups.get(reason) ?? { count: 0, services: new Map(), isOutage: false };
       groups.set(reason, group);
       group.count++;

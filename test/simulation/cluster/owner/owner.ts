@@ -79,7 +79,9 @@ export abstract class Owner extends MachinesScenario {
   private mayPromoteEmptyFind(copyID: string): boolean {
     const { home, newest } = this.database;
     if (!this.cluster.checks.latest()!.get('VolumeCopy', copyID)?.MayBeNewer) return false;
-    return home?.volumes.read(this.volume) === newest || this.backupsAndCopies().length === 0;
+    const isInUse =
+      this.isOn(home!) && this.view.get('Node', home!.nodeID) && home!.volumes.read(this.volume) === newest;
+    return Boolean(isInUse) || this.backupsAndCopies().length === 0;
   }
 
   /** Those of the current database, in the repository and on the cluster's nodes. */

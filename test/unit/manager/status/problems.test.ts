@@ -143,12 +143,17 @@ describe('the status of a cluster', () => {
       world.addNode(id);
       world.setNode(id, { Availability: 'drain' });
     }
+    world.setNode('fifth', { Labels: { disk: 'ssd' } });
+    world.create('api', 1, { TaskTemplate: { Placement: { Constraints: ['node.labels.disk==nvme'] } } });
     world.create('db', 1, { TaskTemplate: { Placement: { Constraints: ['node.labels.disk==ssd'] } } });
     world.settle();
-    const remedy = () => problems().find(({ ID }) => ID === 'tasks-waiting:node-unavailable')!.Remedy;
-    assert.match(remedy(), /^node.labels.disk==ssd fails on .*\. No node matches/);
-    world.setNode('fifth', { Labels: { disk: 'ssd' } });
-    assert.match(remedy(), /Activate a node/);
+    const remedyOf = (name: string) =>
+      problems().find(({ Message }) => Message === `1 task of ${name} cannot be scheduled`)!.Remedy;
+    assert.match(remedyOf('api'), /^node.labels.disk==nvme fails on .*\. No node matches/);
+    assert.match(remedyOf('db'), /Activate a node/);
+    for (const id of ['node1', 'node2']) world.setNode(id, { Availability: 'drain' });
+    world.settle();
+    assert.match(remedyOf('api'), /^No node matches/);
   });
 
   it('has an update that cannot get a node, although the service is up', () => {
