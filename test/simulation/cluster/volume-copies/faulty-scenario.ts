@@ -18,9 +18,16 @@ export abstract class FaultyScenario extends DataScenario {
       );
     },
     'an announced restart and a cut': async (host) => {
-      host.stop({ isRestart: true }).catch((error) => this.cluster.failed(error));
+      const stopped = host.stop({ isRestart: true }).catch((error) => this.cluster.failed(error));
       await this.pass(10_000, () => host.process === undefined);
       this.isolate(host);
+      if (host.process === undefined) return;
+      // A daemon that hangs stops late, perhaps after the repair that would have started it.
+      this.restarting.add(host);
+      void stopped.then(() => {
+        this.restarting.delete(host);
+        host.start();
+      });
     },
     'a hanging daemon': (host) => {
       this.isolate(host);

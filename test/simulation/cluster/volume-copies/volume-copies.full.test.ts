@@ -26,6 +26,9 @@ describe('copies and backups of volumes in a simulated cluster', function () {
   it('stay whole when an isolated source restarts a task after a promotion', () =>
     simulateEach('volume-copies', [95050509], localRestartDefaults));
 
+  it('stay whole when a hanging daemon restarts only after the repair', () =>
+    simulateEach('volume-copies', [30319029], '0.5'));
+
   it('fail over with seeds that once failed', () => simulateEach('volume-failover', [20, 125], '0.1'));
 
   it('are awaited by a task whose node is removed', () => simulateEach('volume-failover', [7310001], '0.4'));
