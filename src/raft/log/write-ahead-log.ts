@@ -82,10 +82,7 @@ export class WriteAheadLog {
   /** Prepares for appends: to the last segment, whose torn end is truncated, or to a new one. */
   private async resume(replay: LogReplay, { size, unfinished }: LogTail): Promise<void> {
     const segment = replay.segments.at(-1);
-    if (unfinished !== undefined) {
-      await this.disk.remove(unfinished);
-      await this.disk.syncDirectory();
-    }
+    if (unfinished !== undefined) await this.disk.remove(unfinished);
     if (segment === undefined) {
       await this.startSegment(1, 0);
       return;
@@ -98,8 +95,9 @@ export class WriteAheadLog {
     this.batch = segment.lastBatch;
     this.maxIndex = segment.maxIndex;
     if (size > segment.bytes) await file.truncate(segment.bytes);
-    // The data that was read may not be durable yet, but is relied on from now on.
+    // The data that was read may not be durable yet, but is relied on from now on. So are the names of this segment and of the snapshot.
     await file.sync();
+    await this.disk.syncDirectory();
   }
 
   /**

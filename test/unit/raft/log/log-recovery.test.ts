@@ -161,6 +161,38 @@ describe('the log on disk', () => {
     );
   });
 
+  const interrupted: Record<string, (storage: RaftStorage) => Promise<void>> = {
+    async 'starting a segment'(storage) {
+      await storage.append({ entries: [entry(2, 1, 'x'.repeat(segmentBytes))] });
+      await storage.append({ entries: [entry(3, 1)] });
+    },
+    'storing a later snapshot': (storage) => storage.saveSnapshot(meta(50, 1), chunks('state')),
+  };
+  for (const [what, write] of Object.entries(interrupted)) {
+    it(`keeps what it acknowledges over a power cut, after it was killed while ${what}`, async () => {
+      for (let operations = 0, isKilled = true; isKilled; operations++) {
+        const device = new SimulatedDisk();
+        const first = await open(device);
+        await first.storage.append({ entries: [entry(1, 1)], hardState: hard(1) });
+        isKilled = await new Promise<boolean>((resolve, reject) => {
+          let left = operations;
+          device.faults.delay = async () => {
+            if (left-- !== 0) return;
+            device.abandon();
+            resolve(true);
+          };
+          write(first.storage).then(() => resolve(false), reject);
+        });
+        device.faults.delay = async () => {};
+        const { storage, recovered } = await open(device);
+        const index = recovered.base.index + recovered.entries.length + 1;
+        await storage.append({ entries: [entry(index, 2)] });
+        device.crash({ ...seededRandom(1), below: () => 0 }); // nothing stays that was not synced
+        assert.equal((await open(device)).texts.at(-1), `${index}/2`, `killed after ${operations} operations`);
+      }
+    });
+  }
+
   it('loses nothing when the power goes while a segment is being started', async () => {
     const device = await written(async (storage) => {
       for (let index = 1; index <= 40; index++)
