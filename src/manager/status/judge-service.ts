@@ -22,7 +22,7 @@ import {
   stateTimeOf,
 } from './service-slots.js';
 import { findShortages } from './shortages.js';
-import { healthCheckNotices, lacksNode, overdueProblem, stalledUpdateProblem } from './slow-starts.js';
+import { healthCheckNotices, overdueProblem, stalledUpdateProblem, tasksLackingNodes } from './slow-starts.js';
 import { explainFailure, failureRemedy, withTaskEvidence } from './task-failures.js';
 import { taskWarningProblem } from './task-warnings.js';
 import { pausedUpdateProblem, reportUpdate, rolledBackProblem } from './update-report.js';
@@ -100,7 +100,7 @@ function judgeSlots(slots: ServiceSlots, dependents: readonly string[]): Judgeme
     Shortages,
     Update: reportUpdate(slots),
   };
-  const waiting = finalFailure ? [] : slots.all.map(([task]) => task).filter((task) => lacksNode(slots, task));
+  const waiting = finalFailure ? [] : tasksLackingNodes(slots);
   const problems = [
     pausedUpdateProblem(slots, health.Update),
     finalFailure ? finalProblem(slots, finalFailure) : failureProblem(slots, health),

@@ -16,10 +16,15 @@ const dependency_ms_max = 2 * 60_000;
 export const isUnplaced = (task: Task): boolean =>
   isTaskWanted(task) && task.Status?.State === 'pending' && task.Status.Err !== '';
 
-/** Whether the task is to be reported as unplaced. Waiting for another service is part of a start, unless it lasts. */
-export function lacksNode(slots: ServiceSlots, task: Task): boolean {
-  if (!isUnplaced(task)) return false;
-  return !(hasReason(task.Status, 'dependency') && slots.isWithin(task.CreatedAt, dependency_ms_max));
+/** The tasks that are to be reported as unplaced. Waiting for another service is part of a start, unless it lasts. */
+export function tasksLackingNodes(slots: ServiceSlots): Task[] {
+  const { view, service } = slots;
+  const awaitsOther = (task: Task) => isUnplaced(task) && hasReason(task.Status, 'dependency');
+  const hasWaitedLong = (task: Task) => awaitsOther(task) && !slots.isWithin(task.CreatedAt, dependency_ms_max);
+  // Where runs overlap, the slots have only the latest one.
+  const hasRunWaitedLong = service.ScheduleStatus !== null && [...view.tasksOfService(service.ID)].some(hasWaitedLong);
+  const unplaced = slots.all.map(([task]) => task).filter(isUnplaced);
+  return unplaced.filter((task) => !awaitsOther(task) || hasRunWaitedLong || hasWaitedLong(task));
 }
 
 /** Whether the task is starting, and its last health check has failed. */

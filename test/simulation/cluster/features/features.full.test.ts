@@ -39,5 +39,8 @@ describe('services with random combinations of all features', function () {
   it("keep a cron job's update completed when it is deployed at the start of a run", () =>
     simulateEach('features', [28110002], '0.5'));
 
+  it('report a job whose overlapping runs all wait for another, and skip further runs', () =>
+    simulateEach('features', [31110000], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

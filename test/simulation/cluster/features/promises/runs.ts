@@ -1,3 +1,4 @@
+import { runs_max } from '../../../../../src/features/schedules/runs.js';
 import type { Service } from '../../../../../src/model/types.js';
 import { period_ms } from '../features.js';
 import { cannotRun, imageOf, isCronjob, isJob, isScheduled, labelOf, replicasOf, versionOf } from '../versions.js';
@@ -32,7 +33,10 @@ export const runPromises: readonly GuidePromise[] = [
     },
     atRest({ service, now, past }) {
       const due = now - late_ms_max - ((now - late_ms_max) % period_ms);
-      const isDecided = runsOf(service).some(({ PlannedAt }) => Date.parse(PlannedAt) === due);
+      const times = runsOf(service).map(({ PlannedAt }) => Date.parse(PlannedAt));
+      // If runs in progress fill the history, it keeps only the latest that was skipped.
+      const isFull = runsOf(service).filter(({ State }) => State === 'running').length >= runs_max;
+      const isDecided = times.includes(due) || (isFull && times.includes(due + period_ms));
       return (
         isScheduled(service) && due > past.changedAt && !isDecided && `there is none for ${new Date(due).toISOString()}`
       );
