@@ -16,5 +16,9 @@ describe('watched releases', function () {
     () => simulateEach('releases', [75186114, 91067305], '0.5'),
   );
 
+  itInFull('are not blamed for three bursts of errors that each touch two slices', () =>
+    simulateEach('releases', [31010423], '0.5'),
+  );
+
   itInFull('are not compared with an old task that lost its node', () => simulateEach('releases', [73186305], '0.5'));
 });

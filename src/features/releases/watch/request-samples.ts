@@ -15,7 +15,7 @@ const windows = [
   { slices: 8, samplesEach: 1 },
   { slices: 5, samplesEach: 2 },
   { slices: 6, samplesEach: 4 },
-  { slices: 6, samplesEach: 8 },
+  { slices: 7, samplesEach: 8 }, // three bursts half a minute apart can touch six
   { slices: 6, samplesEach: 20 },
 ];
 const samples_max = Math.max(...windows.map(({ slices, samplesEach }) => slices * samplesEach));
