@@ -125,12 +125,13 @@ function awaitsFittingNode(view: View, task: Task): boolean {
   return away.flatMap((id) => view.get('Node', id) ?? []).some((node) => satisfies(node, constraints));
 }
 
-/** Whether the main reason is nodes that are away, although they too fail the constraints. False if the reason does not list them all. */
+/** Whether the main reason is nodes that are away, although they fail the constraints as the others do. False if the reason does not list them all. */
 export function fitsNoAbsentNode(view: View, { Spec, Status }: Task): boolean {
   const [away, ...others] = Status?.Reasons ?? [];
-  if (away?.Code !== 'node-unavailable' || others.some(({ Code }) => Code !== 'constraint')) return false;
+  if (away?.Code !== 'node-unavailable' || others.length === 0) return false;
+  if (others.some(({ Code }) => Code !== 'constraint')) return false;
   const nodes = away.NodeIDs.flatMap((id) => view.get('Node', id) ?? []);
-  if (nodes.length === 0 || nodes.length < away.NodeCount) return false;
+  if (nodes.length < away.NodeCount) return false;
   const constraints = parseConstraints(Spec?.Placement?.Constraints ?? []);
   return !nodes.some((node) => satisfies(node, constraints));
 }

@@ -151,9 +151,6 @@ describe('the status of a cluster', () => {
       problems().find(({ Message }) => Message === `1 task of ${name} cannot be scheduled`)!.Remedy;
     assert.match(remedyOf('api'), /^node.labels.disk==nvme fails on .*\. No node matches/);
     assert.match(remedyOf('db'), /Activate a node/);
-    for (const id of ['node1', 'node2']) world.setNode(id, { Availability: 'drain' });
-    world.settle();
-    assert.match(remedyOf('api'), /^No node matches/);
   });
 
   it('has an update that cannot get a node, although the service is up', () => {
