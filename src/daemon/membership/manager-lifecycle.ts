@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import type { Logger } from 'winston';
 import { membersOf } from '../../manager/membership/rejoin.js';
 import { ManagerRuntime } from '../../manager/runtime/manager-runtime.js';
@@ -7,6 +8,7 @@ import { featureLevelOf } from '../../model/feature-level.js';
 import type { RaftStatus } from '../../raft/node.js';
 import type { ClusterListener } from '../../security/access/cluster-listener.js';
 import type { Credentials } from '../../security/credentials.js';
+import { syncDirectory } from '../../security/storage/atomic-file.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { NodeKeyStore } from '../state/node-key-store.js';
 import type { NodeState } from '../state/state-directory.js';
@@ -76,6 +78,7 @@ export class ManagerLifecycle {
     const self = { id: raftID, nodeID, address: advertiseAddress };
     const { clock, random, log, metrics, connectEngineBuffered: streamEngine } = parts;
     const sealer = await vault.sealer();
+    await syncDirectory(dirname(raftDirectory)); // or a power cut could undo a node.json that a killed daemon has just written
     this.#failure = ''; // reset before the start, which may set it again
     const manager = await ManagerRuntime.start({
       nodeID,

@@ -1,5 +1,6 @@
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import type { NodeKeyPair } from '../../security/credentials.js';
+import { syncDirectory } from '../../security/storage/atomic-file.js';
 import { KeyRing, newDataKey } from '../../security/storage/key-ring.js';
 import { loadNodeKeyFile, type NodeKeyFile, saveNodeKeyFile } from '../../security/storage/node-key-file.js';
 
@@ -59,6 +60,7 @@ export class NodeKeyStore {
     await this.#change(() =>
       this.#content.dataKeys.length === 0 ? { content: { dataKeys: [newDataKey([])] } } : undefined,
     );
+    await syncDirectory(this.directory); // an earlier process may have been killed right after it replaced the file
     this.#ring ??= new KeyRing(this.#content.dataKeys);
     return this.#ring;
   }

@@ -39,7 +39,7 @@ export class KeyRing {
     return this.#keys;
   }
 
-  /** The newest key and those that have decrypted something. After a whole disk was read, the others are no longer needed. */
+  /** The newest key and those that have encrypted or decrypted something. After a whole disk was read, the others are no longer needed. */
   get usedKeys(): readonly DataKey[] {
     return this.#keys.filter((key) => key === this.#newest || this.#used.has(key.id));
   }
@@ -55,6 +55,7 @@ export class KeyRing {
 
   seal(plain: Uint8Array, place: string): Buffer {
     const { id, key } = this.#newest;
+    this.#used.add(id);
     const head = Buffer.allocUnsafe(idBytes + nonceBytes);
     head.writeUInt32LE(id);
     this.#nextNonce().copy(head, idBytes);

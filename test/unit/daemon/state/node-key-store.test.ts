@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { type FileHandle, mkdtemp, open, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { mock } from 'node:test';
 import { NodeKeyStore } from '../../../../src/daemon/state/node-key-store.js';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { newUnlockKey } from '../../../../src/security/storage/unlock-key.js';
@@ -49,5 +50,31 @@ describe("a node's keys", () => {
     assert.equal((await (await NodeKeyStore.open(directory, key)).sealer()).keys.length, 1);
     await late.resetForWorker();
     assert.equal(await isLocked(), false);
+  });
+
+  async function createWithDataKey(): Promise<NodeKeyStore> {
+    await NodeKeyStore.create(directory, await issueKeyPair(await createAuthority(Date.now()), nodeID(1), 'manager'));
+    await (await NodeKeyStore.open(directory)).sealer();
+    return NodeKeyStore.open(directory);
+  }
+
+  it('keep a data key that has only encrypted since the start', async () => {
+    const [vault, key] = [await createWithDataKey(), newUnlockKey()];
+    const sealed = (await vault.sealer()).seal(Buffer.from('entry'), 'x');
+    await vault.setUnlockKey(key, 10);
+    await vault.dropUnusedKeys();
+    assert.equal((await (await NodeKeyStore.open(directory, key)).sealer()).open(sealed, 'x').toString(), 'entry');
+  });
+
+  it('are made durable before the log uses them, also if an earlier process has written them', async () => {
+    const vault = await createWithDataKey();
+    const handle = await open(directory);
+    await handle.close();
+    const synced: number[] = [];
+    const sync = mock.method(Object.getPrototypeOf(handle), 'sync', async function (this: FileHandle) {
+      synced.push((await this.stat()).ino);
+    });
+    await vault.sealer().finally(() => sync.mock.restore());
+    assert.deepEqual(synced, [(await stat(directory)).ino]);
   });
 });
