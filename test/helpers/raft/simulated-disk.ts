@@ -85,12 +85,14 @@ export class SimulatedDisk {
   private durableNames = new Map<string, Inode>();
   private pendingNames: DirectoryOperation[] = [];
   private mounted = 0;
+  private nameChanges = 0;
   readonly faults: DiskFaults = { capacity: Number.POSITIVE_INFINITY, delay: async () => {} };
   syncs = 0;
 
   /** The disk as the next process sees it. Those that had it before hang from now on. */
   mount(): Disk {
     const epoch = ++this.mounted;
+    const earlierChanges = this.nameChanges;
     const alive = async () => {
       await this.faults.delay();
       if (this.mounted !== epoch) await never();
@@ -129,7 +131,8 @@ export class SimulatedDisk {
       freeBytes: async () => Math.max(0, this.faults.capacity - this.used()),
       syncDirectory: async () => {
         const count = this.pendingNames.length;
-        await alive();
+        // The sync at a start takes no time: drawing a delay for it would give recorded seeds other histories.
+        if (this.nameChanges > earlierChanges) await alive();
         for (const operation of this.pendingNames.splice(0, count)) change(this.durableNames, operation);
       },
     };
@@ -138,6 +141,7 @@ export class SimulatedDisk {
   private change(operation: DirectoryOperation): void {
     change(this.names, operation);
     this.pendingNames.push(operation);
+    this.nameChanges++;
   }
 
   private file(inode: Inode, alive: () => Promise<void>, durable: boolean): DiskFile {

@@ -18,6 +18,10 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     simulateSeeds('rebalancing', { short: 1, full: 20 }, ['moves']),
   );
 
+  itInFull('keeps acknowledged entries when a manager is killed as it starts a segment, and later loses power', () =>
+    simulateEach('rebalancing', [31010437], '0.5'),
+  );
+
   it('runs the services with the highest priority where room is short', () =>
     simulateSeeds('placement', { short: 1, full: 40 }, ['preemptions']));
 
