@@ -45,8 +45,10 @@ export const scalingPromises: readonly GuidePromise[] = [
       );
       const isMeasured = tasks.some(isServing) && !makesRoom;
       const hasFormerTasks = tasks.some((task) => isServing(task) && task.SpecVersion !== service.SpecVersion);
+      const isOverloaded = cannotRun(versionOf(service.Spec)) && tasks.filter(isServing).length < needed;
       const isHeld =
         isUpdating(service) ||
+        isOverloaded ||
         !isMeasured ||
         (isPaused(service) && (hasFormerTasks || cannotRun(versionOf(service.Spec))));
       const least = isMeasured ? needed : Math.min(needed, 1);
