@@ -31,6 +31,9 @@ describe('generated stacks of fixed seeds', function () {
   it('announce a canary that runs beside the old task until its promotion', () =>
     simulateEach('deployments', [30337008], '0.5'));
 
+  it('add replicas beside a canary while the service whose network they still share is updated', () =>
+    simulateEach('deployments', [32010421], '0.5'));
+
   it('meet every incident and every effect', () => {
     const expected = [
       ...Object.keys({ ...harmlessIncidents, ...driftIncidents }),

@@ -87,8 +87,11 @@ export class CheckedDeployer {
     const slots = new Set<string>();
     const certain = [...tasks, ...overlaps].filter((line) => {
       const [, slot = '', name = ''] = /^\w+ (([^.]*)(?:\.\w+)?)$/.exec(line) ?? [];
-      const labels = this.cluster.store.byName('Service', name)?.Spec?.Labels ?? {};
-      if (!tasks.some((one) => one.startsWith(`stop ${namespaceService(labels)}.`))) return true;
+      const { Spec, PreviousSpec, CanaryStatus } = this.cluster.store.byName('Service', name) ?? {};
+      const labels = Spec?.Labels ?? {};
+      // Until canaries are promoted, added replicas have the previous spec.
+      const shared = [labels, (CanaryStatus && PreviousSpec?.Labels) || {}].map((one) => namespaceService(one));
+      if (!tasks.some((one) => shared.some((other) => one.startsWith(`stop ${other}.`)))) return true;
       const isChanged = objects.some((one) => one.endsWith(` ${name}`));
       if (!isChanged && waiting.has(name) && dependenciesOf(labels).length > 0) return false;
       if (slot !== name) slots.add(isChanged ? `change ${slot}` : line);
