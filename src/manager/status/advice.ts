@@ -118,22 +118,23 @@ function drainAdvice(view: View, { Status }: Task): string {
 }
 
 /** Whether the constraints are fine, and only a node that meets them is away. */
-function awaitsFittingNode(view: View, task: Task): boolean {
-  if (adviceByReason(task) !== adviceByCode.constraint) return false;
-  const constraints = parseConstraints(task.Spec?.Placement?.Constraints ?? []);
-  const away = task.Status?.Reasons.find(({ Code }) => Code === 'node-unavailable')?.NodeIDs ?? [];
-  return away.flatMap((id) => view.get('Node', id) ?? []).some((node) => satisfies(node, constraints));
+const awaitsFittingNode = (view: View, task: Task): boolean =>
+  adviceByReason(task) === adviceByCode.constraint && fittingAbsentNodes(view, task) === 'some';
+
+/** Whether the main reason is nodes that are away, although they fail the constraints as the others do. */
+export function fitsNoAbsentNode(view: View, task: Task): boolean {
+  const [main, ...others] = task.Status?.Reasons ?? [];
+  if (main?.Code !== 'node-unavailable' || others.length === 0) return false;
+  return others.every(({ Code }) => Code === 'constraint') && fittingAbsentNodes(view, task) === 'none';
 }
 
-/** Whether the main reason is nodes that are away, although they fail the constraints as the others do. False if the reason does not list them all. */
-export function fitsNoAbsentNode(view: View, { Spec, Status }: Task): boolean {
-  const [away, ...others] = Status?.Reasons ?? [];
-  if (away?.Code !== 'node-unavailable' || others.length === 0) return false;
-  if (others.some(({ Code }) => Code !== 'constraint')) return false;
-  const nodes = away.NodeIDs.flatMap((id) => view.get('Node', id) ?? []);
-  if (nodes.length < away.NodeCount) return false;
+/** Whether nodes that are away meet the task's constraints. A reason lists only its first nodes, so that may be unknown. */
+function fittingAbsentNodes(view: View, { Spec, Status }: Task): 'some' | 'none' | 'unknown' {
+  const { NodeIDs = [], NodeCount = 0 } = Status?.Reasons.find(({ Code }) => Code === 'node-unavailable') ?? {};
+  const nodes = NodeIDs.flatMap((id) => view.get('Node', id) ?? []);
   const constraints = parseConstraints(Spec?.Placement?.Constraints ?? []);
-  return !nodes.some((node) => satisfies(node, constraints));
+  if (nodes.some((node) => satisfies(node, constraints))) return 'some';
+  return nodes.length < NodeCount ? 'unknown' : 'none';
 }
 
 /** Which constraints a pending task's nodes fail, and what they have instead: `node.labels.disk==ssd fails on a (hdd), b (not set) and 2 more.` */

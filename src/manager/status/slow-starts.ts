@@ -19,11 +19,12 @@ export const isUnplaced = (task: Task): boolean =>
 /** The tasks that are to be reported as unplaced. Waiting for another service is part of a start, unless it lasts. */
 export function tasksLackingNodes(slots: ServiceSlots): Task[] {
   const { view, service } = slots;
+  const unplaced = slots.all.map(([task]) => task).filter(isUnplaced);
+  if (unplaced.length === 0) return [];
   const awaitsOther = (task: Task) => isUnplaced(task) && hasReason(task.Status, 'dependency');
   const hasWaitedLong = (task: Task) => awaitsOther(task) && !slots.isWithin(task.CreatedAt, dependency_ms_max);
   // Where runs overlap, the slots have only the latest one.
   const hasRunWaitedLong = service.ScheduleStatus !== null && [...view.tasksOfService(service.ID)].some(hasWaitedLong);
-  const unplaced = slots.all.map(([task]) => task).filter(isUnplaced);
   return unplaced.filter((task) => !awaitsOther(task) || hasRunWaitedLong || hasWaitedLong(task));
 }
 
