@@ -8,5 +8,12 @@ import { startClient } from './lab.js';
 export async function startLoad(lab: Lab, ...args: string[]): Promise<{ stop(): Promise<LoadReport> }> {
   const client = startClient(lab, [process.execPath, join(packageRoot(), 'dist/src/lab/load-generator.js'), ...args]);
   await client.started;
-  return { stop: async () => JSON.parse((await client.stop()).split('\n')[1] ?? '') };
+  return {
+    async stop() {
+      const output = await client.stop();
+      const report = output.split('\n')[1];
+      if (!report?.startsWith('{')) throw new Error(`the load generator printed no report:\n${output}`);
+      return JSON.parse(report);
+    },
+  };
 }
