@@ -81,8 +81,7 @@ export class ClusterMember {
     this.#managerLifecycle = new ManagerLifecycle({
       parts,
       state: () => this.state,
-      raftDirectory: directory.raft,
-      uploadsDirectory: directory.uploads,
+      directory,
       dialAddress: this.#addresses.dialAddress,
       vault,
       credentials,

@@ -1,4 +1,3 @@
-import { dirname } from 'node:path';
 import type { Logger } from 'winston';
 import { membersOf } from '../../manager/membership/rejoin.js';
 import { ManagerRuntime } from '../../manager/runtime/manager-runtime.js';
@@ -8,18 +7,15 @@ import { featureLevelOf } from '../../model/feature-level.js';
 import type { RaftStatus } from '../../raft/node.js';
 import type { ClusterListener } from '../../security/access/cluster-listener.js';
 import type { Credentials } from '../../security/credentials.js';
-import { syncDirectory } from '../../security/storage/atomic-file.js';
 import type { DaemonDependencies } from '../dependencies.js';
 import type { NodeKeyStore } from '../state/node-key-store.js';
-import type { NodeState } from '../state/state-directory.js';
+import type { NodeState, StateDirectory } from '../state/state-directory.js';
 
 export interface ManagerLifecycleOptions {
   parts: DaemonDependencies;
   /** The node's current state. */
   state: () => NodeState;
-  /** Where the Raft log is. */
-  raftDirectory: string;
-  uploadsDirectory: string;
+  directory: StateDirectory;
   /** See ManagerOptions. */
   dialAddress: (address: string) => string;
   credentials: Credentials;
@@ -73,19 +69,19 @@ export class ManagerLifecycle {
   }
 
   async start({ isFirst = false, forceNewCluster = false }: ManagerStartOptions): Promise<void> {
-    const { parts, state, raftDirectory, credentials, vault, listener, checkRunning } = this.place;
+    const { parts, state, directory, credentials, vault, listener, checkRunning } = this.place;
     const { nodeID, raftID, advertiseAddress } = state();
     const self = { id: raftID, nodeID, address: advertiseAddress };
     const { clock, random, log, metrics, connectEngineBuffered: streamEngine } = parts;
     const sealer = await vault.sealer();
-    await syncDirectory(dirname(raftDirectory)); // or a power cut could undo a node.json that a killed daemon has just written
+    await directory.sync();
     this.#failure = ''; // reset before the start, which may set it again
     const manager = await ManagerRuntime.start({
       nodeID,
       openRaft: (stateMachine) =>
         parts.openRaft({
           self,
-          directory: raftDirectory,
+          directory: directory.raft,
           sealer,
           isFirst,
           forceNewCluster,
@@ -98,7 +94,7 @@ export class ManagerLifecycle {
       dialer: credentials,
       dialAddress: this.place.dialAddress,
       outside: parts.outside,
-      uploadStore: await UploadStore.open(this.place.uploadsDirectory, sealer, parts.machine?.diskReserve),
+      uploadStore: await UploadStore.open(directory.uploads, sealer, parts.machine?.diskReserve),
       limitations: parts.limitations,
       clientCertificate: () => credentials.keyPair,
       connectPeer: ({ nodeID: peer, address }) =>

@@ -106,6 +106,11 @@ export class StateDirectory {
     await writeFileAtomically(this.nodeFile, `${JSON.stringify(content, null, 2)}\n`, 0o600);
   }
 
+  /** Makes node.json durable. A daemon that was killed in `save` may have left one that a power cut would undo. */
+  async sync(): Promise<void> {
+    await syncDirectory(this.path);
+  }
+
   /** Forgets the cluster: node.json first, so that a crash in between leaves a node that is in none. */
   async clear(): Promise<void> {
     await rm(this.nodeFile, { recursive: true, force: true }); // whatever was put in its place

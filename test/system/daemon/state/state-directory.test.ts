@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -6,6 +7,9 @@ import { join } from 'node:path';
 import { type NodeState, StateDirectory } from '../../../../src/daemon/state/state-directory.js';
 import { lockStateDirectory } from '../../../../src/daemon/state/state-lock.js';
 import { newestLevel, oldestLevel } from '../../../../src/model/feature-level.js';
+import { Daemons, initRequest } from '../../../helpers/daemons.js';
+import { eventually } from '../../../helpers/eventually.js';
+import { recordingSyncs } from '../../../helpers/synced-files.js';
 
 describe('the state directory', () => {
   let path: string;
@@ -60,6 +64,30 @@ describe('the state directory', () => {
     assert.deepEqual(JSON.parse(await readFile(directory.nodeFile, 'utf8')), inFile);
     assert.equal((await stat(directory.nodeFile)).mode & 0o777, 0o600);
     assert.deepEqual(await readdir(path), ['node.json'], 'no drafts are left');
+  });
+
+  it('is synced before a restarted manager opens its log, since a killed daemon may have just written node.json', async () => {
+    const daemons = new Daemons();
+    try {
+      const options = await daemons.options();
+      const first = await daemons.start(options);
+      await first.init(initRequest());
+      await first.stop();
+      await (await daemons.start(options)).stop(); // the first restart writes node.json again
+      await recordingSyncs(async (inodes) => {
+        const [directory, file] = [await stat(options.stateDirectory), join(options.stateDirectory, 'node.json')];
+        const { ctimeMs } = await stat(file);
+        let opening: { isSynced: boolean; isRewritten: boolean } | undefined;
+        daemons.raftOpened = () => {
+          opening = { isSynced: inodes.includes(directory.ino), isRewritten: statSync(file).ctimeMs !== ctimeMs };
+        };
+        await daemons.start(options);
+        await eventually(() => opening !== undefined, 'the log is open');
+        assert.deepEqual(opening, { isSynced: true, isRewritten: false }); // a write would sync the directory anyway
+      });
+    } finally {
+      await daemons.close();
+    }
   });
 
   it('names the file and the field when it is damaged', async () => {

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { type FileHandle, mkdtemp, open, rm, stat } from 'node:fs/promises';
+import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { mock } from 'node:test';
 import { NodeKeyStore } from '../../../../src/daemon/state/node-key-store.js';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { newUnlockKey } from '../../../../src/security/storage/unlock-key.js';
 import { issueKeyPair, nodeID } from '../../../helpers/security/certificates.js';
+import { recordingSyncs } from '../../../helpers/synced-files.js';
 
 describe("a node's keys", () => {
   let directory: string;
@@ -68,13 +68,9 @@ describe("a node's keys", () => {
 
   it('are made durable before the log uses them, also if an earlier process has written them', async () => {
     const vault = await createWithDataKey();
-    const handle = await open(directory);
-    await handle.close();
-    const synced: number[] = [];
-    const sync = mock.method(Object.getPrototypeOf(handle), 'sync', async function (this: FileHandle) {
-      synced.push((await this.stat()).ino);
+    await recordingSyncs(async (inodes) => {
+      await vault.sealer();
+      assert.deepEqual(inodes, [(await stat(directory)).ino]);
     });
-    await vault.sealer().finally(() => sync.mock.restore());
-    assert.deepEqual(synced, [(await stat(directory)).ino]);
   });
 });
