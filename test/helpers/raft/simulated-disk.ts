@@ -133,6 +133,7 @@ export class SimulatedDisk {
         const count = this.pendingNames.length;
         // The sync at a start takes no time: drawing a delay for it would give recorded seeds other histories.
         if (this.nameChanges > earlierChanges) await alive();
+        else if (this.mounted !== epoch) await never();
         for (const operation of this.pendingNames.splice(0, count)) change(this.durableNames, operation);
       },
     };

@@ -151,6 +151,10 @@ describe('the status of a cluster', () => {
       problems().find(({ Message }) => Message === `1 task of ${name} cannot be scheduled`)!.Remedy;
     assert.match(remedyOf('api'), /^node.labels.disk==nvme fails on .*\. No node matches/);
     assert.match(remedyOf('db'), /Activate a node/);
+    for (const id of ['node1', 'node2']) world.setNode(id, { Availability: 'drain' });
+    world.settle();
+    const waiting = problems().find(({ Facts }) => Facts.services === 'api,db');
+    assert.match(waiting?.Remedy ?? '', /^Nodes are drained/, 'while all nodes are away, no constraint is the cause');
   });
 
   it('has an update that cannot get a node, although the service is up', () => {

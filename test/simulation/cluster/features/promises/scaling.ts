@@ -35,17 +35,15 @@ export const scalingPromises: readonly GuidePromise[] = [
     says: 'autoscaling: a service gets the replicas that its load needs; an idle one stops, and its first client starts it',
     atRest({ service, tasks, now, past: { load } }) {
       if (!isAutoscaled(service)) return false;
-      const [needed, replicas] = [
-        withinRange(service, Math.ceil(load.requestsPerSecond / requestsOfReplica)),
-        replicasOf(service)!,
-      ];
+      const demand = Math.ceil(load.requestsPerSecond / requestsOfReplica);
+      const [needed, replicas] = [withinRange(service, demand), replicasOf(service)!];
       // Runs with a higher priority may take its room again and again, and tasks that are missing show less than what clients ask for.
       const makesRoom = tasks.some(
         ({ PreemptedBy, UpdatedAt }) => PreemptedBy !== '' && now - Date.parse(UpdatedAt) < period_ms,
       );
       const isMeasured = tasks.some(isServing) && !makesRoom;
       const hasFormerTasks = tasks.some((task) => isServing(task) && task.SpecVersion !== service.SpecVersion);
-      const isOverloaded = cannotRun(versionOf(service.Spec)) && tasks.filter(isServing).length < needed;
+      const isOverloaded = cannotRun(versionOf(service.Spec)) && tasks.filter(isServing).length < demand;
       const isHeld =
         isUpdating(service) ||
         isOverloaded ||
