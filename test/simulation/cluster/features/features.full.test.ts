@@ -42,5 +42,8 @@ describe('services with random combinations of all features', function () {
   it('report a job whose overlapping runs all wait for another, and skip further runs', () =>
     simulateEach('features', [31110000], '0.5'));
 
+  it('undo an automatic image update that comes just before a requested rollback', () =>
+    simulateEach('features', [33020436], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

@@ -10,6 +10,7 @@ import { imageOperations } from './images/mix.js';
 import type { SimulatedRegistry } from './images/registry.js';
 import { notificationOperations } from './notifications/mix.js';
 import type { SimulatedReceivers } from './notifications/receivers.js';
+import type { Past } from './promises/promise.js';
 import {
   commandOf,
   dependencyOf,
@@ -33,6 +34,7 @@ export interface Stage {
   receivers: SimulatedReceivers;
   registry: SimulatedRegistry;
   services(): Service[];
+  pastOf(service: Service): Past;
   /** Runs a command at some manager, and adds it to the story. */
   shoal(...args: string[]): Promise<CommandResult>;
   /** Deploys the file as it is now, and holds that against the guide's promises. */
@@ -123,11 +125,15 @@ export const operations: Readonly<Record<string, Operation>> = {
   rollBack: {
     weight: 2,
     fits: ({ PreviousSpec }) => PreviousSpec !== null,
-    async run(stage, before, name) {
+    async run(stage, service, name) {
+      const past = stage.pastOf(service);
+      const earlierWrite = past.userWrite;
       const { code, output } = await stage.shoal('service', 'rollback', '-d', name);
-      const after = stored(stage, before);
+      // The leader may update the image just before the command's write, which then undoes that update.
+      const { before, after } = code === 0 ? past.userWrite! : { before: service, after: stored(stage, service) };
       const wasRolledBackMeanwhile = code !== 0 && after.PreviousSpec === null;
       assert.ok(code === 0 || wasRolledBackMeanwhile, `the command has failed: ${output}`);
+      assert.ok(code !== 0 || past.userWrite !== earlierWrite, 'the command has written nothing');
       assert.equal(versionOf(after.Spec), versionOf(before.PreviousSpec), 'the version after a rollback');
     },
   },

@@ -86,6 +86,7 @@ export class PromiseChecker {
     const { service, past, tasks, view, now } = moment;
     past.wasWithoutTasks ||= isScheduled(service) || replicasOf(service) === 0;
     if (before === undefined) return undefined;
+    if (isByUser) past.userWrite = { before, after: service };
     if (!isByUser && isVerdict(service, before)) this.verdicts++;
     // The leader's update to a newer image is an ordinary one.
     if (!isByUser && !isImageUpdate(service, before)) {

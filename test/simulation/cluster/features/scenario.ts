@@ -127,6 +127,7 @@ class FeaturesScenario extends ScriptedScenario {
       receivers: this.receivers,
       registry: this.registry,
       services: () => this.services(),
+      pastOf: (service) => this.promises.pastOf(service),
       shoal: (...args) => this.shoal(args),
       deploy: (host) => this.deploy(host),
       rollBackStack: () =>

@@ -21,6 +21,8 @@ export interface Past {
   hasRun: boolean;
   /** It has had no replicas, or a schedule. */
   wasWithoutTasks: boolean;
+  /** A user's latest write to it. */
+  userWrite?: { before: Service; after: Service };
   /** When a user last changed it. */
   changedAt: number;
   /** The leader has brought its present image, and no user has changed it after that update had ended. */
