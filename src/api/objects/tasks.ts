@@ -6,6 +6,7 @@ import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { reason } from '../../model/reasons/reasons.js';
+import { currentIterationOf, isOfIteration } from '../../model/service/job-iterations.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { withLocalRestartsShown } from '../../model/task/local-restarts.js';
@@ -159,6 +160,5 @@ function upToDateFilter(filters: Filters): boolean | undefined {
 function isUpToDate(view: View, current: CurrentTasks, task: Task): boolean {
   const service = view.get('Service', task.ServiceID);
   if (service === undefined) return false;
-  const iteration = service.JobStatus?.JobIteration;
-  return current.has(service, task) && (!iteration || (task.JobIteration?.Index ?? 0) === iteration.Index);
+  return current.has(service, task) && isOfIteration(task, currentIterationOf(service));
 }

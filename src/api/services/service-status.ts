@@ -1,6 +1,7 @@
 import { isBeingMoved } from '../../manager/reconcile/placement/rebalancing.js';
 import { downtimeStateOf } from '../../manager/status/downtime-state.js';
 import { runsOnLiveNode } from '../../manager/status/service-slots.js';
+import { currentIterationOf, isOfIteration } from '../../model/service/job-iterations.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { stateOrder } from '../../model/task/task-states.js';
 import type { PlacementStatus, Service, ServiceStatus } from '../../model/types.js';
@@ -9,11 +10,11 @@ import type { View } from '../../store/view.js';
 /** The numbers of running and desired tasks of a service, for `service ls` (swarmkit controlapi ListServiceStatuses). */
 export function countServiceTasks(view: View, service: Service): ServiceStatus {
   const mode = service.Spec?.Mode;
-  const iteration = service.JobStatus?.JobIteration?.Index ?? 0;
+  const iteration = currentIterationOf(service);
   const desiredUpTo = mode?.GlobalJob ? stateOrder('complete') : stateOrder('running');
   let [running, completed, desired] = [0, 0, 0];
   for (const task of view.tasksOfService(service.ID)) {
-    if (isJob(mode) && (task.JobIteration?.Index ?? 0) !== iteration) continue;
+    if (!isOfIteration(task, iteration)) continue;
     if (runsOnLiveNode(view, task)) running++;
     const isDone = isJob(mode) && task.Status?.State === 'complete';
     if (isDone) completed++;

@@ -3,6 +3,7 @@ import { complete } from '../../model/encoding/codec.js';
 import { newID } from '../../model/ids.js';
 import { constraintMatcher } from '../../model/node/constraints.js';
 import type { LabelledPorts } from '../../model/service/http-backends.js';
+import { currentIterationOf, isOfIteration } from '../../model/service/job-iterations.js';
 import { isGlobal, isJob } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { RestartPolicy } from '../../model/task/restart-policy.js';
@@ -66,11 +67,11 @@ export class ServiceReconciler {
     this.visitorRequests = visitorRequestsOf(context, service, this.httpPorts);
     const mode = service.Spec?.Mode;
     this.isGlobal = isGlobal(mode);
-    this.jobIteration = isJob(mode) ? (jobIteration ?? service.JobStatus?.JobIteration?.Index ?? 0) : undefined;
+    this.jobIteration = isJob(mode) ? (jobIteration ?? currentIterationOf(service)) : undefined;
     const tasks = [...context.view.tasksOfService(service.ID)];
-    this.fromOtherIterations = tasks.filter((task) => !this.#isOfCurrentIteration(task));
+    this.fromOtherIterations = tasks.filter((task) => !isOfIteration(task, this.jobIteration));
     const { slots, removing } = groupBySlot(
-      this.fromOtherIterations.length === 0 ? tasks : tasks.filter((task) => this.#isOfCurrentIteration(task)),
+      this.fromOtherIterations.length === 0 ? tasks : tasks.filter((task) => isOfIteration(task, this.jobIteration)),
       this.isGlobal,
       context.nodes,
     );
@@ -249,11 +250,6 @@ export class ServiceReconciler {
       if (task.SpecVersion === specVersion && (newest === undefined || isOlder(newest, task))) newest = task;
     }
     return newest?.Http ? { Http: newest.Http } : undefined;
-  }
-
-  #isOfCurrentIteration(task: Task): boolean {
-    if (this.jobIteration === undefined) return task.JobIteration === null; // else the service was a job until its schedule was removed
-    return (task.JobIteration?.Index ?? 0) === this.jobIteration;
   }
 }
 

@@ -1,4 +1,5 @@
 import { nodeDisplayName } from '../../model/node/node-names.js';
+import { currentIterationOf, isOfIteration } from '../../model/service/job-iterations.js';
 import { isNeverRestarted, isSkippedJob } from '../../model/service/release-jobs.js';
 import { isGlobal, isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasTaskFailed, mayComplete, monitorPeriod_ms } from '../../model/status/rollout.js';
@@ -52,10 +53,9 @@ export class ServiceSlots implements JudgedService {
     this.service = service;
     this.now_ms = now_ms;
     this.#current = new CurrentTasks(view);
-    const iteration = service.JobStatus?.JobIteration?.Index ?? 0;
-    const isOfRun = ({ JobIteration }: Task) => !isJob(service.Spec?.Mode) || (JobIteration?.Index ?? 0) === iteration;
+    const iteration = currentIterationOf(service);
     this.tasks = (isSkippedJob(service) ? [] : [...view.tasksOfService(service.ID)])
-      .filter((task) => isOfRun(task) && task.DesiredState !== 'remove')
+      .filter((task) => isOfIteration(task, iteration) && task.DesiredState !== 'remove')
       .map((task) => withReasons(view, task, now_ms));
     const slots = new Map<string, [Task, ...Task[]]>();
     for (const task of this.tasks) {

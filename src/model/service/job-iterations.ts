@@ -1,4 +1,4 @@
-import type { JobStatus, Service, ServiceSpec } from '../types.js';
+import type { JobStatus, Service, ServiceSpec, Task } from '../types.js';
 import { isJob } from './service-mode.js';
 
 /** `now`: milliseconds since 1970. */
@@ -11,3 +11,11 @@ export function nextJobStatus(spec: ServiceSpec | null, now: number, before?: Se
   const iteration = before?.JobStatus?.JobIteration?.Index;
   return isJob(spec?.Mode) ? iterationStatus(iteration === undefined ? 0 : iteration + 1, now) : null;
 }
+
+/** Undefined if the service is no job. */
+export const currentIterationOf = ({ Spec, JobStatus }: Service): number | undefined =>
+  isJob(Spec?.Mode) ? (JobStatus?.JobIteration?.Index ?? 0) : undefined;
+
+/** `iteration`: undefined for a service that is no job. It still has tasks of runs if its schedule was just removed. */
+export const isOfIteration = ({ JobIteration }: Task, iteration: number | undefined): boolean =>
+  iteration === undefined ? JobIteration === null : (JobIteration?.Index ?? 0) === iteration;

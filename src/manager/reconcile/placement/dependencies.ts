@@ -9,6 +9,7 @@ import {
   describeDependency,
   type ServiceDependency,
 } from '../../../model/service/depends-on.js';
+import { currentIterationOf, isOfIteration } from '../../../model/service/job-iterations.js';
 import { isNeverRestarted, isReleaseJob, isSkippedJob, skipsJobs } from '../../../model/service/release-jobs.js';
 import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
 import { isRestarting } from '../../../model/task/local-restarts.js';
@@ -139,10 +140,9 @@ function describe(view: View, dependency: ServiceDependency): Explanation {
 }
 
 function isReady(view: View, service: Service, condition: DependencyCondition): boolean {
-  const iteration = isJob(service.Spec?.Mode) ? (service.JobStatus?.JobIteration?.Index ?? 0) : undefined;
+  const iteration = currentIterationOf(service);
   const tasks = [...view.tasksOfService(service.ID)].filter(
-    ({ JobIteration, DesiredState }) =>
-      DesiredState !== 'remove' && (iteration === undefined || (JobIteration?.Index ?? 0) === iteration),
+    (task) => task.DesiredState !== 'remove' && isOfIteration(task, iteration),
   );
   // What is switched off will never start, and what is between its runs perhaps not for months.
   if (service.Spec?.Mode?.Replicated?.Replicas === 0 || awaitsFirstRun(service) || isSkippedJob(service)) return true;

@@ -197,6 +197,26 @@ describe('a service with a schedule', () => {
     });
   }
 
+  it('does not count as started because of its runs once it has become a service', () => {
+    cluster.taskOutcome = () => 'complete';
+    cluster.declare('worker', hourly);
+    cluster.pass(hour + minute);
+    assert.deepEqual(cluster.history('worker'), ['01:00 complete']);
+    cluster.change('worker', (spec) => {
+      spec.Labels = {};
+      spec.Mode = { Replicated: { Replicas: 1 } };
+    });
+    cluster.declare('web', { 'shoal.depends-on': 'worker:healthy' });
+    cluster.planAll();
+    assert.deepEqual(
+      cluster.tasks('web').map(({ NodeID }) => NodeID),
+      [''],
+    );
+    cluster.taskOutcome = () => 'running';
+    cluster.pass(minute);
+    assert.equal(cluster.running('web').length, 1);
+  });
+
   it('waits for what it depends on before its first run only', () => {
     cluster.taskOutcome = ({ ServiceName }) => (ServiceName === 'db' ? 'running' : 'complete');
     cluster.declare('backup', { ...hourly, 'shoal.depends-on': 'db:healthy' });
