@@ -17,6 +17,9 @@ describe('a simulated cluster', function () {
 
   it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
+  it('stops a global task at once on a node that returns too small for it and a starting task', () =>
+    simulateEach('placement', [33020444], '0.5'));
+
   it('moves tasks with the parallelism of updates once a rollback has completed', () =>
     simulateEach('canaries', [74010116], '0.5'));
 

@@ -144,9 +144,19 @@ export function reservedOn(view: View, nodeID: string): number {
   return reservedBy([...view.tasksOfNode(nodeID)].filter(({ Status }) => Status?.State === 'running'));
 }
 
-/** Why the node is too small for what it runs; undefined when it is not, or is to keep all that it has. */
-export function exceededCapacity(view: View, { ID, Spec, Description }: Node): string | undefined {
-  const taken = reservedOn(view, ID);
+/** By what runs on the node, or is starting there. */
+export function claimedOn(view: View, nodeID: string): number {
+  const claims = ({ DesiredState, Status }: Task) =>
+    Status?.State === 'running' || (DesiredState === 'running' && !isFinal(Status?.State ?? ''));
+  return reservedBy([...view.tasksOfNode(nodeID)].filter(claims));
+}
+
+/** Why the node is too small for what it runs, or for `taken`; undefined when it is not, or is to keep all that it has. */
+export function exceededCapacity(
+  view: View,
+  { ID, Spec, Description }: Node,
+  taken = reservedOn(view, ID),
+): string | undefined {
   const there = Description?.Resources?.NanoCPUs ?? 0;
   return taken <= there || Spec?.Availability === 'pause' ? undefined : `tasks on ${ID} take ${taken} of ${there}`;
 }

@@ -165,7 +165,7 @@ story('sends nothing to the replicas that a broken release adds', async (owner) 
 story('is starting, and has no problem, while it takes as long to listen as the time before', async (owner) => {
   await owner.create('-e START=40');
   await owner.wait(45);
-  await owner.update('-d --env-add START=999');
+  await startRelease(owner, '--env-add START=999');
   await owner.wait(10);
   assert.match(await owner.shoal('status'), /not up: web \(starting\)/);
   await owner.wait(30);
