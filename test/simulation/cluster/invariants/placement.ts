@@ -144,14 +144,19 @@ export function reservedOn(view: View, nodeID: string): number {
   return reservedBy([...view.tasksOfNode(nodeID)].filter(({ Status }) => Status?.State === 'running'));
 }
 
-/** By what runs on the node, or is starting there. */
-export function claimedOn(view: View, nodeID: string): number {
-  const claims = ({ DesiredState, Status }: Task) =>
-    Status?.State === 'running' || (DesiredState === 'running' && !isFinal(Status?.State ?? ''));
-  return reservedBy([...view.tasksOfNode(nodeID)].filter(claims));
+/** By what runs on the task's node, or is to start there. A successor takes the room of this task, or of the one that it waits for. */
+export function claimedAround(view: View, task: Task): number {
+  const tasks = [...view.tasksOfNode(task.NodeID)].filter(({ Status }) => !isFinal(Status?.State ?? ''));
+  const running = tasks.filter(({ Status }) => Status?.State === 'running');
+  const sharesRoom = (other: Task) =>
+    other.Name === task.Name || (other.DesiredState === 'ready' && running.some(({ Name }) => Name === other.Name));
+  const starting = tasks.filter(
+    (other) => !running.includes(other) && !isLaterState(other.DesiredState, 'complete') && !sharesRoom(other),
+  );
+  return reservedBy([...running, ...starting]);
 }
 
-/** Why the node is too small for what it runs, or for `taken`; undefined when it is not, or is to keep all that it has. */
+/** Why the node is too small for the reservations `taken`; undefined when it is not, or is to keep all that it has. */
 export function exceededCapacity(
   view: View,
   { ID, Spec, Description }: Node,

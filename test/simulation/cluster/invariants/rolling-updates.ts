@@ -3,7 +3,7 @@ import { hasDrainLimits } from '../../../../src/model/task/draining.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Node, Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
-import { claimedOn, exceededCapacity, satisfiesConstraints } from './placement.js';
+import { claimedAround, exceededCapacity, satisfiesConstraints } from './placement.js';
 
 // What must hold of updates and restarts, said anew and simply: nothing of src/manager/reconcile is used.
 
@@ -130,7 +130,7 @@ export class RollingUpdateInvariants {
       return;
     const node = view.get('Node', was.NodeID);
     if (node?.Status?.State !== 'ready' || !satisfiesConstraints(node, was.Spec)) return;
-    if (was.TargetNodeID !== '' && exceededCapacity(view, node, claimedOn(view, node.ID)) !== undefined) return; // a global one has no other node to wait for
+    if (was.TargetNodeID !== '' && exceededCapacity(view, node, claimedAround(view, was)) !== undefined) return; // a global one has no other node to wait for
     const successors = [...view.tasksOfService(was.ServiceID)].filter(
       (other) => other.ID !== was.ID && slotOf(other) === slotOf(was) && !isLaterState(other.DesiredState, 'running'),
     );
