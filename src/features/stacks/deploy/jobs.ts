@@ -1,6 +1,7 @@
 import { asSkippedJob } from '../../../manager/services/release-jobs.js';
 import { judgeProgress } from '../../../manager/status/judge-service.js';
 import { ServiceSlots } from '../../../manager/status/service-slots.js';
+import { currentIterationOf, isOfIteration } from '../../../model/service/job-iterations.js';
 import { isReleaseJob, isSkippedJob, isUnscheduledJob } from '../../../model/service/release-jobs.js';
 import { isScheduledJob } from '../../../model/service/schedule-labels.js';
 import { isJob } from '../../../model/service/service-mode.js';
@@ -59,10 +60,9 @@ export function onlyEndsCronjobRun({ Labels }: ServiceSpec, changes: readonly Pr
 }
 
 /** Whether a slot of its last run has only tasks that ended without completing. */
-function hasFailed(view: View, { ID, Spec, JobStatus }: Service): boolean {
-  const iteration = JobStatus?.JobIteration?.Index ?? 0;
-  const run = [...view.tasksOfService(ID)].filter(({ JobIteration }) => (JobIteration?.Index ?? 0) === iteration);
-  const slotOf = ({ Slot, NodeID }: Task) => (Spec?.Mode?.GlobalJob ? NodeID : Slot);
+function hasFailed(view: View, job: Service): boolean {
+  const run = [...view.tasksOfService(job.ID)].filter((task) => isOfIteration(task, currentIterationOf(job)));
+  const slotOf = ({ Slot, NodeID }: Task) => (job.Spec?.Mode?.GlobalJob ? NodeID : Slot);
   const sound = new Set(run.filter((task) => !hasTaskFailed(task)).map(slotOf));
   return run.some((task) => !sound.has(slotOf(task)));
 }
