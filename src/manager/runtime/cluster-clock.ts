@@ -25,6 +25,8 @@ export class ClusterClock implements Clock {
   #lastReading: { time_ms: number; at_ms: number } | undefined;
   /** Since when, by the monotonic clock, every time that was told has been behind. */
   #behindSince_ms: number | undefined;
+  /** The last log entry that was applied when a leader told its time. */
+  #toldAtIndex = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -50,10 +52,12 @@ export class ClusterClock implements Clock {
 
   /**
    * For a new leader, which may never have been in contact with the one before it: time continues from the latest time stamp of a task.
+   * Stamps from before a leader last told its time do not count. One that is ahead of that time is from a manager that had just started with a wrong clock.
    */
   continueFrom(view: Pick<View, 'list'>): void {
     let latest = '';
-    for (const { UpdatedAt, Status } of view.list('Task')) {
+    for (const { UpdatedAt, Status, Version } of view.list('Task')) {
+      if ((Version?.Index ?? 0) <= this.#toldAtIndex) continue;
       if (UpdatedAt > latest) latest = UpdatedAt;
       if (Status !== null && Status.AppliedAt > latest) latest = Status.AppliedAt;
     }
@@ -64,8 +68,10 @@ export class ClusterClock implements Clock {
   /**
    * `time_ms`: what the leader has told as its time, in milliseconds since 1970. A delay only makes that seem earlier, so a later time always counts.
    * A manager that lagged would, as the next leader, take the age of a copy and the loss of a promotion for less than they are.
+   * `appliedIndex`: the last log entry that this manager has applied.
    */
-  synchronise(time_ms: number): void {
+  synchronise(time_ms: number, appliedIndex = this.#toldAtIndex): void {
+    this.#toldAtIndex = appliedIndex;
     const behind_ms = this.now() - time_ms;
     if (behind_ms > tolerance_ms && behind_ms <= delay_ms_max) {
       this.#behindSince_ms ??= this.monotonic();

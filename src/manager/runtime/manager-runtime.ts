@@ -207,7 +207,8 @@ export class ManagerRuntime {
       onTime: (time_ms, nodeID) => {
         // What a former leader has sent into a cut arrives when that heals, and would set the time back.
         const { leader, members } = raft.status();
-        if (members.every((one) => one.id !== leader || one.nodeID === nodeID)) clusterClock.synchronise(time_ms);
+        if (members.every((one) => one.id !== leader || one.nodeID === nodeID))
+          clusterClock.synchronise(time_ms, this.#store.index);
       },
       ...runtimeOf(clusterRuntime, 'dispatcher'),
     });

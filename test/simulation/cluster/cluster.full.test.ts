@@ -20,6 +20,9 @@ describe('a simulated cluster', function () {
   it('stops a global task at once on a node that returns too small for it and a starting task', () =>
     simulateEach('placement', [33020444], '0.5'));
 
+  it("keeps the time at a change of leader, after a restarted manager's clock was minutes ahead", () =>
+    simulateEach('upgrades', [33040448], '0.5'));
+
   it('moves tasks with the parallelism of updates once a rollback has completed', () =>
     simulateEach('canaries', [74010116], '0.5'));
 

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { ClusterClock } from '../../../../src/manager/runtime/cluster-clock.js';
 import type { Clock } from '../../../../src/model/async/clock.js';
+import { complete } from '../../../../src/model/encoding/codec.js';
+import type { View } from '../../../../src/store/view.js';
 
 /** A machine's clock, which somebody sets. */
 class SetClock implements Clock {
@@ -91,5 +93,28 @@ describe('the cluster clock', () => {
     assert.equal(time.now(), clock.now() - 5 * seconds);
     time.synchronise(clock.now() - 7 * minutes);
     assert.equal(time.now(), clock.now() - 7 * minutes);
+  });
+
+  describe('of a new leader', () => {
+    /** How far the time jumps because of a task that was stamped six minutes ahead in entry 10. */
+    function jump_ms(): number {
+      const before_ms = time.now();
+      const task = complete('Task', {
+        Version: { Index: 10 },
+        UpdatedAt: new Date(before_ms + 6 * minutes).toISOString(),
+      });
+      time.continueFrom({ list: () => [task] } as Pick<View, 'list'>);
+      return time.now() - before_ms;
+    }
+
+    it('continues from the latest stamp, if no leader has told its time since', () => {
+      time.synchronise(clock.now(), 9);
+      assert.equal(jump_ms(), 6 * minutes);
+    });
+
+    it("keeps the former leader's time, although another manager's earlier stamp is ahead of it", () => {
+      time.synchronise(clock.now(), 10);
+      assert.equal(jump_ms(), 0);
+    });
   });
 });
