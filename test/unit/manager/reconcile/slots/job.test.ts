@@ -172,11 +172,11 @@ describe('a job', () => {
             world.setNodeState(id, 'ready');
             world.setNode(id, { Availability: 'active' });
           }
+          world.settle(); // a task that was kept on a silent node counts as running again
           for (let running = world.running('job'); running.length > 0; running = world.running('job')) {
             for (const task of running) world.report(task, 'complete');
             world.settle();
           }
-          world.settle();
           assert.equal(completed().length, total);
           assert.equal(underWay().length, 0);
         },
@@ -191,6 +191,17 @@ describe('a job', () => {
               { kind: 'drain', at: 0 },
               { kind: 'plan', at: 0 },
               { kind: 'fail', at: 0 },
+            ],
+            1,
+            1,
+          ],
+          // once failed: all nodes go down while the task runs
+          [
+            [
+              { kind: 'plan', at: 0 },
+              { kind: 'run', at: 0 },
+              ...[0, 1, 2].map((at) => ({ kind: 'down' as const, at })),
+              { kind: 'plan', at: 0 },
             ],
             1,
             1,
