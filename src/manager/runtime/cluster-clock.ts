@@ -52,7 +52,7 @@ export class ClusterClock implements Clock {
 
   /**
    * For a new leader, which may never have been in contact with the one before it: time continues from the latest time stamp of a task.
-   * Stamps from before a leader last told its time do not count. One that is ahead of that time is from a manager that had just started with a wrong clock.
+   * Only tasks that were created or updated since a leader last told its time count: a manager that has just started may stamp by a wrong clock.
    */
   continueFrom(view: Pick<View, 'list'>): void {
     let latest = '';
