@@ -1,6 +1,10 @@
-import type { OperationInit } from '../../model/types.js';
+import type { OperationInit, VolumeCopy } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+
+/** Its first round may have completed since. Without its record it is found again, like a copy that was begun after the backup. */
+const isUnfilledStandby = ({ Purpose, StateAt, MissingStateAt, IsDiscarded }: VolumeCopy): boolean =>
+  Purpose === 'standby' && StateAt === '' && MissingStateAt === '' && !IsDiscarded;
 
 /**
  * For a state from a backup. Its moves may have ended since, either way, and the volumes that it would have set aside may have current data again.
@@ -13,7 +17,7 @@ export function forgetMoves(view: View): OperationInit[] {
     ...[...view.list('VolumeChange')].map(removalOf('VolumeChange')),
     ...[...view.list('VolumeWork')].map(removalOf('VolumeWork')),
     ...[...view.list('PasswordRotation')].map(removalOf('PasswordRotation')),
-    ...copies.filter(({ IsInPlace }) => IsInPlace).map(removalOf('VolumeCopy')),
+    ...copies.filter((copy) => copy.IsInPlace || isUnfilledStandby(copy)).map(removalOf('VolumeCopy')),
     ...copies
       .filter(({ Purpose }) => Purpose === 'incoming' || Purpose === 'staged')
       .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),

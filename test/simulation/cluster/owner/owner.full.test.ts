@@ -44,6 +44,9 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps a standby whose last round its lost source has not reported, when an older backup is restored', () =>
     simulateEach('owner', [91052312], unreportedRoundDefaults));
 
+  it('keeps a standby that was filled only after the backup from which the managers are restored', () =>
+    simulateEach('owner', [33422029], '0.5'));
+
   it('promotes a copy while a crashed task is starting again', () => simulateEach('owner', [93052309], '0.5'));
 
   it('restores a backup while a crashed task is starting again', () => simulateEach('owner', [94052319], '0.5'));
