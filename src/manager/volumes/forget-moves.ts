@@ -2,7 +2,7 @@ import type { OperationInit, VolumeCopy } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 
-/** Its first round may have completed since. Without its record it is found again, like a copy that was begun after the backup. */
+/** Its first round may have completed since, so it is kept like a copy that was begun after the backup. */
 const isUnfilledStandby = ({ Purpose, StateAt, MissingStateAt, IsDiscarded }: VolumeCopy): boolean =>
   Purpose === 'standby' && StateAt === '' && MissingStateAt === '' && !IsDiscarded;
 
@@ -17,7 +17,10 @@ export function forgetMoves(view: View): OperationInit[] {
     ...[...view.list('VolumeChange')].map(removalOf('VolumeChange')),
     ...[...view.list('VolumeWork')].map(removalOf('VolumeWork')),
     ...[...view.list('PasswordRotation')].map(removalOf('PasswordRotation')),
-    ...copies.filter((copy) => copy.IsInPlace || isUnfilledStandby(copy)).map(removalOf('VolumeCopy')),
+    ...copies.filter(({ IsInPlace }) => IsInPlace).map(removalOf('VolumeCopy')),
+    ...copies
+      .filter(isUnfilledStandby)
+      .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, Purpose: 'outdated', MayBeNewer: true, Error: '' })),
     ...copies
       .filter(({ Purpose }) => Purpose === 'incoming' || Purpose === 'staged')
       .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),
