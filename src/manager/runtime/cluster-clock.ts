@@ -62,7 +62,7 @@ export class ClusterClock implements Clock {
       if (Status !== null && Status.AppliedAt > latest) latest = Status.AppliedAt;
     }
     const time_ms = Date.parse(latest);
-    if (time_ms > this.now() && time_ms < this.now() + inheritedLead_ms_max) this.synchronise(time_ms);
+    if (time_ms > this.now() && time_ms < this.now() + inheritedLead_ms_max) this.#set(time_ms);
   }
 
   /**
@@ -70,15 +70,19 @@ export class ClusterClock implements Clock {
    * A manager that lagged would, as the next leader, take the age of a copy and the loss of a promotion for less than they are.
    * `appliedIndex`: the last log entry that this manager has applied.
    */
-  synchronise(time_ms: number, appliedIndex = this.#toldAtIndex): void {
+  synchronise(time_ms: number, appliedIndex: number): void {
     this.#toldAtIndex = appliedIndex;
     const behind_ms = this.now() - time_ms;
     if (behind_ms > tolerance_ms && behind_ms <= delay_ms_max) {
       this.#behindSince_ms ??= this.monotonic();
       if (this.monotonic() - this.#behindSince_ms < confirmation_ms) return;
     }
+    if (behind_ms >= 0 && behind_ms <= tolerance_ms) this.#behindSince_ms = undefined;
+    else this.#set(time_ms);
+  }
+
+  #set(time_ms: number): void {
     this.#behindSince_ms = undefined;
-    if (behind_ms >= 0 && behind_ms <= tolerance_ms) return;
     this.#offset_ms = time_ms - this.#clock.now();
     this.#lastReading = undefined;
   }

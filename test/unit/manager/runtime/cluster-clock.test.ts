@@ -64,7 +64,7 @@ describe('the cluster clock', () => {
   });
 
   it("jumps to the leader's time", () => {
-    time.synchronise(clock.now() + 7 * minutes);
+    time.synchronise(clock.now() + 7 * minutes, 0);
     assert.equal(time.now(), clock.now() + 7 * minutes);
     assert.equal(goes(10 * seconds), 10 * seconds);
   });
@@ -72,26 +72,26 @@ describe('the cluster clock', () => {
   it('is not set back by reports that have waited for a cut to heal', () => {
     for (let cut = 0; cut < 2; cut++) {
       for (const delay_ms of [12_474, 6_474, 2_674, 835, 1_978]) {
-        time.synchronise(clock.now() - delay_ms);
+        time.synchronise(clock.now() - delay_ms, 0);
         assert.equal(time.now(), clock.now());
       }
       clock.pass(1 * seconds);
-      time.synchronise(clock.now() - 2);
+      time.synchronise(clock.now() - 2, 0);
       clock.pass(1 * minutes);
     }
   });
 
   it('keeps no lag from a report that has waited for minutes', () => {
-    for (const delay_ms of [5 * minutes, 835, 2]) time.synchronise(clock.now() - delay_ms);
+    for (const delay_ms of [5 * minutes, 835, 2]) time.synchronise(clock.now() - delay_ms, 0);
     assert.equal(time.now(), clock.now() - 2);
   });
 
   it('goes back to a leader whose time stays behind, and at once if that is by minutes', () => {
-    time.synchronise(clock.now() - 5 * seconds);
+    time.synchronise(clock.now() - 5 * seconds, 0);
     clock.pass(1 * seconds);
-    time.synchronise(clock.now() - 5 * seconds);
+    time.synchronise(clock.now() - 5 * seconds, 0);
     assert.equal(time.now(), clock.now() - 5 * seconds);
-    time.synchronise(clock.now() - 7 * minutes);
+    time.synchronise(clock.now() - 7 * minutes, 0);
     assert.equal(time.now(), clock.now() - 7 * minutes);
   });
 

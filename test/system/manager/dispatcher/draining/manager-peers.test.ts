@@ -103,7 +103,7 @@ describe('drain reports between managers', () => {
       heard = revision;
     };
     const { teller } = await pair(
-      { onProgress, onTime: (time_ms) => time.synchronise(time_ms) },
+      { onProgress, onTime: (time_ms) => time.synchronise(time_ms, 0) },
       { silenceAsLeader_ms: () => (leads ? new Map() : undefined) },
     );
     const tell = async () => {
@@ -119,7 +119,7 @@ describe('drain reports between managers', () => {
     await tell();
     await hearers.advance(5_000);
     assert.equal(time.now(), clock.now() + 5_000, 'it goes on by its own clock from there');
-    time.synchronise(time.now() - 900);
+    time.synchronise(time.now() - 900, 0);
     assert.equal(time.now(), clock.now() + 5_000, 'what a message was on its way does not move it');
   });
 
