@@ -1,6 +1,6 @@
 import { isUnderWay } from '../../manager/volumes/changes.js';
 import { shownText, withHostPaths } from '../../manager/volumes/shown-text.js';
-import { copiesToContinueFrom, isPromotable } from '../../manager/volumes/standby.js';
+import { copiesToContinueFrom, isPromotable, standbysIn } from '../../manager/volumes/standby.js';
 import { complete } from '../../model/encoding/codec.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import type { Volume, VolumeCopy, VolumeCopyDetails, VolumeDetails } from '../../model/types.js';
@@ -19,9 +19,9 @@ export function hasLostSource(view: View, copy: VolumeCopy): boolean {
 
 /** The newest first, then those that are not complete yet. */
 function standbysFrom(view: View, nodeID: string, name: string): VolumeCopy[] {
-  const isFilling = (copy: VolumeCopy) =>
-    copy.Purpose === 'standby' && copy.SourceNodeID === nodeID && copy.StateAt === '' && !copy.IsDiscarded;
-  const filling = [...view.list('VolumeCopy')].filter((copy) => isFilling(copy) && volumeNamesOf(copy).includes(name));
+  const filling = standbysIn(view).filter(
+    (copy) => copy.SourceNodeID === nodeID && copy.StateAt === '' && volumeNamesOf(copy).includes(name),
+  );
   return [...copiesToContinueFrom(view, nodeID, name), ...filling];
 }
 

@@ -1,6 +1,7 @@
 import { serviceProblem } from '../../manager/status/judgement.js';
 import { tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { hasRun } from '../../manager/volumes/replica-data.js';
+import { standbysIn } from '../../manager/volumes/standby.js';
 import { abbreviatedList, nodeNameByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import type { Service, Task } from '../../model/types.js';
@@ -16,7 +17,7 @@ import {
   writableMountsOf,
 } from '../volume-data/mounts/writable-mounts.js';
 import { copiesAskedBy } from '../volume-data/standby/settings.js';
-import { isComplete, standbysIn } from '../volume-data/standby/standby-objects.js';
+import { isComplete } from '../volume-data/standby/standby-objects.js';
 
 /** Of a service that writes data of which only one node has a copy. Labels that ask for copies or backups do not count: only those that were made. */
 export function unprotectedVolumes(

@@ -1,10 +1,7 @@
-import type { OperationInit, VolumeCopy } from '../../model/types.js';
+import type { OperationInit } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
-
-/** Its first round may have completed since, so it is kept like a copy that was begun after the backup. */
-const isUnfilledStandby = ({ Purpose, StateAt, MissingStateAt, IsDiscarded }: VolumeCopy): boolean =>
-  Purpose === 'standby' && StateAt === '' && MissingStateAt === '' && !IsDiscarded;
+import { lastStateOf, outdateStandby, standbysIn } from './standby.js';
 
 /**
  * For a state from a backup. Its moves may have ended since, either way, and the volumes that it would have set aside may have current data again.
@@ -18,9 +15,10 @@ export function forgetMoves(view: View): OperationInit[] {
     ...[...view.list('VolumeWork')].map(removalOf('VolumeWork')),
     ...[...view.list('PasswordRotation')].map(removalOf('PasswordRotation')),
     ...copies.filter(({ IsInPlace }) => IsInPlace).map(removalOf('VolumeCopy')),
-    ...copies
-      .filter(isUnfilledStandby)
-      .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, Purpose: 'outdated', MayBeNewer: true, Error: '' })),
+    // The first round of these may have completed since.
+    ...standbysIn(view)
+      .filter((copy) => lastStateOf(copy) === '')
+      .map(outdateStandby),
     ...copies
       .filter(({ Purpose }) => Purpose === 'incoming' || Purpose === 'staged')
       .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true })),

@@ -1,13 +1,28 @@
 import { compareCodeUnits } from '../../model/text.js';
-import type { VolumeCopy } from '../../model/types.js';
+import type { OperationInit, VolumeCopy } from '../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
 import type { View } from '../../store/view.js';
+import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
+
+export const isStandby = ({ Purpose, IsDiscarded }: VolumeCopy): boolean => Purpose === 'standby' && !IsDiscarded;
+
+export const standbysIn = (view: View): VolumeCopy[] => [...view.list('VolumeCopy')].filter(isStandby);
+
+/** When it was last complete; '' if managers know of no such time. */
+export const lastStateOf = ({ StateAt, MissingStateAt }: VolumeCopy): string => StateAt || MissingStateAt;
+
+/** It may be the only data of its time, so it is kept until its owner removes it. Without a known time, it may be newer than any other. */
+export function outdateStandby(copy: VolumeCopy): OperationInit {
+  const StateAt = lastStateOf(copy);
+  const state = { StateAt, MissingStateAt: '', ...(StateAt === '' && { MayBeNewer: true }) };
+  return updateIfUnchanged('VolumeCopy', { ...copy, ...state, Purpose: 'outdated', ExpiresAt: '', Error: '' });
+}
 
 /** The complete standby copies of a node's volume, the newest first. */
 export function standbysOf(view: View, sourceNodeID: string, volumeName: string): VolumeCopy[] {
-  return [...view.list('VolumeCopy')]
-    .filter((copy) => copy.Purpose === 'standby' && copy.SourceNodeID === sourceNodeID)
-    .filter((copy) => copy.StateAt !== '' && !copy.IsDiscarded && volumeNamesOf(copy).includes(volumeName))
+  return standbysIn(view)
+    .filter((copy) => copy.SourceNodeID === sourceNodeID && copy.StateAt !== '')
+    .filter((copy) => volumeNamesOf(copy).includes(volumeName))
     .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
 }
 

@@ -1,6 +1,6 @@
 import { deferredNodeOf, isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
-import { standbysOf } from '../../../manager/volumes/standby.js';
+import { standbysIn, standbysOf } from '../../../manager/volumes/standby.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
@@ -35,10 +35,7 @@ export interface LostVolumes {
 
 /** The nodes that are down, and of whose volumes others have standby copies. */
 export function lostSources(view: View): Node[] {
-  const standbys = [...view.list('VolumeCopy')].filter(
-    ({ Purpose, IsDiscarded }) => Purpose === 'standby' && !IsDiscarded,
-  );
-  const sources = [...new Set(standbys.map(({ SourceNodeID }) => SourceNodeID))].flatMap(
+  const sources = [...new Set(standbysIn(view).map(({ SourceNodeID }) => SourceNodeID))].flatMap(
     (id) => view.get('Node', id) ?? [],
   );
   return sources.filter(({ Status }) => Status?.State === 'down');

@@ -1,12 +1,13 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
+import { standbysIn } from '../../../manager/volumes/standby.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import type { Random } from '../../../model/random.js';
 import type { VolumeWork } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
 import type { Planning } from './planning.js';
 import { SourceGroups } from './source-groups.js';
-import { keepsIn, standbysIn } from './standby-objects.js';
+import { keepsIn } from './standby-objects.js';
 import { noteOnStandbys, tendSource } from './tend-source.js';
 
 /** Between two searches for a node that have found none. */

@@ -1,11 +1,12 @@
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
+import { lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { OperationInit, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
-import { discardStandby, isComplete, lastStateOf, outdateStandby, updateCopy } from './standby-objects.js';
+import { discardStandby, isComplete, updateCopy } from './standby-objects.js';
 
 // What becomes of a standby when something happens to the volumes that it was made of, or to its own.
 

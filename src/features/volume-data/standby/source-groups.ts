@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { currentData, hasRun } from '../../../manager/volumes/replica-data.js';
+import { isStandby, standbysIn } from '../../../manager/volumes/standby.js';
 import { namedMountsOf, namedVolumesOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import type { Service, Task, Volume, VolumeCopy, VolumeLocation } from '../../../model/types.js';
 import { copyLabel } from '../../../model/volume/copies.js';
 import type { Change, View } from '../../../store/view.js';
 import { groupsOn, type MovingGroup, mayRun } from '../changes/group.js';
 import { copiesAskedBy, standbySettings } from './settings.js';
-import { hasOneOf, isStandby, standbysIn } from './standby-objects.js';
+import { hasOneOf } from './standby-objects.js';
 
 /** The groups of volumes that have standbys or are to have some. To derive those of a node takes a look at all tasks, so they are remembered. */
 export class SourceGroups {

@@ -1,6 +1,7 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
 import { dataOfTask, hasRun, type ReplicaData, volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
+import { standbysIn } from '../../../manager/volumes/standby.js';
 import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { ProblemCode } from '../../../model/status/problem-codes.js';
@@ -13,7 +14,7 @@ import type { View } from '../../../store/view.js';
 import { workIDOf } from '../changes/progress.js';
 import { volumeDataLabels } from '../labels.js';
 import { copiesAskedBy } from './settings.js';
-import { hasFailed, hasOneOf, isComplete, keepsIn, standbysIn } from './standby-objects.js';
+import { hasFailed, hasOneOf, isComplete, keepsIn } from './standby-objects.js';
 
 export const standbyStatus: FeatureStatus = {
   problems(view, now_ms) {

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
@@ -10,7 +11,7 @@ import { misfitOf } from './copy-nodes.js';
 import { orderLackingCopy } from './new-copies.js';
 import type { KeptGroup, Planning } from './planning.js';
 import { orderRound } from './rounds.js';
-import { discardStandby, hasFailed, isComplete, lastStateOf, outdateStandby } from './standby-objects.js';
+import { discardStandby, hasFailed, isComplete } from './standby-objects.js';
 
 /** The next step for the copies of volumes that are current data on a node that is up. */
 export function tendGroup(planning: Planning, group: KeptGroup): OperationInit[] {

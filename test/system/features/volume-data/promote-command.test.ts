@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { planRestore } from '../../../../src/features/volume-data/changes/plan-replacement.js';
 import { workOf } from '../../../../src/features/volume-data/changes/progress.js';
-import { outdateStandby } from '../../../../src/features/volume-data/standby/standby-objects.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
+import { outdateStandby } from '../../../../src/manager/volumes/standby.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { PromotingCluster, standbyStateAt } from '../../../helpers/promoting-cluster.js';
