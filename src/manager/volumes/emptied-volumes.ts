@@ -1,6 +1,7 @@
 import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Task, Volume } from '../../model/types.js';
+import { historyOf } from '../../model/volume/generations.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
@@ -13,7 +14,7 @@ const isChecked = ({ HasReappeared, Description }: Volume) => Boolean(HasReappea
 
 export function mustHaveData(view: View, volume: Volume | undefined): volume is Volume {
   if (!volume || volume.IsGivenUp || !isChecked(volume) || !waitsOnLoss(view)) return false;
-  return dataSeenAt_ms(view, volume) >= Date.parse(volume.HistoryStartedAt || volume.CreatedAt);
+  return dataSeenAt_ms(view, volume) >= Date.parse(historyOf(volume));
 }
 
 /** The time of the latest backup or copy that is known to have data of the volume; 0 if there is none. */

@@ -4,7 +4,7 @@ import { isEnabled } from '../../model/feature-level.js';
 import type { Node, OperationInit, Volume, VolumeGeneration, VolumeReport } from '../../model/types.js';
 import { isDirectoryName } from '../../model/volume/aliases.js';
 import { copyLabel, copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
-import { generationIn } from '../../model/volume/generations.js';
+import { generationIn, historyOf } from '../../model/volume/generations.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
@@ -126,9 +126,7 @@ function setSupersededAside(view: View, NodeID: string, newID: () => string): Op
       Stack: volumes[0]!.Owner?.Stack,
     };
     const Volumes = volumes.map(({ Description }) => ({ ...Description, Mountpoint: '' }));
-    const Histories = Object.fromEntries(
-      volumes.map((one) => [nameOfVolume(one), one.HistoryStartedAt || one.CreatedAt]),
-    );
+    const Histories = Object.fromEntries(volumes.map((one) => [nameOfVolume(one), historyOf(one)]));
     return [
       {
         Action: 'create',

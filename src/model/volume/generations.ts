@@ -1,6 +1,6 @@
 import { complete } from '../encoding/codec.js';
 import { fromJSON, toJSON } from '../encoding/message-json.js';
-import type { VolumeDescription, VolumeGeneration } from '../types.js';
+import type { Volume, VolumeDescription, VolumeGeneration } from '../types.js';
 import { generationLabel } from './copies.js';
 
 // The labels of a volume cannot change, so a node stores its generation in the label of an empty volume beside it: a *marker*. That is on the data's
@@ -24,3 +24,6 @@ export function generationIn({ Name, Labels }: VolumeDescription): VolumeGenerat
     return undefined;
   }
 }
+
+/** The time at which its data began. Retention treats the snapshots of each history separately. */
+export const historyOf = ({ HistoryStartedAt, CreatedAt }: Volume): string => HistoryStartedAt || CreatedAt;

@@ -1,11 +1,10 @@
 // The history of a volume is named by the time at which its data began. A new volume begins one; moves, promotions and restores continue one.
 
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import type { BackupSnapshot, OperationInit, Volume, VolumeChange } from '../../../model/types.js';
+import type { BackupSnapshot, OperationInit, VolumeChange } from '../../../model/types.js';
+import { historyOf } from '../../../model/volume/generations.js';
 import type { View } from '../../../store/view.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
-
-const historyOf = ({ HistoryStartedAt, CreatedAt }: Volume): string => HistoryStartedAt || CreatedAt;
 
 /** By name. Anonymous volumes have none where each new task gets new ones. */
 export function historiesOf(view: View, nodeID: string, names: readonly string[]): Record<string, string> {

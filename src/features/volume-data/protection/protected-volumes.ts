@@ -13,6 +13,7 @@ import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { ProtectedVolumes, Service, Volume } from '../../../model/types.js';
 import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
+import { historyOf } from '../../../model/volume/generations.js';
 import { differsFromRequest } from '../../../model/volume/requests.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
@@ -65,7 +66,7 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
       ClusterID: view.cluster()!.ID,
       Volume: nameOfVolume(volume),
       Index: volume.Generation,
-      HistoryStartedAt: volume.HistoryStartedAt,
+      HistoryStartedAt: historyOf(volume),
       Uses: uses.map(({ replica, source }) => ({
         ServiceName: replica.serviceName,
         Slot: replica.slot,

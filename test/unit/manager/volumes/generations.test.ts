@@ -9,7 +9,7 @@ import { requestVolumeChecks } from '../../../../src/manager/volumes/volume-chec
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { copyLabel, copyVolumeName, generationLabel } from '../../../../src/model/volume/copies.js';
-import { markerOf } from '../../../../src/model/volume/generations.js';
+import { historyOf, markerOf } from '../../../../src/model/volume/generations.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
 const names = ['data', 'log'];
@@ -236,6 +236,26 @@ describe('managers that are restored to an earlier time', () => {
       [...cluster.store.list('VolumeCopy')].map(({ Histories }) => Histories.data),
       [CreatedAt],
     );
+  });
+
+  it('do not continue the backup history of lost data with the empty volume that has replaced it', () => {
+    const later = new RestoredCluster();
+    later.now += 60_000;
+    for (const name of names) later.engine('node1').delete(name);
+    later.commit([{ Action: 'observe', Task: { ID: later.running('db')[0]!.ID, Status: { State: 'failed' } } }]);
+    later.settle();
+    later.startEmpty('db');
+    later.settle();
+    const { CreatedAt } = later.store.volumeOn('node1', 'data')!;
+
+    const cluster = new RestoredCluster();
+    assert.notEqual(historyOf(cluster.store.volumeOn('node1', 'data')!), CreatedAt);
+    for (const generation of protectedVolumes(later.store).get('node1')!.Generations) {
+      const marker = markerOf(generation, generation.Volume);
+      cluster.createVolume('node1', marker.Name, marker);
+    }
+    cluster.restore('has ended', []);
+    assert.equal(historyOf(cluster.store.volumeOn('node1', 'data')!), CreatedAt);
   });
 
   it('wait for no other node in an older cluster, and keep what it brings later', () => {
