@@ -1,10 +1,12 @@
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
-import { lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
+import { isCopyReported, lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
+import { isEnabled } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { OperationInit, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
+import { mayBeTheLast } from '../changes/old-copies.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
 import { discardStandby, isComplete, updateCopy } from './standby-objects.js';
 
@@ -15,7 +17,8 @@ export function followOrigin(view: View, copy: VolumeCopy, groups: readonly Movi
   const { SourceNodeID, Origin } = copy;
   const knownIDs = Origin?.NodeID === SourceNodeID ? Origin.VolumeIDs : undefined;
   const [NodeID, ...others] = new Set(knownIDs?.map((id) => view.get('Volume', id)?.NodeID));
-  const end = () => (lastStateOf(copy) === '' ? discardStandby(copy) : outdateStandby(copy));
+  const end = () =>
+    lastStateOf(copy) !== '' || mayHaveLastData(view, copy) ? outdateStandby(copy) : discardStandby(copy);
   if (NodeID !== undefined && NodeID !== SourceNodeID && others.length === 0) {
     // A machine without proof of its former node may be reinstalled, with a new, empty volume of that name.
     if (waitsOnLoss(view) && !view.get('Node', SourceNodeID)?.SuccessorID) return end();
@@ -37,6 +40,10 @@ export function followOrigin(view: View, copy: VolumeCopy, groups: readonly Movi
   const areCurrent = groups.some((group) => names.every((name) => group.names.includes(name)));
   return areSame && areCurrent ? undefined : end();
 }
+
+/** Its source reports each round, so a lost one may have completed the first round without anyone knowing. */
+const mayHaveLastData = (view: View, copy: VolumeCopy): boolean =>
+  isEnabled('volume-recovery', view.cluster()) && isCopyReported(view, copy, copy.NodeID) && mayBeTheLast(view, copy);
 
 /** For a standby that nothing feeds: while a copier mounts its volumes, nobody can remove them. A disk that was missing may come back. */
 export function followOwnVolumes(view: View, copy: VolumeCopy): OperationInit | undefined {

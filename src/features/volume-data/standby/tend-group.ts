@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { compareCodeUnits } from '../../../model/text.js';
@@ -15,7 +16,11 @@ import { discardStandby, hasFailed, isComplete } from './standby-objects.js';
 
 /** The next step for the copies of volumes that are current data on a node that is up. */
 export function tendGroup(planning: Planning, group: KeptGroup): OperationInit[] {
-  if (group.copies === 0) return [...group.keeps.map(removeWork), ...group.standbys.map(discardStandby)];
+  if (group.copies === 0) {
+    // A node that is down would remove its copy only on its return, when the volume may have been lost.
+    const removable = group.standbys.filter(({ NodeID }) => isNodeUp(planning.view, NodeID));
+    return [...group.keeps.map(removeWork), ...removable.map(discardStandby)];
+  }
   const running = group.keeps.filter((work) => !hasFailed(work));
   const ended = running.flatMap((work) => endOf(planning, group, work) ?? []);
   if (ended.length > 0) return ended;

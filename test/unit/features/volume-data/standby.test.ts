@@ -284,6 +284,18 @@ describe('a complete standby copy', () => {
     assert.deepEqual(cluster.shown, []);
   });
 
+  it('is discarded only once its own node is up, and so is still there if its volume is lost meanwhile', () => {
+    const [intact, lost] = [protectedCluster(), protectedCluster()];
+    for (const cluster of [intact, lost]) {
+      cluster.setState('b', 'down');
+      cluster.setLabels('db', {});
+      assert.deepEqual([cluster.shown, cluster.problems], [['standby on b'], []]);
+    }
+    lost.remove('Volume', 'db-data@a');
+    for (const cluster of [intact, lost]) cluster.setState('b', 'ready');
+    assert.deepEqual([intact.shown, lost.shown], [[], ['outdated on b']]);
+  });
+
   const losses: Record<string, (cluster: StandbyCluster) => void> = {
     'is missing': (cluster) => cluster.update('Volume', 'db-data@a', { IsMissing: true }),
     'is given up': (cluster) => cluster.update('Volume', 'db-data@a', { IsGivenUp: true }),
@@ -380,6 +392,31 @@ describe('a complete standby copy', () => {
     const cluster = protectedCluster(1, ['a', 'b']);
     cluster.update('VolumeCopy', cluster.copies[0]!.ID, { IsDiscarded: true });
     assert.deepEqual([cluster.shown, cluster.works.length], [['incomplete standby on b'], 1]);
+  });
+});
+
+describe('a standby copy whose first round is not reported', () => {
+  function fillingCluster(): StandbyCluster {
+    const cluster = new StandbyCluster();
+    cluster.addService('db', asking(1));
+    return cluster;
+  }
+  const addParts = (cluster: StandbyCluster) =>
+    cluster.create(volumeOn('b', copyVolumeName(cluster.copies[0]!.ID, 'db-data')));
+
+  it('is kept when its volume is lost, since the round may have ended', () => {
+    const cluster = fillingCluster();
+    addParts(cluster);
+    cluster.remove('Node', 'a');
+    assert.deepEqual([cluster.shown, cluster.copies[0]?.MayBeNewer], [['incomplete outdated on b'], true]);
+  });
+
+  it('is discarded if its node has got nothing, or another node has the data', () => {
+    const [empty, moved] = [fillingCluster(), fillingCluster()];
+    addParts(moved);
+    moved.create(volumeOn('c', 'db-data'));
+    for (const cluster of [empty, moved]) cluster.remove('Node', 'a');
+    assert.deepEqual([empty.shown, moved.shown], [[], []]);
   });
 });
 
