@@ -130,6 +130,7 @@ export class RollingUpdateInvariants {
       return;
     const node = view.get('Node', was.NodeID);
     if (node?.Status?.State !== 'ready' || !satisfiesConstraints(node, was.Spec)) return;
+    if (hasOutdatedData(view, was)) return; // whatever it writes from now on is lost
     if (was.TargetNodeID !== '' && exceededCapacity(view, node, claimedAround(view, was)) !== undefined) return; // a global one has no other node to wait for
     const successors = [...view.tasksOfService(was.ServiceID)].filter(
       (other) => other.ID !== was.ID && slotOf(other) === slotOf(was) && !isLaterState(other.DesiredState, 'running'),
@@ -276,4 +277,12 @@ function parallelismOf({ Spec, UpdateStatus }: Service): number {
   const config = (isRollingBack ? Spec?.RollbackConfig : Spec?.UpdateConfig) ?? null;
   if (config === null) return 1;
   return config.Parallelism === 0 ? Number.POSITIVE_INFINITY : config.Parallelism;
+}
+
+/** Restored managers have found newer data of its replica on another node. */
+function hasOutdatedData(view: View, { NodeID, ServiceName, Slot }: Task): boolean {
+  return [...view.volumesOfNode(NodeID)].some(
+    ({ Owner, IsGivenUp, IsUnconfirmed }) =>
+      IsGivenUp && IsUnconfirmed && Owner?.ServiceName === ServiceName && Owner.Slot === Slot,
+  );
 }

@@ -63,7 +63,9 @@ export class Database {
       `a task starts on ${host.name} with ${nameOf(found)} instead of ${nameOf(this.newest)}`,
     );
     this.cluster.trace.add(`a task starts on ${host.name} with ${nameOf(found)}`);
-    this.alternatives = this.alternatives.filter(({ isAllowed, isPending }) => isPending() && !isAllowed(found));
+    this.alternatives = this.alternatives.filter(
+      ({ isAllowed, isPending }) => isPending() && (isExpected || !isAllowed(found)),
+    );
     this.home = host;
     this.store({ database: `database ${this.writes + 1}`, ...found, parent: found });
   }

@@ -47,9 +47,18 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps a standby that was filled only after the backup from which the managers are restored', () =>
     simulateEach('owner', [33422029], '0.5'));
 
+  it('keeps the backups of lost data when the managers are restored to a time before an empty start', () =>
+    simulateEach('owner', [33500018], '0.5'));
+
+  it('keeps the standby on a node that was down when the service was removed, once its volume is lost', () =>
+    simulateEach('owner', [33500110], '0.5'));
+
+  it('stops a task at once when restored managers find newer data', () => simulateEach('owner', [33500257], '0.5'));
+
   it('promotes a copy while a crashed task is starting again', () => simulateEach('owner', [93052309], '0.5'));
 
-  it('restores a backup while a crashed task is starting again', () => simulateEach('owner', [94052319], '0.5'));
+  it('restores a backup while a crashed task is starting again', () =>
+    simulateEach('owner', [94052319, 33500041], '0.5'));
 
   it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
 
