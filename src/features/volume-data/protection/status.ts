@@ -73,7 +73,9 @@ function nextStepFor(view: View, copy: VolumeCopy, name: string, now_ms: number)
     Command,
   });
   const [current, ...others] = [...view.volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
-  if (view.get('Node', NodeID)?.Spec?.Availability !== 'active')
+  const { Spec, Status } = view.get('Node', NodeID) ?? {};
+  // One that is down may have been drained so that tasks stop waiting for it.
+  if (Spec?.Availability !== 'active' && Status?.State === 'ready')
     return step('first activate its node', `shoal node update --availability active ${NodeID}`);
   if (others.length > 0)
     return step('first find the replica that it belongs to', `shoal volume ls --filter name=${name}`);

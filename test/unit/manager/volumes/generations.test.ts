@@ -309,6 +309,17 @@ describe('managers that are restored to an earlier time', () => {
     assert.doesNotMatch(cluster.commands.join(), /discard|volume rm/);
   });
 
+  it('do not advise activating a drained node for its copy until it is up, as tasks would wait for it again', () => {
+    const cluster = new RestoredCluster();
+    cluster.recordCopy('node2', { MayBeNewer: true });
+    cluster.restore('has ended', ['node2']);
+    cluster.setNode('node2', { Availability: 'drain' });
+    cluster.settle();
+    assert.deepEqual([cluster.nodesOf('db'), cluster.commands], [['node1'], ['']]);
+    cluster.bringBack('node2');
+    assert.deepEqual(cluster.commands, ['shoal node update --availability active node2']);
+  });
+
   it('keep the standby of data that a restore has replaced, and copies that they did not know', () => {
     const cluster = new RestoredCluster();
     const standby = {
