@@ -28,6 +28,7 @@ export interface CommandResult {
 export class SimulatedCommand {
   private readonly waits: (() => Promise<void>)[] = [];
   private onWait = () => {};
+  private onInterrupt = () => {};
   private output = '';
   private readonly headers: Record<string, string> = {};
   private readonly requestID: string;
@@ -50,6 +51,11 @@ export class SimulatedCommand {
       else await wait();
     }
     return { code, output: this.output };
+  }
+
+  /** Presses Ctrl-C if the command has printed this. */
+  interruptIfShown(text: RegExp): void {
+    if (text.test(this.output)) this.onInterrupt();
   }
 
   private inSimulatedTime<T>(work: () => Promise<T>): Promise<T> {
@@ -111,7 +117,10 @@ export class SimulatedCommand {
         return Buffer.from(this.composeText);
       },
       sleep: (delay_ms) => this.inSimulatedTime(() => this.world.sleep(delay_ms)),
-      onInterrupt: () => () => {},
+      onInterrupt: (listener) => {
+        this.onInterrupt = listener;
+        return () => (this.onInterrupt = () => {});
+      },
       close: () => {},
     };
   }

@@ -55,6 +55,11 @@ describe('an owner who does ordinary things in random order', function () {
 
   it('stops a task at once when restored managers find newer data', () => simulateEach('owner', [33500257], '0.5'));
 
+  it('is not told to drain and to activate the same lost node in turn', () => simulateEach('owner', [34000425], '0.5'));
+
+  it('learns from a promotion that a constraint keeps the task from its data', () =>
+    simulateEach('owner', [34000315], '0.5'));
+
   it('promotes a copy while a crashed task is starting again', () => simulateEach('owner', [93052309], '0.5'));
 
   it('restores a backup while a crashed task is starting again', () =>

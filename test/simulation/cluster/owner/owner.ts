@@ -9,6 +9,9 @@ import { contains, Database } from './database.js';
 import { MachinesScenario } from './machines.js';
 import { describeState, RecoverableData, type StoredState } from './recoverable-data.js';
 
+/** Other commands wait for the task until this one is run. */
+const unblockingAdvice = /to run where the data is: ([^;]*)/;
+
 /** Runs the owner's commands, and tells the invariants what each of them agrees to. */
 export abstract class Owner extends MachinesScenario {
   protected readonly repository = new Repository('s3:https://store.example/backups', 'secret');
@@ -99,9 +102,13 @@ export abstract class Owner extends MachinesScenario {
     const words = splitWords(line).slice(1);
     this.tell(`$ ${line}`);
     this.agreeTo(words);
-    const cancel = world.after(180_000, () => cluster.failed(new Error(`"${line}" does not end`)));
-    const result = await new SimulatedCommand(world, cluster.leader!, this.repository.password).run(words);
-    cancel();
+    const command = new SimulatedCommand(world, cluster.leader!, this.repository.password);
+    const timers = [
+      world.after(120_000, () => command.interruptIfShown(unblockingAdvice)),
+      world.after(180_000, () => cluster.failed(new Error(`"${line}" does not end`))),
+    ];
+    const result = await command.run(words);
+    for (const cancel of timers) cancel();
     if (result.code !== 0 && words[0] !== 'status') this.tell(result.output.trim().split('\n').at(-1)!);
     return result;
   }
@@ -145,8 +152,7 @@ export abstract class Owner extends MachinesScenario {
     await this.awaitManagers();
     await this.until('no backup runs', () => [...this.view.list('VolumeBackup')].every(({ Run }) => Run === null));
     const { output } = await this.attempt('shoal status');
-    // Other commands would wait for the task until this one is run.
-    const [, unblocking] = /to run where the data is: ([^;]*)/.exec(output) ?? [];
+    const [, unblocking] = unblockingAdvice.exec(output) ?? [];
     if (unblocking) return { commands: [unblocking], output };
     const commands = [...output.matchAll(/^ +\$ (shoal .*)$|"(shoal (?:volume promote|service update) [^"]*)"/gm)].map(
       (found) => found[1] ?? found[2]!,
