@@ -158,8 +158,8 @@ export class RecoveringCluster extends ApiFixture {
     for (const id of others) this.nodes.addNode(id);
   }
 
-  addStandby(NodeID: string): void {
-    const fields = { Volumes: [{ Name: 'data', Driver: 'local' }], StateAt: new Date(this.nodes.now).toISOString() };
+  addStandby(NodeID: string, StateAt = new Date(this.nodes.now).toISOString()): void {
+    const fields = { Volumes: [{ Name: 'data', Driver: 'local' }], StateAt };
     const VolumeCopy = {
       ID: 'standby',
       Purpose: 'standby' as const,

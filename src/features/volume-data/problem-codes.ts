@@ -143,7 +143,7 @@ declare module '../../model/status/problem-codes.js' {
      */
     'volumes-unconfirmed': 'problem';
     /**
-     * Restored managers have found a copy that may be newer than the data in use.
+     * A copy may be newer than the data in use. Restored managers have found it, or it is a standby copy that was never reported as complete.
      * @fix Compare the two, then promote or discard the copy.
      */
     'volume-copy-found': 'problem';

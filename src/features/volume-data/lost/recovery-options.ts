@@ -58,7 +58,7 @@ export class RecoveryOptions {
     );
   }
 
-  /** Promote, then restore; but an old copy, whose data the owner may have rejected, comes after the backup. */
+  /** Promote, then restore; but the backup comes before a copy that may be incomplete, or whose data the owner may have rejected. */
   withData(): RecoveryOption[] {
     const { view, lost, copy } = this;
     const records = lost.names
@@ -66,7 +66,8 @@ export class RecoveryOptions {
       .filter(({ Stack }) => this.isVisible(Stack));
     const record = records.find(({ LastGood }) => LastGood?.Command.length === 0) ?? records[0];
     const options = [copy && this.#promote(copy), record && this.#restore(record)].filter((one) => one !== undefined);
-    const isOfFormerNode = copy?.HeirNodeID === '' && rejoinedNodes(view).get(copy.SourceNodeID) === lost.node;
+    const isOfFormerNode =
+      copy?.HeirNodeID === '' && copy.StateAt !== '' && rejoinedNodes(view).get(copy.SourceNodeID) === lost.node;
     return copy && !isStandbyOf(copy, lost.node) && !isOfFormerNode ? options.reverse() : options;
   }
 
@@ -171,9 +172,9 @@ export class RecoveryOptions {
   }
 }
 
-/** Also one that has become `outdated` by the loss of its source. */
-const isStandbyOf = ({ SourceNodeID, HeirNodeID }: VolumeCopy, { ID }: Node) =>
-  SourceNodeID === ID && HeirNodeID === '';
+/** A standby that is known to be complete, also if it has become `outdated` by the loss of its source. */
+const isStandbyOf = ({ SourceNodeID, HeirNodeID, StateAt }: VolumeCopy, { ID }: Node) =>
+  SourceNodeID === ID && HeirNodeID === '' && StateAt !== '';
 
 /** A rollback or a deployment may bring back a constraint that a recovery has removed. */
 export function constraintAdvice(

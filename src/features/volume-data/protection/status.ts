@@ -57,9 +57,10 @@ function uncheckedProblem(view: View, node: Node): Problem | undefined {
 function foundCopyProblem(view: View, copy: VolumeCopy, now_ms: number): Problem | undefined {
   if (!copy.MayBeNewer || copy.IsDiscarded || copy.IsInPlace) return undefined;
   const [names, node] = [volumeNamesOf(copy), nodeNameByID(view, copy.NodeID)];
+  const doubt = copy.SourceNodeID ? 'may be incomplete' : 'the managers had no record of';
   return newProblem('volume-copy-found', copy.ID, {
     Severity: 'warning',
-    Message: `${node} has a copy of ${joinedNames(names, 'and')} that the managers had no record of`,
+    Message: `${node} has a copy of ${joinedNames(names, 'and')} that ${doubt}`,
     Details: `It may have writes that the data in use lacks, and is kept until you discard it. Its files are in the engine's volume ${copyVolumeName(copy.ID, names[0])} there.`,
     ...nextStepFor(view, copy, names[0]!, now_ms),
     Facts: { node, nodeID: copy.NodeID, volumes: names.join(','), copy: copy.ID },

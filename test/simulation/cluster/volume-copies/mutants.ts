@@ -51,8 +51,8 @@ export const failoverMutants: readonly Mutant[] = [
   {
     name: 'a standby that goes with the volume that was given up',
     file: fileOf('standby/origins'),
-    find: "lastStateOf(copy) === '' ? discard",
-    replace: 'true ? discard',
+    find: "lastStateOf(copy) !== '' || mayHaveLastData(view, copy)",
+    replace: 'false',
   },
 ];
 

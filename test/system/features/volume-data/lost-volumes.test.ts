@@ -132,6 +132,16 @@ describe('a lost volume', () => {
     assert.equal((await cluster.problems('volume-lost'))[0]!.Severity, 'warning');
   });
 
+  it('keeps a standby that may be incomplete, says so, and advises the backup first', async () => {
+    await deployWithBackup();
+    cluster.addStandby('node2', '');
+    await remove();
+    const [problem] = await cluster.problems('volume-copy-found');
+    assert.equal(problem?.Message, 'node2 has a copy of data that may be incomplete');
+    await followAdvice();
+    assert.deepEqual(cluster.served(), ['backup 1']);
+  });
+
   itInFull('keeps its copy if a reinstalled machine gets an empty volume of its name', async () => {
     await cluster.deploy('');
     cluster.addStandby('node2');
