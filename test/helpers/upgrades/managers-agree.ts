@@ -4,6 +4,7 @@ import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
 import { eventually } from '../eventually.js';
 import { api } from '../lab.js';
+import type { ListedNode } from '../service.js';
 
 const lists = [
   'nodes',
@@ -36,12 +37,21 @@ export async function managersAgree(lab: Lab, managers: readonly Host[]): Promis
     states = await Promise.all(managers.map(stateOf));
     const after = await logs();
     const [from, to] = [before, after].map((each) => each.map(({ last }) => last)) as [number[], number[]];
-    return new Set([...from, ...to]).size === 1 ? undefined : `the logs ended at ${from}, and now at ${to}`;
+    if (new Set([...from, ...to]).size > 1) return `the logs ended at ${from}, and now at ${to}`;
+    const doubting = managers.find((_, at) => listsUnreachable(states[at]!));
+    return doubting && `${doubting.name} lists a manager as unreachable`;
   });
   const [first, ...others] = states;
   for (const [at, state] of others.entries()) {
     assert.deepEqual(state, first, `${managers[at + 1]!.name} and ${managers[0]!.name}`);
   }
+}
+
+/** Reachability is not in the log: a follower has it from the leader's last report, which is about one heartbeat period old at most. */
+function listsUnreachable({ nodes }: Record<string, unknown>): boolean {
+  return [...(nodes as Map<string, ListedNode>).values()].some(
+    ({ ManagerStatus }) => ManagerStatus?.Reachability === 'unreachable',
+  );
 }
 
 async function stateOf(host: Host): Promise<Record<string, unknown>> {
