@@ -1,5 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
 import { shownText } from '../../manager/volumes/shown-text.js';
+import { isStandby } from '../../manager/volumes/standby.js';
 import { nodeNameByID, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
 import type { Problem } from '../../model/status/report.js';
 import { joinedNames } from '../../model/text.js';
@@ -142,7 +143,7 @@ function copyProblem(view: View, copy: VolumeCopy): Problem | undefined {
   if (copy.Error === '') return undefined;
   const [names, Facts] = [joinedNames(volumeNamesOf(copy), 'and'), factsOfCopy(view, copy)];
   const Details = shownText(view, copy.Error, copy);
-  if (copy.Purpose === 'standby' && !copy.IsDiscarded) {
+  if (isStandby(copy)) {
     return newProblem('volume-standby-missing', copy.ID, {
       Severity: 'warning',
       Message: `The standby copy of ${names} on ${Facts.node} cannot be used`,

@@ -7,7 +7,7 @@ import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { mountsOfCompanions } from './companions.js';
 import type { ReplicaData } from './replica-data.js';
-import { isPromotable } from './standby.js';
+import { isPromotable, newestFirst } from './standby.js';
 import { namedMountsOf } from './task-volumes.js';
 
 export const waitsOnLoss = (view: View): boolean => clusterSetting(volumeLossLabel, view.cluster()) === 'wait';
@@ -33,10 +33,10 @@ export function copiesOfVolume(view: View, nodeID: string, name: string): Volume
   // The only volume of its name also has the copies from its former nodes, and those that restored managers have found.
   const [only, other] = [...(view.all ?? view).volumesNamed(name)].filter(({ IsGivenUp }) => !IsGivenUp);
   const isOfOnly = ({ Stack }: VolumeCopy) => !other && only?.NodeID === nodeID && only.Owner?.Stack === Stack;
-  return [...view.list('VolumeCopy')]
+  const copies = [...view.list('VolumeCopy')]
     .filter((copy) => (copy.HeirNodeID || copy.SourceNodeID || copy.NodeID) === nodeID || isOfOnly(copy))
-    .filter((copy) => isPromotable(copy) && volumeNamesOf(copy).includes(name))
-    .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
+    .filter((copy) => isPromotable(copy) && volumeNamesOf(copy).includes(name));
+  return newestFirst(copies);
 }
 
 /** The newest first. A repository counts without a recorded backup: restored managers do not know of those that were made later. */

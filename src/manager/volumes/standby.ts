@@ -8,6 +8,9 @@ export const isStandby = ({ Purpose, IsDiscarded }: VolumeCopy): boolean => Purp
 
 export const standbysIn = (view: View): VolumeCopy[] => [...view.list('VolumeCopy')].filter(isStandby);
 
+export const newestFirst = (copies: readonly VolumeCopy[]): VolumeCopy[] =>
+  [...copies].sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
+
 /** When it was last complete; '' if managers know of no such time. */
 export const lastStateOf = ({ StateAt, MissingStateAt }: VolumeCopy): string => StateAt || MissingStateAt;
 
@@ -20,10 +23,8 @@ export function outdateStandby(copy: VolumeCopy): OperationInit {
 
 /** The complete standby copies of a node's volume, the newest first. */
 export function standbysOf(view: View, sourceNodeID: string, volumeName: string): VolumeCopy[] {
-  return standbysIn(view)
-    .filter((copy) => copy.SourceNodeID === sourceNodeID && copy.StateAt !== '')
-    .filter((copy) => volumeNamesOf(copy).includes(volumeName))
-    .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
+  const complete = standbysIn(view).filter((copy) => copy.SourceNodeID === sourceNodeID && copy.StateAt !== '');
+  return newestFirst(complete.filter((copy) => volumeNamesOf(copy).includes(volumeName)));
 }
 
 const promotablePurposes: readonly string[] = ['moved', 'replaced', 'outdated', 'standby'];
@@ -49,7 +50,6 @@ export function copiesToContinueFrom(view: View, nodeID: string, name: string): 
   const all = view.all ?? view;
   const isGone = all.volumeOn(nodeID, name)?.IsMissing ?? [...all.volumesNamed(name)].every((one) => one.IsGivenUp);
   if (standbys.length > 0 || !isGone) return standbys;
-  return [...view.list('VolumeCopy')]
-    .filter((copy) => copy.SourceNodeID === nodeID && isPromotable(copy) && volumeNamesOf(copy).includes(name))
-    .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
+  const promotable = [...view.list('VolumeCopy')].filter((copy) => copy.SourceNodeID === nodeID && isPromotable(copy));
+  return newestFirst(promotable.filter((copy) => volumeNamesOf(copy).includes(name)));
 }

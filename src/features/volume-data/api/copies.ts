@@ -5,7 +5,7 @@ import { describeCopy, hasLostSource } from '../../../api/volumes/volume-copies.
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { shownText } from '../../../manager/volumes/shown-text.js';
-import { isPromotable } from '../../../manager/volumes/standby.js';
+import { isPromotable, isStandby } from '../../../manager/volumes/standby.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -76,7 +76,7 @@ function isAskedFor(view: View, copy: VolumeCopy): boolean {
 function warningsOf(view: View, copy: VolumeCopy): string[] {
   const node = nodeNameByID(view, copy.NodeID);
   const isUp = view.get('Node', copy.NodeID)?.Status?.State === 'ready';
-  const isFed = copy.Purpose === 'standby' && !copy.IsDiscarded;
+  const isFed = isStandby(copy);
   const error = isFed ? '' : shownText(view, copy.Error, copy);
   return [
     ...(isUp ? [] : [`${node} is down, and removes the copy when it is back`]),

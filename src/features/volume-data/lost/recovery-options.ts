@@ -12,6 +12,7 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
+import { isComplete } from '../standby/standby-objects.js';
 import type { LostGroup } from './lost-groups.js';
 import { strandedDirectories, unpinCommand } from './stranded-directories.js';
 
@@ -66,8 +67,7 @@ export class RecoveryOptions {
       .filter(({ Stack }) => this.isVisible(Stack));
     const record = records.find(({ LastGood }) => LastGood?.Command.length === 0) ?? records[0];
     const options = [copy && this.#promote(copy), record && this.#restore(record)].filter((one) => one !== undefined);
-    const isOfFormerNode =
-      copy?.HeirNodeID === '' && copy.StateAt !== '' && rejoinedNodes(view).get(copy.SourceNodeID) === lost.node;
+    const isOfFormerNode = copy && isCompleteStandby(copy) && rejoinedNodes(view).get(copy.SourceNodeID) === lost.node;
     return copy && !isStandbyOf(copy, lost.node) && !isOfFormerNode ? options.reverse() : options;
   }
 
@@ -173,8 +173,9 @@ export class RecoveryOptions {
 }
 
 /** A standby that is known to be complete, also if it has become `outdated` by the loss of its source. */
-const isStandbyOf = ({ SourceNodeID, HeirNodeID, StateAt }: VolumeCopy, { ID }: Node) =>
-  SourceNodeID === ID && HeirNodeID === '' && StateAt !== '';
+const isCompleteStandby = (copy: VolumeCopy) => copy.HeirNodeID === '' && isComplete(copy);
+
+const isStandbyOf = (copy: VolumeCopy, { ID }: Node) => copy.SourceNodeID === ID && isCompleteStandby(copy);
 
 /** A rollback or a deployment may bring back a constraint that a recovery has removed. */
 export function constraintAdvice(

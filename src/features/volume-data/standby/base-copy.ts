@@ -1,5 +1,4 @@
-import { isPromotable } from '../../../manager/volumes/standby.js';
-import { compareCodeUnits } from '../../../model/text.js';
+import { isPromotable, newestFirst } from '../../../manager/volumes/standby.js';
 import type { View } from '../../../store/view.js';
 import { hasOneOf } from './standby-objects.js';
 
@@ -8,9 +7,8 @@ import { hasOneOf } from './standby-objects.js';
  * promotion has left there. '' if there is none. Every block is compared, so a poor choice only costs time.
  */
 export function baseCopyID(view: View, names: readonly string[], sourceID: string, targetID: string): string {
-  const [newest] = [...view.list('VolumeCopy')]
+  const bases = [...view.list('VolumeCopy')]
     .filter((copy) => copy.NodeID === targetID && isPromotable(copy) && hasOneOf(names, copy))
-    .filter(({ SourceNodeID, HeirNodeID }) => SourceNodeID === sourceID || HeirNodeID === sourceID)
-    .sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
-  return newest?.ID ?? '';
+    .filter(({ SourceNodeID, HeirNodeID }) => SourceNodeID === sourceID || HeirNodeID === sourceID);
+  return newestFirst(bases)[0]?.ID ?? '';
 }
