@@ -28,7 +28,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   if (copy.Retired?.IsHeld) return !IsDiscarded && isDue(Date.parse(ExpiresAt)) ? [update({ IsDiscarded: true })] : [];
   if (!IsInPlace && !IsDiscarded) {
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
-    return hasExpired && !mayBeTheLast(view, copy) && !isPromoted(view, copy) ? [update({ IsDiscarded: true })] : [];
+    return hasExpired && !mayBeNeeded(view, copy) ? [update({ IsDiscarded: true })] : [];
   }
   if (work === undefined)
     return [
@@ -49,6 +49,15 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
     ExpiresAt: new Date(Date.parse(work.UpdatedAt) + kept_ms).toISOString(),
   };
   return [update({ ...expiry, IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
+}
+
+/** Any other node would remove a discarded copy only on its return, when that may be the last one. */
+export const isOnReadyNode = (view: View, { NodeID }: VolumeCopy): boolean =>
+  view.get('Node', NodeID)?.Status?.State === 'ready';
+
+/** Of an expired copy. A retired volume is meant to be deleted, so it does not wait for its node. */
+function mayBeNeeded(view: View, copy: VolumeCopy): boolean {
+  return (!copy.Retired && !isOnReadyNode(view, copy)) || mayBeTheLast(view, copy) || isPromoted(view, copy);
 }
 
 /** Whether no node that is up has one of its volumes. While their heir has one, others of its name are those of other replicas. */

@@ -1,24 +1,23 @@
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isNodeUp } from '../../../manager/status/service-slots.js';
-import { lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
+import { lastStateOf, newestFirst, outdateStandby } from '../../../manager/volumes/standby.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
-import { compareCodeUnits } from '../../../model/text.js';
 import type { OperationInit, VolumeCopy, VolumeWork } from '../../../model/types.js';
 import { isDirectoryName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
+import { isOnReadyNode } from '../changes/old-copies.js';
 import { removeWork } from '../changes/progress.js';
 import { misfitOf } from './copy-nodes.js';
 import { orderLackingCopy } from './new-copies.js';
 import type { KeptGroup, Planning } from './planning.js';
 import { orderRound } from './rounds.js';
-import { discardStandby, hasFailed, isComplete } from './standby-objects.js';
+import { discardStandby, hasFailed, isComplete, updateCopy } from './standby-objects.js';
 
 /** The next step for the copies of volumes that are current data on a node that is up. */
 export function tendGroup(planning: Planning, group: KeptGroup): OperationInit[] {
   if (group.copies === 0) {
-    // A node that is down would remove its copy only on its return, when the volume may have been lost.
-    const removable = group.standbys.filter(({ NodeID }) => isNodeUp(planning.view, NodeID));
+    // Nothing replaces these, so each follows its volumes as a standby until its node can remove it.
+    const removable = group.standbys.filter((copy) => isOnReadyNode(planning.view, copy));
     return [...group.keeps.map(removeWork), ...removable.map(discardStandby)];
   }
   const running = group.keeps.filter((work) => !hasFailed(work));
@@ -26,7 +25,7 @@ export function tendGroup(planning: Planning, group: KeptGroup): OperationInit[]
   if (ended.length > 0) return ended;
 
   const workOf = (copy: VolumeCopy) => running.find(({ CopyID }) => CopyID === copy.ID);
-  const fed = group.standbys.filter(workOf).sort((a, b) => compareCodeUnits(b.StateAt, a.StateAt));
+  const fed = newestFirst(group.standbys.filter(workOf));
   const fitting = fed.filter((copy) => !misfitOf(planning, group, planning.view.get('Node', copy.NodeID)!));
   const counted = fitting.slice(0, group.copies);
   const good = counted.filter(isComplete);
@@ -37,7 +36,7 @@ export function tendGroup(planning: Planning, group: KeptGroup): OperationInit[]
   const former = group.standbys.filter((copy) => !fed.includes(copy));
   return [
     ...running.flatMap((work) => orderRound(planning, group, work)),
-    ...former.flatMap((copy) => retire(copy, good, group.copies) ?? []),
+    ...former.flatMap((copy) => retire(planning, copy, good, group.copies) ?? []),
     ...orderLackingCopy(planning, group, counted),
   ];
 }
@@ -54,7 +53,12 @@ function endOf({ view }: Planning, group: KeptGroup, work: VolumeWork): Operatio
 }
 
 /** For a copy that nothing feeds any more. */
-function retire(copy: VolumeCopy, good: readonly VolumeCopy[], wanted: number): OperationInit | undefined {
+function retire(
+  { view, now }: Planning,
+  copy: VolumeCopy,
+  good: readonly VolumeCopy[],
+  wanted: number,
+): OperationInit | undefined {
   if (lastStateOf(copy) === '') return discardStandby(copy);
   const newer = good.filter(({ StateAt }) => StateAt >= lastStateOf(copy));
   if (newer.length < wanted && !newer.some(({ NodeID }) => NodeID === copy.NodeID)) return undefined;
@@ -62,5 +66,9 @@ function retire(copy: VolumeCopy, good: readonly VolumeCopy[], wanted: number): 
   // So does a host directory whose disk is not mounted, and its task may have written to it since.
   const emptySize = volumeNamesOf(copy).some(isDirectoryName) ? copy.Size / 2 : 0;
   const isEmptied = isComplete(copy) && copy.Size > 0 && newer.every(({ Size }) => Size <= emptySize);
-  return isEmptied ? outdateStandby(copy) : discardStandby(copy);
+  if (isEmptied) return outdateStandby(copy);
+  if (!isComplete(copy) || isOnReadyNode(view, copy)) return discardStandby(copy);
+  // As an expired old copy it is neither waited for nor promoted automatically, and goes on its node's return unless it is the last one.
+  const ExpiresAt = new Date(now).toISOString();
+  return updateCopy(copy, { Purpose: 'replaced', SourceNodeID: '', HeirNodeID: copy.SourceNodeID, ExpiresAt });
 }

@@ -185,7 +185,8 @@ export class CopyRules {
         );
       }
     }
-    if (isGoodStandby(before) && (after === undefined || after.IsDiscarded)) this.checkDropped(before, view);
+    const isDropped = after === undefined || after.IsDiscarded || after.Purpose === 'replaced';
+    if (isGoodStandby(before) && isDropped) this.checkDropped(before, view);
   }
 
   private startOf({ StateAt }: VolumeCopy): number {

@@ -96,6 +96,12 @@ describe('the old copy of a volume', () => {
     assert.equal(isDiscardedWith(), false);
   });
 
+  it('expires only while its own node is ready, since the volume may be lost before that node removes it', () => {
+    const isDiscardedOn = (state: NodeState) =>
+      clusterWith(node('a', state), oldCopy(), node('b', 'ready'), volume('b')).tend().IsDiscarded;
+    assert.deepEqual((['ready', 'down', 'unknown'] as const).map(isDiscardedOn), [true, false, false]);
+  });
+
   it('does not take the volume of another replica for that of its heir', () => {
     const others = [node('a', 'ready'), oldCopy({ HeirNodeID: 'b' }), node('c', 'ready'), volume('c')];
     const isDiscardedWith = (...objects: OperationInit[]) => clusterWith(...others, ...objects).tend().IsDiscarded;

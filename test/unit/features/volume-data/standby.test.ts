@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
 import { standbyRules } from '../../../../src/features/volume-data/standby/service-writes.js';
 import { replacesTasks } from '../../../../src/manager/reconcile/updates/replaces-tasks.js';
 import { type DefaultsVersion, defaultsFields } from '../../../../src/model/defaults/versions.js';
@@ -24,6 +25,25 @@ function protectedCluster(copies = 1, nodeIDs?: string[]): StandbyCluster {
 const change = (cluster: StandbyCluster, fields: object) => ({
   VolumeChange: { ID: 'change', Volumes: cluster.copies[0]!.Volumes, FromNodeID: 'a', ...fields },
 });
+
+function clusterWithReplacedCopy(): StandbyCluster {
+  const cluster = protectedCluster();
+  cluster.setState('b', 'down');
+  cluster.wait(5 * minute_ms);
+  cluster.endRounds();
+  return cluster;
+}
+
+/** Of the node b, which is down. */
+function keepsCopyOnReturn(cluster: StandbyCluster): boolean {
+  const isKept = () => {
+    const copy = cluster.copies.find(({ NodeID }) => NodeID === 'b')!;
+    return tendCopy(cluster.store, copy, (at_ms) => at_ms <= cluster.now).length === 0;
+  };
+  assert.equal(isKept(), true);
+  cluster.setState('b', 'ready');
+  return isKept();
+}
 
 describe('the labels of standby copies', () => {
   it('replace no task, and warn where they have no effect', () => {
@@ -158,7 +178,20 @@ describe('the node of a standby copy', () => {
     cluster.wait(1);
     assert.deepEqual(cluster.shown, ['standby on b', 'incomplete standby on c']);
     cluster.endRounds();
-    assert.deepEqual([cluster.shown, cluster.problems], [['standby on c'], []]);
+    assert.deepEqual([cluster.shown, cluster.problems], [['replaced on b', 'standby on c'], []]);
+  });
+
+  it('is not waited for again once its copy has been replaced', () => {
+    const cluster = clusterWithReplacedCopy();
+    cluster.fail(cluster.works[0]!);
+    cluster.wait(minute_ms);
+    assert.deepEqual(cluster.shown, ['replaced on b', 'standby on c', 'incomplete standby on c']);
+  });
+
+  it('removes its replaced copy on its return, unless the volume has been lost meanwhile', () => {
+    const [intact, lost] = [clusterWithReplacedCopy(), clusterWithReplacedCopy()];
+    for (const node of ['a', 'c']) lost.setState(node, 'down');
+    assert.deepEqual([intact, lost].map(keepsCopyOnReturn), [false, true]);
   });
 });
 
