@@ -5,6 +5,7 @@ import { MountController } from '../../../../src/features/volume-data/mounts/con
 import { protectedVolumes } from '../../../../src/features/volume-data/protection/protected-volumes.js';
 import { protectionStatus } from '../../../../src/features/volume-data/protection/status.js';
 import { volumeDataStatus } from '../../../../src/features/volume-data/status.js';
+import { forgetMoves } from '../../../../src/manager/volumes/forget-moves.js';
 import { requestVolumeChecks } from '../../../../src/manager/volumes/volume-checks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
@@ -116,6 +117,24 @@ describe('managers that are restored to an earlier time', () => {
       }
     });
   }
+
+  it('keep outdated data that its node had not set aside yet, unless a later change has given it the current data', () => {
+    for (const isCurrentAgain of [false, true]) {
+      const cluster = new RestoredCluster();
+      for (const name of names) cluster.createVolume('node2', name);
+      cluster.settle();
+      const Volumes = names.map((Name) => ({ Name }));
+      const outdated = { ID: 'c', Purpose: 'outdated' as const, NodeID: 'node2', Volumes, IsInPlace: true };
+      cluster.setNodeState('node2', 'down');
+      cluster.commit([{ Action: 'create', VolumeCopy: outdated }]);
+      cluster.commit(forgetMoves(cluster.store));
+      if (isCurrentAgain) cluster.giveData('node2');
+      cluster.restore('has ended');
+      cluster.bringBack('node2', 'node1', 'node3');
+      const expected = isCurrentAgain ? [['node2'], ['outdated on node1']] : [['node1'], ['maybe newer on node2']];
+      assert.deepEqual([cluster.nodesOf('db'), cluster.copies], expected);
+    }
+  });
 
   it('follow a host directory to its last node, and stop a task that still runs on the first', () => {
     const Labels = { 'shoal.volume.directories': '/srv/app' };
