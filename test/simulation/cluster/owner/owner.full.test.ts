@@ -53,6 +53,11 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps the standby on a node that was down when the service was removed, once its volume is lost', () =>
     simulateEach('owner', [33500110], '0.5'));
 
+  it('refuses to promote a standby that turns out to be incomplete', () => simulateEach('owner', [35030014], '0.5'));
+
+  it('keeps the data of a node that was down during a promotion and a restore of the managers', () =>
+    simulateEach('owner', [35050283], '0.5'));
+
   it('stops a task at once when restored managers find newer data', () => simulateEach('owner', [33500257], '0.5'));
 
   it('is not told to drain and to activate the same lost node in turn', () => simulateEach('owner', [34000425], '0.5'));

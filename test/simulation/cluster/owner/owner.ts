@@ -116,7 +116,9 @@ export abstract class Owner extends MachinesScenario {
   protected async type(commands: string, mayRepeat = true): Promise<void> {
     for (const line of commands.split(' && ')) {
       const { code, output } = await this.attempt(line);
-      const incomplete = this.incompleteFinds().find((id) => line.includes(id));
+      const incomplete = this.incompleteFinds().find(
+        (id) => line.includes(id) || output.includes(`the copy ${id} is not complete`),
+      );
       if (code !== 0 && incomplete) return this.type(`shoal volume discard --force ${incomplete}`);
       // A crashed task has started again meanwhile. The snapshot is rightly refused, and the status says to back up again.
       if (code !== 0 && mayRepeat && output.includes('a container has run during the pause')) {

@@ -247,12 +247,9 @@ export abstract class CopyingScenario extends FaultyScenario {
    */
   protected async awaitCopies(): Promise<void> {
     const works = () => [...this.view.list('VolumeWork')];
-    const failures = Math.max(
-      0,
-      ...works()
-        .filter(hasFailed)
-        .map(({ Failures }) => Failures),
-    );
+    // A first round that began before the repair may still fail from the last fault.
+    const tries = works().filter((work) => hasFailed(work) || work.Round === 1);
+    const failures = Math.max(0, ...tries.map(({ Failures }) => Failures));
     const backoff_ms = failures > 0 ? backoffAfter_ms(failures + 1) : 0;
     // That is in the cluster's time, which runs at half speed until it has absorbed a clock's step back.
     let delay_ms = backoff_ms + Math.min(backoff_ms, this.rules.errors.behind_ms);

@@ -29,6 +29,9 @@ describe('copies and backups of volumes in a simulated cluster', function () {
   it('stay whole when a hanging daemon restarts only after the repair', () =>
     simulateEach('volume-copies', [30319029], '0.5'));
 
+  it('are fresh again when a try fails just after the last fault', () =>
+    simulateEach('volume-copies', [35040023], '0.5'));
+
   it('fail over with seeds that once failed', () => simulateEach('volume-failover', [20, 125], '0.1'));
 
   it('are awaited by a task whose node is removed', () => simulateEach('volume-failover', [7310001], '0.4'));
