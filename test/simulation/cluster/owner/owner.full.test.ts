@@ -58,6 +58,8 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps the data of a node that was down during a promotion and a restore of the managers', () =>
     simulateEach('owner', [35050283], '0.5'));
 
+  it('accepts a backup after waiting for a scheduled one', () => simulateEach('owner', [35080266], '0.5'));
+
   it('stops a task at once when restored managers find newer data', () => simulateEach('owner', [33500257], '0.5'));
 
   it('is not told to drain and to activate the same lost node in turn', () => simulateEach('owner', [34000425], '0.5'));

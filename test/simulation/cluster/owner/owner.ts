@@ -125,6 +125,12 @@ export abstract class Owner extends MachinesScenario {
         await this.type(line, false);
         continue;
       }
+      // A scheduled backup has begun since the status was read, and the refusal says to wait for it.
+      if (code !== 0 && mayRepeat && output.includes('is in progress: wait for it to finish')) {
+        await this.awaitBackups();
+        await this.type(line, false);
+        continue;
+      }
       // It is advised for the cluster's state, and fails too if only the volume has no good backup.
       const isGood = (id: string) => {
         const { Last, LastGood } = this.view.get('VolumeBackup', id) ?? {};
@@ -133,6 +139,10 @@ export abstract class Owner extends MachinesScenario {
       if (line === 'shoal swarm backup' && isGood('_cluster-state') && !isGood('db.1')) continue;
       assert.ok(code === 0, `"${line}" fails: ${output.trim().split('\n').at(-1)}`);
     }
+  }
+
+  private async awaitBackups(): Promise<void> {
+    await this.until('no backup runs', () => [...this.view.list('VolumeBackup')].every(({ Run }) => Run === null));
   }
 
   private agreeTo(words: readonly string[]): void {
@@ -152,7 +162,7 @@ export abstract class Owner extends MachinesScenario {
   /** The commands that `shoal status` prints, in its order, without those that only read. */
   protected async readAdvice(): Promise<{ commands: string[]; output: string }> {
     await this.awaitManagers();
-    await this.until('no backup runs', () => [...this.view.list('VolumeBackup')].every(({ Run }) => Run === null));
+    await this.awaitBackups();
     const { output } = await this.attempt('shoal status');
     const [, unblocking] = unblockingAdvice.exec(output) ?? [];
     if (unblocking) return { commands: [unblocking], output };
