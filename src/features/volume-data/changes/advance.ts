@@ -6,6 +6,7 @@ import { holdsTasks, isUnderWay, replacesData } from '../../../manager/volumes/c
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, OperationInit, Task, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { returningDirectories } from '../mounts/project-directories.js';
@@ -129,7 +130,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
     const tasks = tasksOfGroup(view, from.ID, group);
     const job = tasks.find(({ JobIteration }) => JobIteration !== null);
     if (job !== undefined) return awaiting(move, `the end of the job ${job.ServiceName}`);
-    const updated = tasks.find(({ ServiceID }) => isUpdating(view.get('Service', ServiceID)?.UpdateStatus ?? null));
+    const updated = tasks.find(({ ServiceID }) => hasUpdateThatCanEnd(view, ServiceID));
     return updated ? awaiting(move, `the end of the update of ${updated.ServiceName}`) : enter(move, 'preparing');
   },
 
@@ -164,6 +165,13 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
 
   installing: completeOnceInstalled,
 };
+
+/** An update with a task that cannot run where its data is, as after a new constraint, needs a move itself. That may be this one, or queued behind it. */
+function hasUpdateThatCanEnd(view: View, serviceID: string): boolean {
+  const waitsForData = (task: Task) => task.NodeID === '' && isDesiredUp(task) && hasReason(task.Status, 'volume-node');
+  const status = view.get('Service', serviceID)?.UpdateStatus ?? null;
+  return isUpdating(status) && ![...view.tasksOfService(serviceID)].some(waitsForData);
+}
 
 function completeOnceInstalled(move: Stage): OperationInit[] {
   return stateOf(move, 'install') === 'done' ? completeChange(move.view, move.change, move.now) : [];

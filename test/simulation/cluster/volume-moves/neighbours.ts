@@ -72,6 +72,7 @@ class NeighboursScenario extends MovingScenario {
     for (let round = 0; round < roundsPerSeed; round++)
       await this.round(round, names[(seed * roundsPerSeed + round) % names.length]!);
     await this.loseWorker();
+    await this.moveForConstraint();
     return { trace: this.cluster.trace.digest(), ...this.counts, starts: this.databases.starts };
   }
 
@@ -154,6 +155,20 @@ class NeighboursScenario extends MovingScenario {
       await this.request('last', {}, '&startEmpty=1');
     }
     await this.settle();
+  }
+
+  /** The owner changes a constraint first, and then moves the volume for which the update waits. */
+  private async moveForConstraint(): Promise<void> {
+    await this.setUp('bound', [service('bound', ['bound'])], 'one replica');
+    const target = this.oneOf(this.cluster.managers.filter((host) => !this.holdersOf('bound').includes(host)));
+    const Placement = { Constraints: [`node.id==${target.nodeID}`] };
+    await this.request('bound', { TaskTemplate: { ...this.stored('bound').Spec!.TaskTemplate, Placement } });
+    await this.pass(this.world.between(0, 10_000));
+    this.story = 'a move to the node that a new constraint names';
+    const move = await this.move('bound', target);
+    await this.settle();
+    assert.ok(this.checkEnd(move), `${this.story} has failed`);
+    assert.equal(this.stored('bound').UpdateStatus?.State, 'completed');
   }
 
   private async setUp(db: string, specs: ServiceSpecInit[], setup: string): Promise<void> {
