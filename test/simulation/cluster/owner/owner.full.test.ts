@@ -60,6 +60,13 @@ describe('an owner who does ordinary things in random order', function () {
 
   it('accepts a backup after waiting for a scheduled one', () => simulateEach('owner', [35080266], '0.5'));
 
+  it('moves a volume for which a rollback waits', () => simulateEach('owner', [35090592], '0.5'));
+
+  it('does not repeat a move whose target still has a previous volume', () => simulateEach('owner', [35090197], '0.5'));
+
+  it('starts empty after the removal of a volume that has no copy on record', () =>
+    simulateEach('owner', [35090057], '0.4'));
+
   it('stops a task at once when restored managers find newer data', () => simulateEach('owner', [33500257], '0.5'));
 
   it('is not told to drain and to activate the same lost node in turn', () => simulateEach('owner', [34000425], '0.5'));

@@ -171,8 +171,8 @@ export abstract class Owner extends MachinesScenario {
     );
     // A rollback waits until the task runs, and so for the other advice.
     const skipped = ['logs', 'ps', 'ls', 'inspect', ...(this.database.isServing ? [] : ['rollback'])];
-    // A move is to be repeated only once its target's directory is empty, and this owner deletes none.
-    if (/the volume (dir\.|\/)\S+ has data/.test(output)) skipped.push('move');
+    // A move is to be repeated only once the data on its target is removed, and this owner deletes none.
+    if (/the volume (dir\.|\/)\S+ has data|still has a previous volume/.test(output)) skipped.push('move');
     // Older defaults come with advice to change settings, whose handler needs a CA. A simulated cluster has none.
     const isSkipped = (one: string) => skipped.includes(one.split(' ')[2]!) || one.startsWith('shoal swarm update ');
     return { commands: commands.filter((one) => !isSkipped(one)), output };

@@ -241,6 +241,8 @@ class OwnerScenario extends Owner {
     if (!this.isOn(home) || isDirectoryName(this.volume)) return;
     this.tell(`the volume on ${home.name} is removed, with its containers`);
     this.data.destroy(() => home.volumes.removeVolume(this.volume));
+    // The next task gets a new volume at once, also if a machine joins with a copy before it starts.
+    if (this.backupsAndCopies().length === 0) this.database.allowStart((found) => found === undefined);
   }
 
   /** A copy is no backup: only snapshots must keep what the owner has deleted. */
