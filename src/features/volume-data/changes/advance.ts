@@ -2,13 +2,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { isUpdating } from '../../../manager/reconcile/policy.js';
 import { isTaskPrepared, isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { holdsTasks, isUnderWay, replacesData } from '../../../manager/volumes/changes.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
-import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Node, OperationInit, Task, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
+import { waitsForVolumeNode } from '../mounts/empty-volumes.js';
 import { returningDirectories } from '../mounts/project-directories.js';
 import { baseCopyID } from '../standby/base-copy.js';
 import { completeChange, failChange, formerCopyID } from './endings.js';
@@ -166,11 +167,18 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
   installing: completeOnceInstalled,
 };
 
-/** An update with a task that cannot run where its data is, as after a new constraint, needs a move itself. That may be this one, or queued behind it. */
+/**
+ * An update with a task that cannot run on the node with its data, as after a new constraint, needs a move itself: this one, or one that is queued
+ * behind it. If that node is down, the update goes on when it returns.
+ */
 function hasUpdateThatCanEnd(view: View, serviceID: string): boolean {
-  const waitsForData = (task: Task) => task.NodeID === '' && isDesiredUp(task) && hasReason(task.Status, 'volume-node');
+  const needsMove = (task: Task) =>
+    waitsForVolumeNode(task) &&
+    task.Status!.Reasons.some(
+      ({ Code, NodeIDs }) => Code === 'volume-node' && NodeIDs.some((id) => isNodeUp(view, id)),
+    );
   const status = view.get('Service', serviceID)?.UpdateStatus ?? null;
-  return isUpdating(status) && ![...view.tasksOfService(serviceID)].some(waitsForData);
+  return isUpdating(status) && ![...view.tasksOfService(serviceID)].some(needsMove);
 }
 
 function completeOnceInstalled(move: Stage): OperationInit[] {
