@@ -31,18 +31,20 @@ export function forgetMoves(view: View): OperationInit[] {
 }
 
 /**
- * Volumes that were to be set aside without an expiry may have writes that nothing else has, and only a copy is protected from pruning.
- * They become one when their node reports, unless it then has a later generation of them.
+ * What a promotion or restore has left on a node may have writes that nothing else has, and only a copy is protected from pruning. It becomes one when
+ * its node reports it, unless that has a later generation. Nodes report no aliases, so those may have been set aside already.
  */
 function supersedeOutdatedVolumes(view: View): OperationInit[] {
   if (!isEnabled('volume-recovery', view.cluster())) return [];
-  const kept = [...view.list('VolumeCopy')].filter((one) => one.IsInPlace && !one.IsDiscarded && one.ExpiresAt === '');
+  const left = [...view.list('VolumeCopy')].filter(
+    (one) => one.IsInPlace && one.Purpose === 'outdated' && !one.IsDiscarded,
+  );
   const current = new Set([...currentData(view).values()].map((data) => volumeOfData(view, data)));
   return [...view.list('Volume')].flatMap((volume) => {
     const name = nameOfVolume(volume);
-    const copy = kept.find((one) => one.NodeID === volume.NodeID && volumeNamesOf(one).includes(name));
-    if (copy === undefined || current.has(volume)) return [];
-    const SupersededBy = view.volumeOn(copy.HeirNodeID, name)?.Generation ?? copy.Version!.Index;
+    const copy = left.find((one) => one.NodeID === volume.NodeID && volumeNamesOf(one).includes(name));
+    const SupersededBy = copy && view.volumeOn(copy.HeirNodeID, name)?.Generation;
+    if (!SupersededBy || volume.Description?.Alias || current.has(volume)) return [];
     return updateIfUnchanged('Volume', { ...volume, SupersededBy });
   });
 }

@@ -122,16 +122,17 @@ describe('managers that are restored to an earlier time', () => {
     for (const isCurrentAgain of [false, true]) {
       const cluster = new RestoredCluster();
       for (const name of names) cluster.createVolume('node2', name);
+      cluster.giveData('node1');
       cluster.settle();
       const Volumes = names.map((Name) => ({ Name }));
       const outdated = { ID: 'c', Purpose: 'outdated' as const, NodeID: 'node2', Volumes, IsInPlace: true };
       cluster.setNodeState('node2', 'down');
-      cluster.commit([{ Action: 'create', VolumeCopy: outdated }]);
+      cluster.commit([{ Action: 'create', VolumeCopy: { ...outdated, HeirNodeID: 'node1' } }]);
       cluster.commit(forgetMoves(cluster.store));
       if (isCurrentAgain) cluster.giveData('node2');
       cluster.restore('has ended');
       cluster.bringBack('node2', 'node1', 'node3');
-      const expected = isCurrentAgain ? [['node2'], ['outdated on node1']] : [['node1'], ['maybe newer on node2']];
+      const expected = isCurrentAgain ? [['node2'], ['outdated on node1']] : [['node1'], ['outdated on node2']];
       assert.deepEqual([cluster.nodesOf('db'), cluster.copies], expected);
     }
   });
