@@ -121,13 +121,11 @@ export abstract class Owner extends MachinesScenario {
       );
       if (code !== 0 && incomplete) return this.type(`shoal volume discard --force ${incomplete}`);
       // A crashed task has started again meanwhile. The snapshot is rightly refused, and the status says to back up again.
-      if (code !== 0 && mayRepeat && output.includes('a container has run during the pause')) {
-        await this.type(line, false);
-        continue;
-      }
+      const isDisturbed = output.includes('a container has run during the pause');
       // A scheduled backup has begun since the status was read, and the refusal says to wait for it.
-      if (code !== 0 && mayRepeat && output.includes('is in progress: wait for it to finish')) {
-        await this.awaitBackups();
+      const isBusy = output.includes('is in progress: wait for it to finish');
+      if (code !== 0 && mayRepeat && (isDisturbed || isBusy)) {
+        if (isBusy) await this.awaitBackups();
         await this.type(line, false);
         continue;
       }
