@@ -30,6 +30,12 @@ export const followedImageOf = ({ FollowedImage }: Service): FollowedImage => Fo
 /** As in `Replaced`. */
 export const endOfDigest = (digest: string): string => digest.slice(-12);
 
+/** What a service remembers with a `spec` that lacks the label: the label may come back, and must not bring an image that was rolled back. */
+export function rolledBackImagesOf(service: Service, spec: ServiceSpec | null): FollowedImage | null {
+  const RolledBack = followedImageOf(service).RolledBack.filter((one) => !isRecordOf(one, imageOfSpec(spec)));
+  return RolledBack.length > 0 ? { ...noFollowedImage, RolledBack } : null;
+}
+
 /** What the service remembers once it has gone back to `spec`. `now_ms`: milliseconds since 1970. `Reasons`: why its update has failed. */
 export function followedImageAfterRollback(
   service: Service,
@@ -37,7 +43,7 @@ export function followedImageAfterRollback(
   now_ms: number,
   Reasons: readonly Reason[] = [],
 ): FollowedImage | null {
-  if (!remembersImages(spec)) return null;
+  if (!remembersImages(spec)) return rolledBackImagesOf(service, spec);
   const [left, image] = [imageOfSpec(service.Spec), imageOfSpec(spec)];
   const state = { ...followedImageOf(service), IsOnTrial: false };
   if (left === undefined || isSameImage(left, image)) return service.FollowedImage && state;

@@ -14,6 +14,7 @@ import {
   isRecordOf,
   noFollowedImage,
   remembersImages,
+  rolledBackImagesOf,
 } from './followed-image.js';
 import { imageLabels } from './labels.js';
 import { withImageUpdate } from './report/image-update.js';
@@ -54,11 +55,14 @@ function keepsPresentImage({ before, given, isRestored, restoresImage }: Service
   return isRestored ? wasReplacedByLeader(before, given) : remembersImages(given) && isOutdatedFile(before, given);
 }
 
-/** What a stack's service remembers without the label, while it has the leader's image: its history still has the older ones. */
+/** What a service remembers without the label. That of a stack also knows the images before the leader's: its history still has them. */
 function replacedImagesOf(before: Service, spec: ServiceSpec | null): Service['FollowedImage'] {
   const { Replaced, TakenAt } = followedImageOf(before);
   const hasLeadersImage = Replaced.length > 0 && isSameImage(imageOfSpec(spec), imageOfSpec(before.Spec));
-  return hasLeadersImage && stackOf(before) !== '' ? { ...noFollowedImage, Replaced, TakenAt } : null;
+  const rolledBack = rolledBackImagesOf(before, spec);
+  return hasLeadersImage && stackOf(before) !== ''
+    ? { ...(rolledBack ?? noFollowedImage), Replaced, TakenAt }
+    : rolledBack;
 }
 
 function withImageOnTrial(after: Service, { view, before, now }: ServiceUpdate): Service {

@@ -45,5 +45,8 @@ describe('services with random combinations of all features', function () {
   it('undo an automatic image update that comes just before a requested rollback', () =>
     simulateEach('features', [33020436], '0.5'));
 
+  it('do not retry an image that was rolled back when a rollback brings the label back', () =>
+    simulateEach('features', [35210456], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

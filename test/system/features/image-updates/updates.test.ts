@@ -254,6 +254,18 @@ describe('a service that follows its image', () => {
     assert.deepEqual([cluster.build, cluster.service.FollowedImage?.RolledBack], ['1.0.1', []]);
   });
 
+  it('stays where a user has rolled it back to, also if the label is removed and comes back', async () => {
+    await create();
+    cluster.release('1.0.1');
+    await cluster.run('service rollback -d web');
+    await cluster.run('service update -d --label-rm shoal.image.follow web');
+    await cluster.run('service update -d --env-add A=1 web');
+    await cluster.run('service rollback -d web');
+    await cluster.run('service update -d --image-follow patch web');
+    cluster.check();
+    assert.deepEqual([cluster.build, cluster.verdict.code], ['1.0.0', 'rolled-back']);
+  });
+
   it('stays at an earlier version or digest that a user names', async () => {
     await create();
     const first = cluster.release('1.0.1');
