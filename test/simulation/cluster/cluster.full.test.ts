@@ -17,6 +17,9 @@ describe('a simulated cluster', function () {
 
   it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
+  it('stops the older of two running tasks of a slot when another update begins', () =>
+    simulateEach('services', [35410533], '0.5'));
+
   it('stops a global task at once on a node that returns too small for it and a starting task', () =>
     simulateEach('placement', [33020444], '0.5'));
 

@@ -135,6 +135,7 @@ export class RollingUpdateInvariants {
     const successors = [...view.tasksOfService(was.ServiceID)].filter(
       (other) => other.ID !== was.ID && slotOf(other) === slotOf(was) && !isLaterState(other.DesiredState, 'running'),
     );
+    if (successors.some(({ Status }) => Status?.State === 'running')) return; // the slot goes on serving
     // One that has no node cannot have the image, and one that failed to get it is not waited for where the node is to be left.
     // A plan stops tasks before it places any, so one that waited for a node until this entry counts as having none.
     const awaited = successors.filter(
