@@ -48,5 +48,8 @@ describe('services with random combinations of all features', function () {
   it('do not retry an image that was rolled back when a rollback brings the label back', () =>
     simulateEach('features', [35210456], '0.5'));
 
+  it('start a run that was planned while a rollback had skipped the job that it waits for', () =>
+    simulateEach('features', [35610021], '0.5'));
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

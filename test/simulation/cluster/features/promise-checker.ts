@@ -50,6 +50,7 @@ export class PromiseChecker {
       hasStarted: false,
       hasRun: false,
       wasWithoutTasks: false,
+      skippedJobsUntil: 0,
       changedAt: now,
       isImageByLeader: false,
       forcedAt: 0,
@@ -86,6 +87,7 @@ export class PromiseChecker {
     const { service, past, tasks, view, now } = moment;
     past.wasWithoutTasks ||= isScheduled(service) || replicasOf(service) === 0;
     if (before === undefined) return undefined;
+    if (before.Release?.SkipsJobs) past.skippedJobsUntil = now;
     if (isByUser) past.userWrite = { before, after: service };
     if (!isByUser && isVerdict(service, before)) this.verdicts++;
     // The leader's update to a newer image is an ordinary one.

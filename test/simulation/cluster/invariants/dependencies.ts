@@ -15,12 +15,15 @@ export class FirstStartInvariants {
   private seen = 0;
   /** Services of which a task has started, though it may be gone by now. */
   private readonly started = new Set<string>();
+  /** By service: the last entry before which a rollback had it skipped. */
+  private readonly skippedUntil = new Map<string, number>();
 
   check(view: View, { index, changes, origin }: Commit): void {
     if (index <= this.seen) return;
     this.seen = index;
     if (origin === 'snapshot') return; // of what happened in between only the end is seen
-    for (const { kind, before, after } of changes) {
+    for (const { kind, id, before, after } of changes) {
+      if (kind === 'Service' && before && isSkippedByRollback(before as Service)) this.skippedUntil.set(id, index);
       if (kind !== 'Task' || after === undefined) continue;
       const [was, is] = [before as Task | undefined, after as Task];
       if (hasStarted(is)) this.started.add(is.ServiceID);
@@ -41,11 +44,17 @@ export class FirstStartInvariants {
       : [...view.list('Task')].filter(({ ServiceName }) => ServiceName === name);
     if (
       awaited !== undefined &&
-      (isSwitchedOff(awaited) || isSkippedByRollback(awaited) || isBetweenRuns(awaited, tasks, index))
+      (isSwitchedOff(awaited) || this.isSkipped(awaited, index) || isBetweenRuns(awaited, tasks, index))
     )
       return false;
     // What ran when the plan was made may have ended since.
     return !tasks.some(hasStarted);
+  }
+
+  /** Now, or when the plan of the entry was made. */
+  private isSkipped(service: Service, index: number): boolean {
+    const until = this.skippedUntil.get(service.ID) ?? Number.NEGATIVE_INFINITY;
+    return isSkippedByRollback(service) || index - until <= plansUnderWay_max;
   }
 
   /** Each run of a job without a schedule is a first start. */

@@ -70,13 +70,13 @@ export const placementPromises: readonly GuidePromise[] = [
   },
   {
     says: 'compose: depends_on holds back the first start',
-    onTask({ view, service, past, pastOf }, task, before) {
+    onTask({ view, service, past, pastOf, now }, task, before) {
       const other = view.byName('Service', dependencyOf(service) ?? '');
       if (other === undefined || past.hasStarted || task.NodeID === '' || before?.NodeID) return false;
+      // The plan may have been made just before a write that ended the skipping.
+      const skipsJobs = (one: Service) => one.Release?.SkipsJobs || now - pastOf(one).skippedJobsUntil < 1_000;
       const wasReady =
-        pastOf(other).hasStarted ||
-        pastOf(other).wasWithoutTasks ||
-        (isJob(other) && [service, other].some(({ Release }) => Release?.SkipsJobs));
+        pastOf(other).hasStarted || pastOf(other).wasWithoutTasks || (isJob(other) && [service, other].some(skipsJobs));
       return !wasReady && `${task.Name} gets a node before ${other.Spec?.Name} has started`;
     },
   },

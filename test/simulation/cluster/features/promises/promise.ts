@@ -21,6 +21,8 @@ export interface Past {
   hasRun: boolean;
   /** It has had no replicas, or a schedule. */
   wasWithoutTasks: boolean;
+  /** The last write before which a rollback had it skip jobs. */
+  skippedJobsUntil: number;
   /** A user's latest write to it. */
   userWrite?: { before: Service; after: Service };
   /** When a user last changed it. */
