@@ -34,6 +34,9 @@ describe('generated stacks of fixed seeds', function () {
   it('add replicas beside a canary while the service whose network they still share is updated', () =>
     simulateEach('deployments', [32010421], '0.5'));
 
+  it('share a host path between a service that waits for a dependency and one that does not', () =>
+    simulateEach('deployments', [35637016], '0.5'));
+
   it('meet every incident and every effect', () => {
     const expected = [
       ...Object.keys({ ...harmlessIncidents, ...driftIncidents }),

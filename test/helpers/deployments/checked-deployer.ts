@@ -91,7 +91,8 @@ export class CheckedDeployer {
       const labels = Spec?.Labels ?? {};
       // Until canaries are promoted, added replicas have the previous spec.
       const shared = [labels, (CanaryStatus && PreviousSpec?.Labels) || {}].map((one) => namespaceService(one));
-      if (!tasks.some((one) => shared.some((other) => one.startsWith(`stop ${other}.`)))) return true;
+      const losesNamespaces = tasks.some((one) => shared.some((other) => one.startsWith(`stop ${other}.`)));
+      if (!losesNamespaces && !this.#racesForHostPath(name, objects)) return true;
       const isChanged = objects.some((one) => one.endsWith(` ${name}`));
       if (!isChanged && waiting.has(name) && dependenciesOf(labels).length > 0) return false;
       if (slot !== name) slots.add(isChanged ? `change ${slot}` : line);
@@ -101,6 +102,21 @@ export class CheckedDeployer {
       dependenciesOf(Spec!.Labels).length > 0 || namespaceService(Spec!.Labels) !== undefined;
     const isAtOnce = !tasks.some((line) => line.startsWith('stop ')) && !this.cluster.services().some(waitsForOthers);
     return [...certain, ...slots, ...(isAtOnce ? places : [])];
+  }
+
+  /**
+   * Whether the service waits for a dependency while another one waits for the inspection of a host path that both write to. The one that is placed
+   * first chooses the node for both, and that node may not suit the other.
+   */
+  #racesForHostPath(name: string, objects: readonly string[]): boolean {
+    const pathsOf = ({ Spec }: Service) =>
+      Spec!.TaskTemplate!.ContainerSpec!.Mounts.flatMap((one) =>
+        one.Type === 'bind' && !one.ReadOnly ? one.Source : [],
+      );
+    const changed = this.cluster.services().filter(({ Spec }) => objects.some((one) => one.endsWith(` ${Spec!.Name}`)));
+    const own = changed.find(({ Spec }) => Spec!.Name === name);
+    if (own === undefined || dependenciesOf(own.Spec!.Labels).length === 0) return false;
+    return changed.some((other) => other !== own && pathsOf(other).some((path) => pathsOf(own).includes(path)));
   }
 
   /** Throws if the deployment announces or writes anything. */
