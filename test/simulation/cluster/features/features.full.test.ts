@@ -51,5 +51,24 @@ describe('services with random combinations of all features', function () {
   it('start a run that was planned while a rollback had skipped the job that it waits for', () =>
     simulateEach('features', [35610021], '0.5'));
 
+  it('keep problems open that come back with each run of a job', () => {
+    const defaults = [
+      '0.3',
+      'shoal.mass-silence.period=10m',
+      'shoal.volume.on-loss=wait',
+      'shoal.node-encryption=auto',
+      'shoal.http.proxy-subnet=10.253.83.0/24',
+      'shoal.task-ports=closed',
+      'shoal.image-lookup=indexed',
+      'shoal.adaptive-heartbeat=on',
+      'shoal.volume.missing-external=fail',
+      'shoal.http.default-port=exposed',
+      'shoal.http.orders-per-token=20',
+      'shoal.http.internal-dns=on',
+      'shoal.listen.on-timeout=fail',
+    ];
+    return simulateEach('features', [35710477], defaults.join());
+  });
+
   it('repeat a run exactly from the same seed', () => assertRepeatable('features'));
 });

@@ -17,6 +17,8 @@ const heartbeat_ms = 10_000;
 const leaderless_ms_max = 10_000;
 /** The leader, which looks less often, cannot miss what lasts so long. */
 const noticed_ms = 5_000;
+/** No problem is told as over before it has been gone for so long. */
+const gone_ms = 20_000;
 const taken: WebAnswer = { status: 200, headers: {}, body: '' };
 
 /** What `shoal status` has said of a problem. */
@@ -89,18 +91,19 @@ export class SimulatedReceivers {
       }
       for (const { ID } of message.Over) {
         const { noticed_ms: noticed = 0 } = this.seen.get(ID) ?? {};
-        assert.ok(this.world.now_ms - noticed > 20_000, `${ID} is told as over, and shoal status has just had it`);
+        assert.ok(this.world.now_ms - noticed > gone_ms, `${ID} is told as over, and shoal status has just had it`);
       }
     }
   }
 
   /** Lets time pass until both webhooks know what `shoal status` says. */
   async catchUp({ pass }: Stage): Promise<void> {
-    for (let left = 180; left > 0 && this.lag() !== undefined; left--) await pass(1_000);
-    assert.equal(this.lag(), undefined);
+    const start_ms = this.world.now_ms;
+    for (let left = 180; left > 0 && this.lag(start_ms) !== undefined; left--) await pass(1_000);
+    assert.equal(this.lag(start_ms), undefined);
   }
 
-  private lag(): string | undefined {
+  private lag(start_ms: number): string | undefined {
     const view = this.cluster.checks.latest()!;
     const { now_ms } = this.world;
     const present = [...this.seen.values()].flatMap(({ problem, last_ms }) =>
@@ -116,7 +119,10 @@ export class SimulatedReceivers {
         // The end of one that has come back takes minutes, which the unit tests have.
         const hasReturned = tracked.some(({ Problem, Returns }) => Problem?.ID === id && Returns > 0);
         const mayBeReplaced = present.some((other) => haveOneSubject(problem, other));
-        if (!lasts && !hasReturned && !mayBeReplaced && open.has(id)) return `${name} does not know that ${id} is over`;
+        // One that comes back with each run of a job is never gone for long enough.
+        const isFlapping = since_ms > start_ms && now_ms - last_ms <= gone_ms;
+        if (!lasts && !isFlapping && !hasReturned && !mayBeReplaced && open.has(id))
+          return `${name} does not know that ${id} is over`;
       }
     }
     return undefined;
