@@ -20,6 +20,9 @@ describe('a simulated cluster', function () {
   it('stops the older of two running tasks of a slot when another update begins', () =>
     simulateEach('services', [35410533], '0.5'));
 
+  it('keeps to the parallelism of an update that begins while tasks move', () =>
+    simulateEach('cluster', [35810499], '0.5'));
+
   it('stops a global task at once on a node that returns too small for it and a starting task', () =>
     simulateEach('placement', [33020444], '0.5'));
 

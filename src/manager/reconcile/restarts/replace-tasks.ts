@@ -6,6 +6,7 @@ import { isBeingMoved } from '../placement/rebalancing.js';
 import { hasLostNamespaces } from '../placement/shared-namespaces.js';
 import { mayUseItsNode } from '../placement/volume-changes.js';
 import { followCompanions, nodeOfCompanions } from '../placement/waiting-companions.js';
+import { isPaused } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isEligibleNode } from '../slots/global.js';
 import type { Slot } from '../slots/slot.js';
@@ -72,10 +73,13 @@ function moveTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   const hasFailed = slot.ended.some(
     ({ ReplacesTaskID, CreatedAt }) => ReplacesTaskID === task.ID && CreatedAt >= task.UpdatedAt, // not of an earlier attempt
   );
-  if (hasFailed || successor?.NodeID === '' || successor?.NodeID === task.NodeID) {
+  // Its successor would get the new spec, so the rolling update decides when there is one.
+  const awaitsUpdate = successor === undefined && !reconciler.specMatch.isUpToDate(task);
+  const isStuck = awaitsUpdate && isPaused(reconciler.service.UpdateStatus);
+  if (hasFailed || isStuck || successor?.NodeID === '' || successor?.NodeID === task.NodeID) {
     reconciler.plan.changeTask(task, { Rebalancing: 'failed' });
     if (successor !== undefined) reconciler.stopTask(slot, successor, 'remove');
-  } else if (successor === undefined) reconciler.createTask(slot, { replaces: task });
+  } else if (successor === undefined && !awaitsUpdate) reconciler.createTask(slot, { replaces: task });
 }
 
 function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {

@@ -214,6 +214,26 @@ describe('rebalancing', () => {
     assert.deepEqual([times.length, Math.max(...times) - Math.min(...times)], [3, 2 * 3_600_000]);
   });
 
+  it('leaves tasks that move to an update that begins meanwhile, and ends their moves if that pauses', () => {
+    cluster.addNodes(1);
+    start('web', 6, { UpdateConfig: { Parallelism: 1, Order: 'start-first' } });
+    const moving = () => cluster.running().filter(({ Rebalancing }) => Rebalancing === 'moving');
+    cluster.commit(
+      cluster
+        .running()
+        .slice(0, 3)
+        .map((task) => ({ Action: 'update', Task: { ...task, Rebalancing: 'moving' } })),
+    );
+    assert.equal(moving().length, 3);
+    cluster.addNode('node2');
+    const isNew = ({ Spec }: Task) => Spec?.ContainerSpec?.Image === 'bad';
+    cluster.taskOutcome = (task) => (isNew(task) ? 'failed' : 'running');
+    cluster.setImage('web', 'bad');
+    cluster.settleNow();
+    const slots = new Set(cluster.tasks().flatMap((task) => (isNew(task) ? task.Slot : [])));
+    assert.deepEqual([slots.size, moving().length, cluster.running().length], [1, 0, 6]);
+  });
+
   it('stops no further task first after one has failed on the new node', () => {
     cluster.addNodes(1);
     start('web', 6, { UpdateConfig: { Parallelism: 1, Order: 'stop-first' } });
