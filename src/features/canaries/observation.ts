@@ -1,6 +1,6 @@
 import { isInTheFuture } from '../../manager/reconcile/time.js';
 import type { ServiceLoad } from '../../manager/usage/service-load.js';
-import { explained, hasReason, reason } from '../../model/reasons/reasons.js';
+import { explained, hasReason, nodeIDsOf, reason } from '../../model/reasons/reasons.js';
 import type { CanaryPolicy } from '../../model/service/canary-policy.js';
 import { describeCanaryRequests, failedCanaries, promoted } from '../../model/service/canary-status.js';
 import type { CanaryStatus } from '../../model/types.js';
@@ -38,9 +38,8 @@ export class CanaryObservation {
     this.since = stored.ObservedSince;
     this.#requests = new RequestTally(stored);
     this.#hadGap = hasReason(stored, 'unmeasured');
-    const uncounted = stored.Reasons.find(({ Code }) => Code === 'requests-uncounted');
-    this.#wasUncounted = uncounted !== undefined;
-    for (const id of uncounted?.NodeIDs ?? []) this.#connectionsOnlyNodes.add(id);
+    this.#wasUncounted = hasReason(stored, 'requests-uncounted');
+    for (const id of nodeIDsOf(stored, 'requests-uncounted')) this.#connectionsOnlyNodes.add(id);
   }
 
   /** Adds what has happened since the last call. `nodes`: how many are not down. */

@@ -2,7 +2,7 @@ import type { Api } from '../../api/http/request-context.js';
 import { pause } from '../../model/async/pause.js';
 import { codeOf, ShoalError } from '../../model/errors.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
-import { factsOf, hasReason } from '../../model/reasons/reasons.js';
+import { factsOf, hasReason, nodeIDsOf } from '../../model/reasons/reasons.js';
 import { stopGracePeriod_ms } from '../../model/task/stop-grace-period.js';
 import { isFinal, stateOrder } from '../../model/task/task-states.js';
 import type { Task, TaskState } from '../../model/types.js';
@@ -78,13 +78,15 @@ function progressWatcher(run: StoredRun, client: Client, signal: AbortSignal) {
 
 /** The scheduler's own advice would have the service give its data up. */
 function explainObstacle(view: View, { Status }: Task): string {
-  const held = Status!.Reasons.find(({ Code }) => Code === 'volume-node');
+  const held = factsOf(Status, 'volume-node');
   if (held === undefined) return Status!.Err;
-  const nodes = held.NodeIDs.map((id) => nodeNameByID(view, id)).join(', ');
-  const causes = Status!.Reasons.filter((one) => one !== held)
+  const nodes = nodeIDsOf(Status, 'volume-node')
+    .map((id) => nodeNameByID(view, id))
+    .join(', ');
+  const causes = Status!.Reasons.filter(({ Code }) => Code !== 'volume-node')
     .map(({ Code }) => ` (${Code})`)
     .join('');
-  return `the volume ${held.Facts.volumes} is on node ${nodes}, which cannot take the task${causes}. To run without it, add: --volumes none`;
+  return `the volume ${held.volumes} is on node ${nodes}, which cannot take the task${causes}. To run without it, add: --volumes none`;
 }
 
 /** Only the task's status tells a command that has succeeded from one that was stopped, and then exited with 0. */

@@ -1,7 +1,7 @@
 import { constrainedValue, parseConstraints, satisfies } from '../../model/node/constraints.js';
 import { nodeDisplayName, nodeReference } from '../../model/node/node-names.js';
 import type { ReasonCode } from '../../model/reasons/codes.js';
-import { type HasReasons, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
+import { type HasReasons, hasReason, nodeIDsOf, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
@@ -111,7 +111,7 @@ export function adviceFor(view: View, task: Task): string {
 
 /** `node update --availability drain` moves no data. */
 function drainAdvice(view: View, { Status }: Task): string {
-  const node = view.get('Node', Status?.Reasons.find(({ Code }) => Code === 'volume-node')?.NodeIDs[0] ?? '');
+  const node = view.get('Node', nodeIDsOf(Status, 'volume-node')[0] ?? '');
   if (node?.Spec?.Availability !== 'drain' || node.Status?.State !== 'ready') return '';
   const name = nodeReference(view, node);
   return `Run "shoal node update --availability active ${name}", or move its volumes away with "shoal node drain ${name}".`;

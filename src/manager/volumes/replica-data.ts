@@ -70,6 +70,11 @@ export function volumeOfData(
   return view.volumeOn(nodeID, volumeNamesByNode(view, source, replica)(nodeID));
 }
 
+/** The reported volumes that have the current data of a replica, or this part of it. */
+export function currentVolumes(view: View, data: Iterable<ReplicaData> = currentData(view).values()): Set<Volume> {
+  return new Set([...data].flatMap((one) => volumeOfData(view, one) ?? []));
+}
+
 export function volumeLocationID(source: string, { serviceName, slot }: Replica): string {
   return `${source}/${serviceName}.${slot}`;
 }

@@ -74,6 +74,11 @@ export function factsOf<Code extends ReasonCode>(status: HasReasons, code: Code)
   return found && ((found.Facts ?? {}) as FactsOf<Code>);
 }
 
+/** The nodes that the first reason with this code lists. They may be fewer than it counts. */
+export function nodeIDsOf(status: HasReasons, code: ReasonCode): readonly string[] {
+  return reasonsOf(status).find(({ Code }) => Code === code)?.NodeIDs ?? [];
+}
+
 export function hasReason(status: HasReasons, ...codes: ReasonCode[]): boolean {
   return codes.some((code) => factsOf(status, code) !== undefined);
 }

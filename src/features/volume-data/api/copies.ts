@@ -14,7 +14,7 @@ import type { VolumeCopy } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { groupOfVolume } from '../changes/group.js';
-import { mayBeTheLast } from '../changes/old-copies.js';
+import { isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
 import { volumeDataLabels } from '../labels.js';
 import { wordsOf } from '../move-words.js';
 import { standbySettings } from '../standby/settings.js';
@@ -75,7 +75,7 @@ function isAskedFor(view: View, copy: VolumeCopy): boolean {
 
 function warningsOf(view: View, copy: VolumeCopy): string[] {
   const node = nodeNameByID(view, copy.NodeID);
-  const isUp = view.get('Node', copy.NodeID)?.Status?.State === 'ready';
+  const isUp = isOnReadyNode(view, copy);
   const isFed = isStandby(copy);
   const error = isFed ? '' : shownText(view, copy.Error, copy);
   return [

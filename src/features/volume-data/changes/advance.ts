@@ -6,7 +6,7 @@ import { isNodeUp } from '../../../manager/status/service-slots.js';
 import { holdsTasks, isUnderWay, replacesData } from '../../../manager/volumes/changes.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
-import { hasReason } from '../../../model/reasons/reasons.js';
+import { hasReason, nodeIDsOf } from '../../../model/reasons/reasons.js';
 import type { Node, OperationInit, Task, VolumeChange } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { waitsForVolumeNode } from '../mounts/empty-volumes.js';
@@ -173,10 +173,7 @@ const steps: Readonly<Record<string, (move: Move) => Step>> = {
  */
 function hasUpdateThatCanEnd(view: View, serviceID: string): boolean {
   const needsMove = (task: Task) =>
-    waitsForVolumeNode(task) &&
-    task.Status!.Reasons.some(
-      ({ Code, NodeIDs }) => Code === 'volume-node' && NodeIDs.some((id) => isNodeUp(view, id)),
-    );
+    waitsForVolumeNode(task) && nodeIDsOf(task.Status, 'volume-node').some((id) => isNodeUp(view, id));
   const status = view.get('Service', serviceID)?.UpdateStatus ?? null;
   return isUpdating(status) && ![...view.tasksOfService(serviceID)].some(needsMove);
 }

@@ -1,12 +1,12 @@
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { isCopyReported, lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
 import { isEnabled } from '../../../model/feature-level.js';
-import { nodeDisplayName } from '../../../model/node/node-names.js';
+import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { OperationInit, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
-import { mayBeTheLast } from '../changes/old-copies.js';
+import { isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
 import { discardStandby, isComplete, updateCopy } from './standby-objects.js';
 
@@ -47,13 +47,12 @@ const mayHaveLastData = (view: View, copy: VolumeCopy): boolean =>
 
 /** For a standby that nothing feeds: while a copier mounts its volumes, nobody can remove them. A disk that was missing may come back. */
 export function followOwnVolumes(view: View, copy: VolumeCopy): OperationInit | undefined {
-  const node = view.get('Node', copy.NodeID);
-  if (node?.Status?.State !== 'ready' || lastStateOf(copy) === '') return undefined;
+  if (!isOnReadyNode(view, copy) || lastStateOf(copy) === '') return undefined;
   const isThere = [undefined, ...volumeNamesOf(copy)].every(
-    (name) => view.volumeOn(node.ID, copyVolumeName(copy.ID, name))?.IsMissing === false,
+    (name) => view.volumeOn(copy.NodeID, copyVolumeName(copy.ID, name))?.IsMissing === false,
   );
   if (isThere === isComplete(copy)) return undefined;
   if (isThere) return updateCopy(copy, { StateAt: copy.MissingStateAt, MissingStateAt: '', Error: '' });
-  const why = `the volumes of the copy have disappeared from ${nodeDisplayName(node)}`;
+  const why = `the volumes of the copy have disappeared from ${nodeNameByID(view, copy.NodeID)}`;
   return updateCopy(copy, { StateAt: '', MissingStateAt: copy.StateAt, Error: why });
 }

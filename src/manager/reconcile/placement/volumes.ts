@@ -21,6 +21,7 @@ import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
 import {
   currentData,
+  currentVolumes,
   dataOfTask,
   hasRun,
   type ReplicaData,
@@ -49,7 +50,7 @@ export class VolumePlacement {
   #data: readonly ReplicaData[] | undefined;
   #dataByUse: Map<string, ReplicaData[]> | undefined;
   #hasUncheckedNodes: boolean | undefined;
-  #withData: ReadonlySet<Volume | undefined> | undefined;
+  #withData: ReadonlySet<Volume> | undefined;
 
   constructor(private readonly context: ReconcileContext) {}
 
@@ -96,7 +97,7 @@ export class VolumePlacement {
   exclusionsOf(reconciler: ServiceReconciler, spec: TaskSpec, slot: number): NodeExclusion[] {
     const { view } = this.context;
     const hasCurrentData = (volume: Volume) => {
-      this.#withData ??= new Set(this.#currentData().map((data) => volumeOfData(view, data)));
+      this.#withData ??= currentVolumes(view, this.#currentData());
       return this.#withData.has(volume);
     };
     const { service } = reconciler;

@@ -1,5 +1,5 @@
 import { constraintMatcher } from '../../../model/node/constraints.js';
-import { hasReason } from '../../../model/reasons/reasons.js';
+import { hasReason, nodeIDsOf } from '../../../model/reasons/reasons.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -47,8 +47,7 @@ function destinationOf(reconciler: ServiceReconciler, slot: Slot, task: Task): s
 const sharesWith = (one: Task, other: Task) => one.NamespaceContainer === containerName(other);
 
 function nodesOfData({ NodeID, Status }: Task): readonly string[] {
-  if (NodeID !== '') return [NodeID];
-  return Status?.Reasons.find(({ Code }) => Code === 'volume-node')?.NodeIDs ?? [];
+  return NodeID === '' ? nodeIDsOf(Status, 'volume-node') : [NodeID];
 }
 
 /** No data is left behind: neither its own, nor that of a task which shares its namespaces already. An outdated task is left to the rolling update. */
