@@ -215,7 +215,7 @@ function record(release: RecordedVersion): void {
     await shoal('run -T blog true');
   }
 
-  /** A takeover, a project with data and two versions of an upload, a new backup password, and a stack from git. */
+  /** A takeover, a project with data and two versions of an upload, a new backup password, a stack from git, a stopped stack, and a mistyped mount. */
   async function useLevel6(): Promise<void> {
     const labels = [`--label=${composeLabels.project}=wiki`, `--label=${composeLabels.service}=web`];
     const { code, stderr } = await docker(
@@ -244,6 +244,13 @@ function record(release: RecordedVersion): void {
     await shoal(
       `stack deploy -d --git https://${client}:9443/blog.git --watch --env-file ${file('blog.env', 'A=1')} blog`,
     );
+    await shoal('token create --role operate --stack forum --allow-builds builder');
+    const forum = 'services: {web: {image: "shoal/web:1", volumes: ["posts:/posts"]}}\nvolumes: {posts: {}}';
+    await shoal('stack deploy -c', file('forum.yaml', forum), 'forum');
+    // Only the loss of a client that cannot accept it is stored.
+    const mistyped = ['--mount-rm=/posts', '--mount-add=source=forum_posts,target=/post'];
+    await dockerOutput(manager(), 'service', 'update', '--quiet', ...mistyped, 'forum_web');
+    await shoal('stack stop --retry-after 30m --page', file('maintenance.html', '<p>Back soon</p>'), 'forum');
   }
 
   /** Saves what the release's own code reads from the stopped manager. */
