@@ -89,6 +89,23 @@ describe('tasks when their node changes', () => {
       world.settle();
       assert.equal(world.running('web').length, 3);
     });
+
+    it(`leave a drained node during a paused update, and get successors with the new spec, ${Order}`, () => {
+      world.create('web', 6, { UpdateConfig: { Parallelism: 1, Order } });
+      world.settle();
+      world.taskOutcome = ({ Spec }) => (Spec?.ContainerSpec?.Image === 'bad' ? 'failed' : 'running');
+      world.setImage('web', 'bad');
+      world.settleNow();
+      assert.equal(world.service('web').UpdateStatus?.State, 'paused');
+      const slots = world.running('web').flatMap(({ NodeID, Slot }) => (NodeID === 'node3' ? Slot : []));
+      world.setNode('node3', { Availability: 'drain' });
+      world.settleNow();
+      const successors = world.desiredUp('web').filter(({ Slot }) => slots.includes(Slot));
+      assert.deepEqual(
+        successors.map(({ Spec }) => Spec?.ContainerSpec?.Image),
+        ['bad', 'bad'],
+      );
+    });
   }
 
   it('stay on a paused node, which gets no new ones', () => {
