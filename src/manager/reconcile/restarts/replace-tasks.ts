@@ -13,6 +13,7 @@ import type { Slot } from '../slots/slot.js';
 import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 import { isBesideCanary } from '../updates/canary-slots.js';
 import { hasListenTimedOut } from '../updates/listen-timeout.js';
+import { isSlotOutdated } from '../updates/rolling-update.js';
 import { restartPreviousRelease } from './previous-release.js';
 import { shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
@@ -75,7 +76,7 @@ function moveTask(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   );
   // Its successor would get the new spec, so the rolling update decides when there is one.
   const awaitsUpdate = successor === undefined && !reconciler.specMatch.isUpToDate(task);
-  const isStuck = awaitsUpdate && isPaused(reconciler.service.UpdateStatus);
+  const isStuck = awaitsUpdate && (isPaused(reconciler.service.UpdateStatus) || !isSlotOutdated(reconciler, slot));
   if (hasFailed || isStuck || successor?.NodeID === '' || successor?.NodeID === task.NodeID) {
     reconciler.plan.changeTask(task, { Rebalancing: 'failed' });
     if (successor !== undefined) reconciler.stopTask(slot, successor, 'remove');

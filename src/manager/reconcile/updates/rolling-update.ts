@@ -178,7 +178,7 @@ function isToleratedFailure({ service, specMatch }: ServiceReconciler, { newest 
 }
 
 /** Whether the slot needs a task with the present spec. That includes slots whose last task has ended and is not restarted. */
-function isSlotOutdated(reconciler: ServiceReconciler, slot: Slot): boolean {
+export function isSlotOutdated(reconciler: ServiceReconciler, slot: Slot): boolean {
   if (slot.awaitsAdoption) return false;
   if (canariesAwaitedBy(reconciler.service, slot.number)) return false;
   if (slot.live.length === 0 && isEndingCronjob(reconciler.service.Spec)) return false; // its next run gets the present spec

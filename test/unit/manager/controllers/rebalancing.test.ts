@@ -234,6 +234,24 @@ describe('rebalancing', () => {
     assert.deepEqual([slots.size, moving().length, cluster.running().length], [1, 0, 6]);
   });
 
+  it('ends the move of a task that a completed update has left with the former spec', () => {
+    cluster.addNodes(1);
+    start('web', 2, {
+      UpdateConfig: { Order: 'start-first', FailureAction: 'continue' },
+      TaskTemplate: { RestartPolicy: { Condition: 'any', MaxAttempts: 1 } },
+    });
+    cluster.taskOutcome = ({ Spec }) => (Spec?.ContainerSpec?.Image === 'bad' ? 'failed' : 'running');
+    cluster.setImage('web', 'bad');
+    cluster.settle();
+    assert.equal(cluster.service('web').UpdateStatus?.State, 'completed');
+    cluster.advanceClock(60_000);
+    cluster.addNode('node2');
+    cluster.commit([{ Action: 'update', Task: { ...cluster.running()[0]!, Rebalancing: 'moving' } }]);
+    cluster.settleNow();
+    const states = cluster.running().map(({ Rebalancing }) => Rebalancing);
+    assert.deepEqual(states.sort(), ['', 'failed']);
+  });
+
   it('stops no further task first after one has failed on the new node', () => {
     cluster.addNodes(1);
     start('web', 6, { UpdateConfig: { Parallelism: 1, Order: 'stop-first' } });
