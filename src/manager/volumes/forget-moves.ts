@@ -4,7 +4,7 @@ import { volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
-import { currentVolumes } from './replica-data.js';
+import { volumesWithCurrentData } from './replica-data.js';
 import { lastStateOf, outdateStandby, standbysIn } from './standby.js';
 
 /**
@@ -39,7 +39,7 @@ function supersedeOutdatedVolumes(view: View): OperationInit[] {
   const left = [...view.list('VolumeCopy')].filter(
     (one) => one.IsInPlace && one.Purpose === 'outdated' && !one.IsDiscarded,
   );
-  const current = currentVolumes(view); // requestVolumeChecks writes these, and a transaction may write an object only once
+  const current = volumesWithCurrentData(view); // requestVolumeChecks writes these, and a transaction may write an object only once
   return [...view.list('Volume')].flatMap((volume) => {
     const name = nameOfVolume(volume);
     const copy = left.find((one) => one.NodeID === volume.NodeID && volumeNamesOf(one).includes(name));

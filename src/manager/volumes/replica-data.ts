@@ -71,7 +71,10 @@ export function volumeOfData(
 }
 
 /** The reported volumes that have the current data of a replica, or this part of it. */
-export function currentVolumes(view: View, data: Iterable<ReplicaData> = currentData(view).values()): Set<Volume> {
+export function volumesWithCurrentData(
+  view: View,
+  data: Iterable<ReplicaData> = currentData(view).values(),
+): Set<Volume> {
   return new Set([...data].flatMap((one) => volumeOfData(view, one) ?? []));
 }
 

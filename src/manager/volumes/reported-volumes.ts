@@ -10,7 +10,14 @@ import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { replicaOf } from './changes.js';
 import { followGenerations } from './follow-generations.js';
 import { mustNotStartEmpty, waitsOnLoss } from './lost-data.js';
-import { currentData, currentVolumes, hasRun, volumeLocationID, volumeOfData, writeLocation } from './replica-data.js';
+import {
+  currentData,
+  hasRun,
+  volumeLocationID,
+  volumeOfData,
+  volumesWithCurrentData,
+  writeLocation,
+} from './replica-data.js';
 import { namedVolumesOf, volumeNamesByNode } from './task-volumes.js';
 import { removeVolume } from './volume-operations.js';
 
@@ -72,7 +79,7 @@ function operationsOnAbsent(view: View, nodeID: string, report: VolumeReport): O
   const present = new Set(report.Volumes.map(({ Name }) => Name));
   // A former node of the data has copies on record too.
   const isAwaited = (volume: Volume | undefined) =>
-    volume !== undefined && mustNotStartEmpty(view, volume) && currentVolumes(view).has(volume);
+    volume !== undefined && mustNotStartEmpty(view, volume) && volumesWithCurrentData(view).has(volume);
   const removedNames = new Set(report.Removed.filter((name) => !isAwaited(view.volumeOn(nodeID, name))));
   const removed = new Set<Volume | undefined>();
   const operations: OperationInit[] = [];

@@ -10,7 +10,7 @@ import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { replicaOf } from './changes.js';
 import { waitsOnLoss } from './lost-data.js';
 import { rejoinedNodes } from './rejoined-nodes.js';
-import { currentData, currentVolumes, volumeOfData } from './replica-data.js';
+import { currentData, volumeOfData, volumesWithCurrentData } from './replica-data.js';
 import { withHostPaths } from './shown-text.js';
 import { namedVolumesOf, reportsVolumes } from './task-volumes.js';
 
@@ -34,7 +34,9 @@ export function requestVolumeChecks(view: View, nodeWrites: readonly OperationIn
   const local = [...currentData(view).values()].filter(({ isLocal }) => isLocal);
   return [
     ...writes.values(),
-    ...[...currentVolumes(view, local)].map((one) => updateIfUnchanged('Volume', { ...one, IsUnconfirmed: true })),
+    ...[...volumesWithCurrentData(view, local)].map((one) =>
+      updateIfUnchanged('Volume', { ...one, IsUnconfirmed: true }),
+    ),
   ];
 }
 

@@ -21,12 +21,12 @@ import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
 import {
   currentData,
-  currentVolumes,
   dataOfTask,
   hasRun,
   type ReplicaData,
   taskOfData,
   volumeOfData,
+  volumesWithCurrentData,
 } from '../../volumes/replica-data.js';
 import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../volumes/task-volumes.js';
 import { isSharedByHand, unfitNodes } from '../../volumes/unfit-nodes.js';
@@ -97,7 +97,7 @@ export class VolumePlacement {
   exclusionsOf(reconciler: ServiceReconciler, spec: TaskSpec, slot: number): NodeExclusion[] {
     const { view } = this.context;
     const hasCurrentData = (volume: Volume) => {
-      this.#withData ??= currentVolumes(view, this.#currentData());
+      this.#withData ??= volumesWithCurrentData(view, this.#currentData());
       return this.#withData.has(volume);
     };
     const { service } = reconciler;
