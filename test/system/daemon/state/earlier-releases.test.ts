@@ -42,10 +42,12 @@ describe('a state directory of an earlier release', () => {
         level >= 3 && format !== 'format-3' ? [32 * 1024 * 1024, 30] : [undefined, undefined],
       );
       const networks = named(view.list('Network'));
-      assert.deepEqual(
-        [...networks.keys()].sort(),
-        level >= 4 ? ['back', 'lan', 'shop_default', 'six'] : ['back', 'six'],
-      );
+      assert.deepEqual([...networks.keys()].sort(), [
+        'back',
+        ...(level >= 6 ? ['forum_default'] : []),
+        ...(level >= 4 ? ['lan', 'shop_default'] : []),
+        'six',
+      ]);
       assert.equal(subnetsOf(networks.get('six')!).length, 2);
       assert.equal(Buffer.from(named(view.list('Secret')).get('password')!.Spec!.Data).toString(), 'hunter2');
       assert.equal(Buffer.from(named(view.list('Config')).get('site')!.Spec!.Data).toString(), 'worker_processes 1;\n');
