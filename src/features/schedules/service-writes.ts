@@ -66,7 +66,7 @@ function withoutOwnSchedule(after: Service, { view, before }: ServiceUpdate): Se
 function updatedCronjob(after: Service, update: ServiceUpdate): Service {
   const { view, before, now } = update;
   const [isRollback, isRun] = [update.given === undefined, isForced(after, update)];
-  const service = withKeptReplicas(after, before, isRollback);
+  const service = withKeptReplicas(after, update);
   const ends = service.JobStatus === null ? isEndingCronjob(after.Spec) : !isRun;
   const isBetweenRuns = ends && ![...view.tasksOfService(after.ID)].some(isDesiredUp);
   return {
@@ -104,11 +104,12 @@ function withPlainNetworks(view: View, service: Service): Service {
   return { ...service, Spec };
 }
 
-/** A rollback keeps the replicas, and so does the 0 of a compose file. */
-function withKeptReplicas(after: Service, before: Service, isRollback: boolean): Service {
+/** A rollback keeps the replicas, and so does the 0 of a compose file. With Docker's client, only other changes tell that from scaling to 0. */
+function withKeptReplicas(after: Service, { before, given, deploymentID }: ServiceUpdate): Service {
   const Spec = withReplicasOfRuns(after.Spec, before.Spec);
   if (!Spec) return after;
-  const keeps = isRollback || (after.Spec!.Mode!.Replicated!.Replicas === 0 && !differsOnlyInRun(after, before));
+  const isFromFile = deploymentID !== undefined || !differsOnlyInRun(after, before);
+  const keeps = given === undefined || (after.Spec!.Mode!.Replicated!.Replicas === 0 && isFromFile);
   return keeps ? { ...after, Spec } : after;
 }
 

@@ -104,6 +104,16 @@ describe('a deployment and its dry run', () => {
     await deployer.deployUnchanged();
   });
 
+  it('let such a run go on if the file only leaves out a default', async () => {
+    const labels = '{swarm.cronjob.enable: "true", swarm.cronjob.schedule: "0 3 * * *", swarm.cronjob.replicas: "1"}';
+    const backup = (update: string) =>
+      `backup: {image: backup, restart: "no", deploy: {replicas: 0, labels: ${labels}, update_config: {${update}}}}`;
+    await deploy(backup('failure_action: rollback, order: stop-first'));
+    assert.ok(await startRun());
+    const { objects, tasks } = await deploy(backup('failure_action: rollback'));
+    assert.deepEqual([objects, tasks], [['update service shop_backup'], []]);
+  });
+
   it('start no scheduled run when a service with a volume is pruned', async () => {
     await deploy(`${scheduled}, db: {image: db, volumes: ["data:/data"]}`, 'volumes: {data: {}}');
     assert.deepEqual((await deploy(scheduled, '', '--prune')).tasks, ['stop shop_db.1']);

@@ -51,6 +51,9 @@ describe('services with random combinations of all features', function () {
   it('start a run that was planned while a rollback had skipped the job that it waits for', () =>
     simulateEach('features', [35610021], '0.5'));
 
+  it('keep the run of a swarm-cronjob service when a deployment only leaves out a default', () =>
+    simulateEach('features', [36110010], '0.5'));
+
   it('keep problems open that come back with each run of a job', () => {
     const defaults = [
       '0.3',
