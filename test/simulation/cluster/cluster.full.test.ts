@@ -23,6 +23,9 @@ describe('a simulated cluster', function () {
   it('keeps to the parallelism of an update that begins while tasks move', () =>
     simulateEach('cluster', [35810499], '0.5'));
 
+  it('places a task with the volume of a task that was first reported as stopped', () =>
+    simulateEach('clocks', [36106024], '0.5'));
+
   it('stops a global task at once on a node that returns too small for it and a starting task', () =>
     simulateEach('placement', [33020444], '0.5'));
 

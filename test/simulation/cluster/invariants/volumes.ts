@@ -44,7 +44,9 @@ export class VolumeInvariants {
           this.placed.add(`${volume} ${replicaOf(is)} ${is.NodeID}`);
         }
         const state = is.Status?.State ?? '';
-        if (state === was?.Status?.State || (state !== 'running' && state !== 'complete')) continue;
+        // A task that ran only briefly is first reported when it has ended.
+        const hasRunUnseen = Boolean(is.Status?.RunningAt) && !was?.Status?.RunningAt;
+        if (state === was?.Status?.State || (state !== 'running' && state !== 'complete' && !hasRunUnseen)) continue;
         const home = homes.get(replicaOf(is));
         if (home !== undefined && is.CreatedIndex < home.created) continue;
         if (home?.nodeID === is.NodeID && Number.isFinite(home.since)) continue;
