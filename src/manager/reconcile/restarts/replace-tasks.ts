@@ -14,7 +14,7 @@ import { isPreempted, isTaskEnded, isTaskRunning } from '../slots/task-state.js'
 import { isBesideCanary } from '../updates/canary-slots.js';
 import { hasListenTimedOut } from '../updates/listen-timeout.js';
 import { isSlotOutdated } from '../updates/rolling-update.js';
-import { restartPreviousRelease } from './previous-release.js';
+import { restartPreviousRelease, servesUntilRelease } from './previous-release.js';
 import { shouldRestart } from './restart-attempts.js';
 import { restartDelayedUntil, restartTime } from './restart-delay.js';
 import { spareIfLost } from './spare-tasks.js';
@@ -95,6 +95,7 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
     const successor = slot.live.find((other) => other !== task && isKept(reconciler, slot, other));
     if (successor === undefined) reconciler.createTask(slot, { replaces: task });
     if (successor === undefined || (successor.StartAfter === '' && !hasListenTimedOut(reconciler, successor))) return;
+    if (servesUntilRelease(reconciler, task)) return; // the release cannot be tried again yet
   }
   if (nodes.condition(task.NodeID) === 'gone') reconciler.plan.orphanTask(task, reconciler.now);
   reconciler.stopTask(slot, spareIfLost(reconciler, slot, task));

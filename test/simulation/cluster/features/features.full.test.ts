@@ -54,6 +54,9 @@ describe('services with random combinations of all features', function () {
   it('keep the run of a swarm-cronjob service when a deployment only leaves out a default', () =>
     simulateEach('features', [36110010], '0.5'));
 
+  it('keep the previous release on a drained node while one that has failed waits for another service', () =>
+    simulateEach('features', [36210005], '0.5'));
+
   it('keep problems open that come back with each run of a job', () => {
     const defaults = [
       '0.3',
