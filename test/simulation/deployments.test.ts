@@ -11,4 +11,7 @@ describe('generated stacks', function () {
 
   it('keep a global sidecar that is never restarted through an update of the service that it joins', () =>
     simulateEach('deployments', [96020204], '0.4'));
+
+  it('have a dry run that warns of a rollback which cannot complete', () =>
+    simulateEach('deployments', [36310489], '0.5'));
 });

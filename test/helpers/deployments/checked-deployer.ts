@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ObjectPreview } from '../../../src/features/stacks/cli/apply/preview.js';
+import { isUpdating } from '../../../src/manager/reconcile/policy.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../src/model/service/depends-on.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
@@ -237,7 +238,7 @@ class Recorder {
     const waiting = [...this.#created].flatMap((id) => store.get('Task', id) ?? []).filter(isWaiting);
     const unfinished = this.cluster
       .services()
-      .filter(({ ID, UpdateStatus }) => UpdateStatus?.State === 'updating' && this.#concerned.has(ID));
+      .filter(({ ID, UpdateStatus }) => isUpdating(UpdateStatus) && this.#concerned.has(ID));
     const tasks = [
       ...this.#tasks,
       ...waiting.map((task) => `wait ${nameOf(task)}`),
