@@ -57,6 +57,9 @@ describe('services with random combinations of all features', function () {
   it('keep the previous release on a drained node while one that has failed waits for another service', () =>
     simulateEach('features', [36210005], '0.5'));
 
+  it('replace a task by a plan that was made just before its node came back', () =>
+    simulateEach('features', [36410501], '0.5'));
+
   it('keep problems open that come back with each run of a job', () => {
     const defaults = [
       '0.3',

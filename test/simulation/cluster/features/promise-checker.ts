@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import type { Host } from '../hosts/host.js';
+import { ReturnedNodes } from '../invariants/stale-plans.js';
 import { listeningPromises } from './listening.js';
 import { httpPromises } from './promises/http.js';
 import { ownWritePromises } from './promises/own-writes.js';
@@ -40,6 +41,7 @@ export class PromiseChecker {
   verdicts = 0;
   /** By the service's ID. */
   private readonly pasts = new Map<string, Past>();
+  private readonly returned = new ReturnedNodes();
 
   /** `now`: milliseconds since 1970. */
   constructor(private readonly now: () => number) {}
@@ -62,7 +64,9 @@ export class PromiseChecker {
   }
 
   /** Throws the first promise that the commit breaks. */
-  check({ changes, origin, index }: Commit, view: View): void {
+  check(commit: Commit, view: View): void {
+    const { changes, origin, index } = commit;
+    this.returned.note(commit);
     for (const { kind, before, after } of changes) {
       if (after === undefined) continue;
       const breach =
@@ -130,6 +134,7 @@ export class PromiseChecker {
       now: this.now(),
       past: this.pastOf(service),
       pastOf: (other) => this.pastOf(other),
+      wasJustDown: (nodeID) => this.returned.wasJustDown(view.index, nodeID),
     };
   }
 }

@@ -4,11 +4,9 @@ import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js
 import type { Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { hasOneAttempt, isSkippedByRollback } from './release-jobs.js';
+import { plansUnderWay_max } from './stale-plans.js';
 
 // What must hold of `shoal.depends-on`, said anew and simply: nothing of src/manager/reconcile is used, nor what it remembers in a service.
-
-/** Entries that may come between what a plan is made from and the plan. */
-const plansUnderWay_max = 10;
 
 /** No service starts for the first time before the one that it depends on. To be told every commit of every manager. */
 export class FirstStartInvariants {

@@ -4,14 +4,13 @@ import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js
 import type { Node, Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { claimedAround, exceededCapacity, satisfiesConstraints } from './placement.js';
+import { isDown, plansUnderWay_max, ReturnedNodes } from './stale-plans.js';
 
 // What must hold of updates and restarts, said anew and simply: nothing of src/manager/reconcile is used.
 
 /** Past its stop grace, a predecessor that will not end holds its successor up for a minute and no longer. */
 const patience_ms = 60_000;
 const stopGrace_ms = 10_000;
-/** Entries that may come between what a plan is made from and the plan. */
-const plansUnderWay_max = 10;
 
 /**
  * How many tasks run at once: of a slot never more than the order of updates allows, and of slots never more are under way to a new
@@ -19,8 +18,7 @@ const plansUnderWay_max = 10;
  */
 export class RollingUpdateInvariants {
   private seen = 0;
-  /** Entry in which a node last was down: a plan may have been made just before it came back. */
-  private readonly downAt = new Map<string, number>();
+  private readonly returned = new ReturnedNodes();
   /** By task: the entry that told that it runs. */
   private readonly runsSince = new Map<string, number>();
   /** Entry in which a service's order last allowed a successor to start first. */
@@ -37,14 +35,15 @@ export class RollingUpdateInvariants {
   private readonly impatient = new Set<string>();
   readonly counts = { handovers: 0, steps: 0, reliefs: 0 };
 
-  check(view: View, { index, changes, origin, time }: Commit): void {
+  check(view: View, commit: Commit): void {
+    const { index, changes, origin, time } = commit;
     if (index <= this.seen) return;
     this.seen = index;
     if (origin === 'snapshot') return; // what happened in between is not seen
+    this.returned.note(commit);
     const before = new Map<string, Task | undefined>();
     const services = new Map<string, boolean>(); // whether the update took a step in this entry
     for (const change of changes) {
-      if (change.kind === 'Node' && isDown(change.before as Node | undefined)) this.downAt.set(change.id, index);
       if (change.kind === 'Service') this.noteService(change.after as Service | undefined, index);
       if (change.kind !== 'Task') continue;
       before.set(change.id, change.before as Task | undefined);
@@ -97,7 +96,7 @@ export class RollingUpdateInvariants {
     const others = [...view.tasksOfService(task.ServiceID)].filter(
       (other) => other.ID !== task.ID && slotOf(other) === slotOf(task) && other.DesiredState !== 'remove',
     );
-    const live = others.filter((other) => mayRun(view, other) && !this.wasJustDown(index, other.NodeID));
+    const live = others.filter((other) => mayRun(view, other) && !this.returned.wasJustDown(index, other.NodeID));
     const wanted = live.filter(shallRun);
     const told_ms = (other: Task) => now_ms - Date.parse(other.UpdatedAt);
     // A task that only drains, beside one that serves in its place, holds up the next for ten seconds.
@@ -126,7 +125,12 @@ export class RollingUpdateInvariants {
     before: ReadonlyMap<string, Task | undefined>,
   ): void {
     const served = was.DesiredState === 'running' && was.Status?.State === 'running' && DesiredState === 'shutdown';
-    if (!served || was.PreemptedBy !== '' || this.wasJustDown(index, was.NodeID) || this.runsOnlyJust(index, was))
+    if (
+      !served ||
+      was.PreemptedBy !== '' ||
+      this.returned.wasJustDown(index, was.NodeID) ||
+      this.runsOnlyJust(index, was)
+    )
       return;
     const node = view.get('Node', was.NodeID);
     if (node?.Status?.State !== 'ready' || !satisfiesConstraints(node, was.Spec)) return;
@@ -146,11 +150,6 @@ export class RollingUpdateInvariants {
       awaited.length === 0 || awaited.some(({ Status }) => !isLaterState('ready', Status?.State ?? '')),
       `entry ${index}: ${was.Name} ${was.ID} is to stop, and its successor is ${awaited.map(({ Status }) => Status?.State)}`,
     );
-  }
-
-  /** Whether a plan that is carried out now may have taken the node for lost. */
-  private wasJustDown(index: number, nodeID: string): boolean {
-    return index - (this.downAt.get(nodeID) ?? Number.NEGATIVE_INFINITY) <= plansUnderWay_max;
   }
 
   /** Whether a plan that is carried out now may have found the task not running yet. */
@@ -181,7 +180,8 @@ export class RollingUpdateInvariants {
     if (replaced === undefined || replaced.SpecVersion === task.SpecVersion || task.JobIteration !== null) return false;
     const node = view.get('Node', replaced.NodeID);
     const served = replaced.Status?.State === 'running' && shallRun(replaced) && keeps(view, node, replaced, task);
-    if (!served || this.wasJustDown(index, replaced.NodeID) || this.runsOnlyJust(index, replaced)) return false;
+    if (!served || this.returned.wasJustDown(index, replaced.NodeID) || this.runsOnlyJust(index, replaced))
+      return false;
     this.underWay.set(task.ID, task.ServiceID);
     this.counts.steps++;
     return true;
@@ -251,10 +251,6 @@ function shallRun(task: Task): boolean {
 function mayRun(view: View, task: Task): boolean {
   const node = view.get('Node', task.NodeID);
   return node !== undefined && !isDown(node) && !isFinal(task.Status?.State ?? '');
-}
-
-function isDown(node: Node | undefined): boolean {
-  return node?.Status?.State === 'down';
 }
 
 /** Whether the node goes on with the replaced task but for the update. */

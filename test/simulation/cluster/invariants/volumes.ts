@@ -6,9 +6,7 @@ import type { Node, Task, VolumeChange } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
 import { labelNames } from '../../../../src/worker/container/labels.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
-
-/** Entries that may come between what a plan is made from and the plan. */
-const plansUnderWay_max = 10;
+import { plansUnderWay_max } from './stale-plans.js';
 
 interface Home {
   nodeID: string;

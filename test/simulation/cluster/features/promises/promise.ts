@@ -11,6 +11,7 @@ export interface Moment {
   now: number;
   past: Past;
   pastOf(other: Service): Past;
+  wasJustDown(nodeID: string): boolean;
 }
 
 /** What has happened to a service. */

@@ -91,10 +91,11 @@ export const updatePromises: readonly GuidePromise[] = [
   },
   {
     says: 'services: a task that runs the present version on an active node is stopped only to move, to make room, to get a port, or as one too many',
-    onTask({ view, service, tasks }, task, before) {
+    onTask({ view, service, tasks, wasJustDown }, task, before) {
       if (before === undefined || !isServing(before) || isWanted(task) || isScheduled(service)) return false;
       const node = view.get('Node', task.NodeID);
-      const mustLeave = node?.Spec?.Availability === 'drain' || node?.Status?.State !== 'ready';
+      const mustLeave =
+        node?.Spec?.Availability === 'drain' || node?.Status?.State !== 'ready' || wasJustDown(task.NodeID);
       const isDisplaced = task.Rebalancing === 'moving' || task.PreemptedBy !== '';
       const slots = new Set(tasks.filter(isWanted).map(({ Name }) => Name));
       const isSurplus = !slots.has(task.Name) && slots.size >= (replicasOf(service) ?? Number.POSITIVE_INFINITY);
