@@ -14,4 +14,7 @@ describe('generated stacks', function () {
 
   it('have a dry run that warns of a rollback which cannot complete', () =>
     simulateEach('deployments', [36310489], '0.5'));
+
+  it('let a job end before the task whose namespaces it shares moves to the data of another', () =>
+    simulateEach('deployments', [36537006], '0.5'));
 });

@@ -4,10 +4,11 @@ import { hasExited } from '../../../model/task/restart-policy.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
 import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../volumes/task-volumes.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
-import { isOlder, isTaskRunning } from '../slots/task-state.js';
+import { isOlder, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
 
 // A new task goes where the data of those is that share its namespaces (volumes.ts). But it may have got its node before their services were created.
 // Then it follows them, and runs on until its successor there is prepared.
@@ -20,8 +21,11 @@ export function nodeOfCompanions(reconciler: ServiceReconciler, slot: Slot, task
 /** Gives such a task a successor. If that fails, the restart policy says when there is another. */
 export function followCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   if (destinationOf(reconciler, slot, task) === undefined) return;
-  if (!isTaskRunning(task)) {
-    reconciler.plan.awaitServices(task.ServiceID, [task.ServiceName]); // it is planned again once it runs
+  // The move would interrupt a job in its namespaces, and that may have only one attempt.
+  const jobs = sharersOf(reconciler.context.view, task).filter((one) => one.JobIteration !== null && !isTaskEnded(one));
+  if (!isTaskRunning(task) || jobs.length > 0) {
+    const names = [task, ...jobs].map(({ ServiceName }) => ServiceName);
+    reconciler.plan.awaitServices(task.ServiceID, names); // it is planned again once it runs, or a job ends
     return;
   }
   const hasFailed = slot.ended.some((one) => one.ReplacesTaskID === task.ID && hasExited(one));
@@ -46,6 +50,9 @@ function destinationOf(reconciler: ServiceReconciler, slot: Slot, task: Task): s
 
 const sharesWith = (one: Task, other: Task) => one.NamespaceContainer === containerName(other);
 
+const sharersOf = (view: View, task: Task): Task[] =>
+  [...view.tasksOfNode(task.NodeID)].filter((one) => isDesiredUp(one) && sharesWith(one, task));
+
 function nodesOfData({ NodeID, Status }: Task): readonly string[] {
   return NodeID === '' ? nodeIDsOf(Status, 'volume-node') : [NodeID];
 }
@@ -55,8 +62,7 @@ function isFreeToLeave(reconciler: ServiceReconciler, task: Task): boolean {
   const { context, isGlobal, jobIteration, restartPolicy, specMatch } = reconciler;
   if (isGlobal || jobIteration !== undefined || restartPolicy.condition === 'none') return false;
   if (task.NamespaceContainer !== '' || !specMatch.isUpToDate(task)) return false;
-  const neighbours = [...context.view.tasksOfNode(task.NodeID)];
-  const group = [task, ...neighbours.filter((one) => isDesiredUp(one) && sharesWith(one, task))];
+  const group = [task, ...sharersOf(context.view, task)];
   const hasData = (one: Task) => hasVolumeOfNode(context.view, one) || writesToHost(one.Spec);
   return !group.some(hasData) && anonymousMountsOf(context.view, group).size === 0;
 }
