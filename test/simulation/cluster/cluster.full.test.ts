@@ -26,6 +26,9 @@ describe('a simulated cluster', function () {
   it('places a task with the volume of a task that was first reported as stopped', () =>
     simulateEach('clocks', [36106024], '0.5'));
 
+  it('preempts a task on one node for each of two tasks that are placed together', () =>
+    simulateEach('placement', [36604003], '0.5'));
+
   it('stops a global task at once on a node that returns too small for it and a starting task', () =>
     simulateEach('placement', [33020444], '0.5'));
 

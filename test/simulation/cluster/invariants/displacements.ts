@@ -29,16 +29,18 @@ export class DisplacementInvariants {
     this.counts.preemptions++;
     assert.ok(yieldsTo(view, task, view.byName('Service', task.PreemptedBy)), `${what}, which has no right to it`);
     const here = [...view.tasksOfNode(task.NodeID)];
-    const heir = here.find(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
-    assert.ok(heir !== undefined, `${what}, which does not come`);
+    // Tasks are placed one at a time, so a later one may also wait for what an earlier one has preempted.
+    const heirs = here.filter(({ AwaitedTaskIDs }) => AwaitedTaskIDs.includes(task.ID));
+    assert.ok(heirs.length > 0, `${what}, which does not come`);
     // A task that was lost with its node runs on there, and keeps its resources until it is adopted or given up. One that has moved may drain for an hour.
-    const others = here.filter(
+    const staying = here.filter(
       (other) =>
-        (isWanted(other) || isSpared(other) || (other.Rebalancing === 'moving' && other.Status?.State === 'running')) &&
-        !heir.AwaitedTaskIDs.includes(other.ID),
+        isWanted(other) || isSpared(other) || (other.Rebalancing === 'moving' && other.Status?.State === 'running'),
     );
     const there = view.get('Node', task.NodeID)?.Description?.Resources?.NanoCPUs ?? 0;
-    assert.ok(reservedBy([...others, task]) > there, `${what}, which has room beside it`);
+    const needsIt = ({ AwaitedTaskIDs }: Task) =>
+      reservedBy([...staying.filter(({ ID }) => !AwaitedTaskIDs.includes(ID)), task]) > there;
+    assert.ok(heirs.some(needsIt), `${what}, which has room beside it`);
   }
 
   private checkMoved(view: View, task: Task, what: string): void {
