@@ -17,4 +17,7 @@ describe('generated stacks', function () {
 
   it('let a job end before the task whose namespaces it shares moves to the data of another', () =>
     simulateEach('deployments', [36537006], '0.5'));
+
+  it('are not changed by a second deployment during which the watch of a release begins', () =>
+    simulateEach('deployments', [36637004], '0.5'));
 });

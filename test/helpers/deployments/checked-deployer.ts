@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import type { ObjectPreview } from '../../../src/features/stacks/cli/apply/preview.js';
 import { isUpdating } from '../../../src/manager/reconcile/policy.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
@@ -122,15 +123,34 @@ export class CheckedDeployer {
 
   /** Throws if the deployment announces or writes anything. */
   async deployUnchanged(...flags: string[]): Promise<void> {
-    const { index } = this.cluster.store;
-    const { previews, isRefused, warnings } = await this.deploy(...flags);
+    const commits: Commit[] = [];
+    const stopWatching = this.cluster.store.watch((commit) => commits.push(commit));
+    const { previews, isRefused, warnings } = await this.deploy(...flags).finally(stopWatching);
     assert.ok(!isRefused, warnings.join('\n'));
     assert.deepEqual(
       previews.map(({ action, name, preview, changes = preview?.Changes }) => ({ action, name, changes })),
       [],
     );
-    assert.equal(this.cluster.store.index, index, 'something was written');
+    assert.ok(commits.every(isOfReleaseWatch), 'something was written');
   }
+}
+
+/** The watch of an earlier release is periodic, and stores its progress whenever time passes. */
+function isOfReleaseWatch({ origin, changes }: Commit): boolean {
+  const apartFromRelease = (one: unknown) => {
+    const { Release, BackgroundWrites, Version, UpdatedAt, ...rest } = one as Service;
+    return rest;
+  };
+  return (
+    origin === 'reconcile' &&
+    changes.every(
+      ({ kind, before, after }) =>
+        kind === 'Service' &&
+        (before as Service | undefined)?.Release?.State === 'open' &&
+        after !== undefined &&
+        isDeepStrictEqual(apartFromRelease(before), apartFromRelease(after)),
+    )
+  );
 }
 
 const linesOf = (text: string) => text.split('\n').filter((line) => line !== '');
