@@ -72,7 +72,7 @@ function updatedCronjob(after: Service, update: ServiceUpdate): Service {
   return {
     ...(isRun ? withKeptRollback(view, service, before) : service),
     ...(isRollback && withForceUpdate(service, forceUpdateOf(before))), // another one would be a run
-    ...(after.Spec?.Mode?.Replicated?.Replicas === 0 && { ImportedRun: undefined }), // scaling it up again runs it
+    ...(service.Spec?.Mode?.Replicated?.Replicas === 0 && { ImportedRun: undefined }), // scaling it up again runs it
     ...(isBetweenRuns && { UpdateStatus: completedUpdate(now), JobStatus: service.JobStatus && before.JobStatus }),
   };
 }

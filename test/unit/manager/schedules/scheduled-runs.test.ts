@@ -523,6 +523,16 @@ describe('a service with a schedule', () => {
       assert.equal(cluster.running('old').length, 3);
     });
 
+    it('also waits after an import if a file with no replicas is deployed', () => {
+      cluster.declare('old', labels, { ...spec, Mode: { Replicated: { Replicas: 1 } } });
+      cluster.commit([{ Action: 'update', Service: { ...cluster.service('old'), ImportedRun: 0 } }]);
+      setReplicas(0, 'job:2');
+      cluster.pass(minute);
+      assert.deepEqual(cluster.tasks('old'), []);
+      cluster.pass(hour);
+      assert.deepEqual(cluster.images(cluster.running('old')), ['job:2']);
+    });
+
     it('is not due for times before its labels changed', () => {
       cluster.taskOutcome = () => 'complete';
       cluster.declare('old', { ...labels, 'swarm.cronjob.schedule': '0 3 * * *' }, spec);
