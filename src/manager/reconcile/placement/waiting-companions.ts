@@ -1,5 +1,6 @@
 import { constraintMatcher } from '../../../model/node/constraints.js';
 import { hasReason, nodeIDsOf } from '../../../model/reasons/reasons.js';
+import { isNeverRestarted } from '../../../model/service/release-jobs.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -21,8 +22,8 @@ export function nodeOfCompanions(reconciler: ServiceReconciler, slot: Slot, task
 /** Gives such a task a successor. If that fails, the restart policy says when there is another. */
 export function followCompanions(reconciler: ServiceReconciler, slot: Slot, task: Task): void {
   if (destinationOf(reconciler, slot, task) === undefined) return;
-  // The move would interrupt a job in its namespaces, and that may have only one attempt.
-  const jobs = sharersOf(reconciler.context.view, task).filter((one) => one.JobIteration !== null && !isTaskEnded(one));
+  const { view } = reconciler.context;
+  const jobs = sharersOf(view, task).filter((one) => isOnlyAttempt(view, one)); // the move would interrupt them
   if (!isTaskRunning(task) || jobs.length > 0) {
     const names = [task, ...jobs].map(({ ServiceName }) => ServiceName);
     reconciler.plan.awaitServices(task.ServiceID, names); // it is planned again once it runs, or a job ends
@@ -52,6 +53,12 @@ const sharesWith = (one: Task, other: Task) => one.NamespaceContainer === contai
 
 const sharersOf = (view: View, task: Task): Task[] =>
   [...view.tasksOfNode(task.NodeID)].filter((one) => isDesiredUp(one) && sharesWith(one, task));
+
+/** Whether the task runs a job that is not restarted. */
+function isOnlyAttempt(view: View, task: Task): boolean {
+  const service = view.get('Service', task.ServiceID);
+  return service !== undefined && task.JobIteration !== null && !isTaskEnded(task) && isNeverRestarted(service);
+}
 
 function nodesOfData({ NodeID, Status }: Task): readonly string[] {
   return NodeID === '' ? nodeIDsOf(Status, 'volume-node') : [NodeID];

@@ -95,6 +95,25 @@ describe('a service that runs before another one comes to share its network, wit
     assert.deepEqual(places(), [['node2'], ['node2']]);
   });
 
+  for (const [Condition, meanwhile] of [
+    ['none', [['node1'], []]],
+    ['on-failure', [['node2'], ['node2']]],
+  ] as const) {
+    it(`waits for a job in its network only if that is not restarted: ${Condition}`, () => {
+      start();
+      const ContainerSpec = { Image: 'job:1', OptionLabels: { 'shoal.network-mode': 'service:vpn' } };
+      const TaskTemplate = { ContainerSpec, RestartPolicy: { Condition } };
+      cluster.create('job', 1, { Mode: { ReplicatedJob: {} }, TaskTemplate });
+      cluster.settle();
+      share('db', 'data');
+      cluster.settle();
+      assert.deepEqual([places(), cluster.nodesOf('job')], [meanwhile, meanwhile[0]]);
+      cluster.report(cluster.running('job')[0]!, 'complete');
+      cluster.settle();
+      assert.deepEqual(places(), [['node2'], ['node2']]);
+    });
+  }
+
   it('stays if it has data itself, may not run there, or is not to be restarted', () => {
     const specs = [
       mounting([volumeMount('keys')]),
