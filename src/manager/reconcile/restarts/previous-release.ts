@@ -20,9 +20,17 @@ export function servesUntilRelease(reconciler: ServiceReconciler, task: Task): b
   return awaitedDependency(reconciler) !== undefined && task.SpecVersion <= lastStartedVersion(reconciler);
 }
 
-/** Replaces such a task after it was stopped, and returns whether it did. The release's waiting task makes room, and the update creates it again. */
-export function restartPreviousRelease(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  if (!servesUntilRelease(reconciler, task) || !shouldRestart(reconciler, slot, task)) return false;
+/**
+ * Replaces such a task after it was stopped, and returns whether it did. The release's waiting task makes room, and the update creates it again.
+ * `follows`: it has lost its shared namespaces, so the restart policy does not apply.
+ */
+export function restartPreviousRelease(
+  reconciler: ServiceReconciler,
+  slot: Slot,
+  task: Task,
+  follows = false,
+): boolean {
+  if (!servesUntilRelease(reconciler, task) || !(follows || shouldRestart(reconciler, slot, task))) return false;
   if (slot.live.some((other) => other.NodeID !== '' || reconciler.isNew(other))) return false;
   const delay = hasExited(task) && { startAfter: restartTime(reconciler, slot, task) };
   for (const waiting of [...slot.live]) reconciler.stopTask(slot, waiting, 'remove');

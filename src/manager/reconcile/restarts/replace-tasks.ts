@@ -89,7 +89,9 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
   // Following the task whose namespaces it shares is part of that one's update, and no restart.
   const follows = !lost && reconciler.jobIteration === undefined && hasLostNamespaces(reconciler.context.view, task);
   const replaceable = (restartPolicy.condition !== 'none' || follows) && !reconciler.isGlobal;
-  if (!lost && replaceable && isTaskRunning(task) && specMatch.mayKeepNode(task) && !isPreempted(task)) {
+  // Without its namespaces it cannot serve until a release that waits for another service, so it is restarted as it was.
+  const canServe = !lost && isTaskRunning(task) && !(follows && servesUntilRelease(reconciler, task));
+  if (canServe && replaceable && specMatch.mayKeepNode(task) && !isPreempted(task)) {
     // On a node that is drained, or has become too small, a task runs until its successor is prepared (start-first: until that runs).
     // It stops at once where constraints forbid it the node, as with Docker, when a successor has failed, and for a task with a higher priority.
     const successor = slot.live.find((other) => other !== task && isKept(reconciler, slot, other));
@@ -99,9 +101,9 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
   }
   if (nodes.condition(task.NodeID) === 'gone') reconciler.plan.orphanTask(task, reconciler.now);
   reconciler.stopTask(slot, spareIfLost(reconciler, slot, task));
-  if (replaceable && restartPreviousRelease(reconciler, slot, task)) return;
   const followsOnItsNode = follows && reconciler.isGlobal && isEligibleNode(reconciler, nodes.get(slot.nodeID));
-  if ((replaceable || followsOnItsNode) && !hasSuccessor(reconciler, slot, task) && !hasRunningTask(reconciler, slot)) {
+  if (!(replaceable || followsOnItsNode) || restartPreviousRelease(reconciler, slot, task, follows)) return;
+  if (!hasSuccessor(reconciler, slot, task) && !hasRunningTask(reconciler, slot)) {
     const startAfter = lost ? inheritedDelay(reconciler, task) : undefined;
     reconciler.createTask(slot, { replaces: task, ...(startAfter !== undefined && { startAfter, isCounted: true }) });
   }

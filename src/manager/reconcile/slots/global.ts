@@ -1,6 +1,7 @@
 import { isSchedulable } from '../../../model/node/availability.js';
 import type { Node } from '../../../model/types.js';
 import { removeSlot } from '../cleanup/task-history.js';
+import { servesUntilRelease } from '../restarts/previous-release.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from './replicated.js';
 
@@ -38,14 +39,16 @@ function stopOnIneligibleNodes(reconciler: ServiceReconciler): void {
 /**
  * Removes pending tasks whose node is no longer eligible, or whose spec is outdated. They do not run, so no rolling update is needed to
  * replace them, and one would wait for them. Returns the eligible nodes that need a new task now, whatever the restart policy says of
- * earlier tasks there.
+ * earlier tasks there. A restart of the previous release stays while the next one cannot start.
  */
 function discardPending(reconciler: ServiceReconciler, eligible: ReadonlySet<string>): Set<string> {
   const vacated = new Set<string>();
   for (const slot of reconciler.slots.values()) {
     for (const task of [...slot.live]) {
       const isPending = task.NodeID === '' && !reconciler.isNew(task);
-      if (!isPending || (eligible.has(slot.nodeID) && reconciler.specMatch.isUpToDate(task))) continue;
+      if (!isPending) continue;
+      if (eligible.has(slot.nodeID) && (reconciler.specMatch.isUpToDate(task) || servesUntilRelease(reconciler, task)))
+        continue;
       slot.live.splice(slot.live.indexOf(task), 1);
       reconciler.plan.removeTask(task);
       if (eligible.has(slot.nodeID) && slot.live.length === 0) vacated.add(slot.nodeID);

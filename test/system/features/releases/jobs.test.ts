@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { defaultsFields } from '../../../../src/model/defaults/versions.js';
+import { containerName } from '../../../../src/model/task/task-names.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
 const afterJob = 'depends_on: {migrate: {condition: service_completed_successfully}}';
@@ -114,6 +115,26 @@ describe('the migration job of a release', () => {
     cluster.pass(10);
     assert.deepEqual([running().filter(({ NodeID }) => NodeID !== lost).length, runsOf('1')], [1, 2]);
   });
+
+  for (const settings of ['restart: always', 'restart: "no"', 'deploy: {mode: global}']) {
+    it(`does not keep the old release from following the task whose network it shares: ${settings}`, async () => {
+      for (const tag of ['1', '2']) {
+        const web = `web: {${image(tag)}, ${afterJob}, network_mode: "service:vpn", ${settings}}`;
+        const services = `migrate: {${image(`job${tag}`)}}, vpn: {image: vpn, deploy: {mode: global}}, ${web}`;
+        await cluster.change(`${cluster.deployment(`services: {${services}}`)} -d`, 10);
+        cluster.keepsRunning = true;
+      }
+      const old = serving();
+      cluster.report({ State: 'failed' }, 'shop_vpn');
+      cluster.pass(15);
+      const networks = running('vpn').map(containerName);
+      const joined = running().filter(({ NamespaceContainer }) => networks.includes(NamespaceContainer));
+      assert.deepEqual([serving(), joined], [old, running()]);
+      cluster.report({ State: 'complete' }, 'shop_migrate');
+      cluster.pass(30);
+      assert.deepEqual([serving(), (await cluster.history()).at(-1)], [old.replaceAll('1', '2'), 'succeeded']);
+    });
+  }
 
   it('of another stack does not show its error in the cause of the rollback', async () => {
     await cluster.deploy('1', '', 10);
