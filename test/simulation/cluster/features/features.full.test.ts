@@ -60,6 +60,9 @@ describe('services with random combinations of all features', function () {
   it('replace a task by a plan that was made just before its node came back', () =>
     simulateEach('features', [36410501], '0.5'));
 
+  it('start no update of a global service whose tasks all wait for room after a rollback', () =>
+    simulateEach('features', [37110528], '0.5'));
+
   it('keep problems open that come back with each run of a job', () => {
     const defaults = [
       '0.3',

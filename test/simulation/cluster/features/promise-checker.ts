@@ -7,7 +7,7 @@ import { listeningPromises } from './listening.js';
 import { httpPromises } from './promises/http.js';
 import { ownWritePromises } from './promises/own-writes.js';
 import { placementPromises } from './promises/placement.js';
-import { type GuidePromise, isServing, type Moment, type Past } from './promises/promise.js';
+import { type GuidePromise, isServing, isUnplaced, isWanted, type Moment, type Past } from './promises/promise.js';
 import { runPromises } from './promises/runs.js';
 import { scalingPromises } from './promises/scaling.js';
 import { statusPromises } from './promises/status.js';
@@ -106,7 +106,7 @@ export class PromiseChecker {
     const isNew = !isOff && image !== versionOf(before.Spec) && !tasks.some(({ Spec }) => imageOf(Spec) === image);
     const hadRunningTask = tasks.some((task) => isServing(task) && !cannotRun(imageOf(task.Spec)));
     const isRollback = stateOf(service) === 'rollback_started';
-    const replacesNothing = tasks.length > 0 && tasks.every(({ NodeID }) => NodeID === '');
+    const replacesNothing = tasks.some(isUnplaced) && tasks.filter(isWanted).every(isUnplaced);
     const isUndecided = isUpdating(before) || isPaused(before) || !tasks.some(({ Spec }) => imageOf(Spec) === image);
     past.isImageByLeader = !isByUser || (past.isImageByLeader && image === versionOf(before.Spec) && isUndecided);
     past.changedAt = now;
