@@ -15,6 +15,9 @@ describe('a simulated cluster', function () {
   it('keeps its guarantees with seeds of "rebalancing" that once failed', () =>
     simulateEach('rebalancing', [3], '0.1'));
 
+  it('may show a rollback that got no answer, although its repetition was refused', () =>
+    simulateEach('rebalancing', [37110529], '0.5'));
+
   it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
   it('stops the older of two running tasks of a slot when another update begins', () =>

@@ -154,6 +154,7 @@ export class User {
     const change = Number(service.PreviousSpec?.Labels.change);
     const UpdateStatus = { State: 'rollback_started' as const, StartedAt: timestamp(this.clock) };
     const JobStatus = nextRun(service);
+    const isRepeated = fate.possible.has(change);
     fate.possible.set(change, 'update');
     const outcome = await this.propose(host, {
       Action: 'update',
@@ -166,6 +167,7 @@ export class User {
         JobStatus,
       },
     });
+    if (isRepeated && outcome === 'refused') return; // the earlier attempt, which got no answer, may be the reason
     this.learn(fate, outcome, change, service.ID);
   }
 
