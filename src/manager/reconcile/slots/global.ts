@@ -1,7 +1,6 @@
 import { isSchedulable } from '../../../model/node/availability.js';
-import type { Node } from '../../../model/types.js';
+import type { Node, Task } from '../../../model/types.js';
 import { removeSlot } from '../cleanup/task-history.js';
-import { servesUntilRelease } from '../restarts/previous-release.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { countsAsReplica } from './replicated.js';
 
@@ -39,7 +38,7 @@ function stopOnIneligibleNodes(reconciler: ServiceReconciler): void {
 /**
  * Removes pending tasks whose node is no longer eligible, or whose spec is outdated. They do not run, so no rolling update is needed to
  * replace them, and one would wait for them. Returns the eligible nodes that need a new task now, whatever the restart policy says of
- * earlier tasks there. A restart of the previous release stays while the next one cannot start.
+ * earlier tasks there.
  */
 function discardPending(reconciler: ServiceReconciler, eligible: ReadonlySet<string>): Set<string> {
   const vacated = new Set<string>();
@@ -47,7 +46,7 @@ function discardPending(reconciler: ServiceReconciler, eligible: ReadonlySet<str
     for (const task of [...slot.live]) {
       const isPending = task.NodeID === '' && !reconciler.isNew(task);
       if (!isPending) continue;
-      if (eligible.has(slot.nodeID) && (reconciler.specMatch.isUpToDate(task) || servesUntilRelease(reconciler, task)))
+      if (eligible.has(slot.nodeID) && (reconciler.specMatch.isUpToDate(task) || isLeftToUpdate(reconciler, task)))
         continue;
       slot.live.splice(slot.live.indexOf(task), 1);
       reconciler.plan.removeTask(task);
@@ -55,4 +54,9 @@ function discardPending(reconciler: ServiceReconciler, eligible: ReadonlySet<str
     }
   }
   return vacated;
+}
+
+/** Whether the task restarts the previous release. It has taken the place of the update's task, so only the update may replace it. */
+function isLeftToUpdate({ service: { UpdateStatus: status } }: ServiceReconciler, task: Task): boolean {
+  return status?.State === 'updating' && task.ReplacesTaskID !== '' && task.CreatedAt >= (status.StartedAt ?? '');
 }

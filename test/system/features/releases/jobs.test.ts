@@ -116,16 +116,22 @@ describe('the migration job of a release', () => {
     assert.deepEqual([running().filter(({ NodeID }) => NodeID !== lost).length, runsOf('1')], [1, 2]);
   });
 
+  /** Replaces the tasks of `vpn` while the second release of its sidecar `web` waits for the job. Returns what served before. */
+  const crashVpn = async (settings: string) => {
+    for (const tag of ['1', '2']) {
+      const web = `web: {${image(tag)}, ${afterJob}, network_mode: "service:vpn", ${settings}}`;
+      const services = `migrate: {${image(`job${tag}`)}}, vpn: {image: vpn, deploy: {mode: global}}, ${web}`;
+      await cluster.change(`${cluster.deployment(`services: {${services}}`)} -d`, 10);
+      cluster.keepsRunning = true;
+    }
+    const old = serving();
+    cluster.report({ State: 'failed' }, 'shop_vpn');
+    return old;
+  };
+
   for (const settings of ['restart: always', 'restart: "no"', 'deploy: {mode: global}']) {
     it(`does not keep the old release from following the task whose network it shares: ${settings}`, async () => {
-      for (const tag of ['1', '2']) {
-        const web = `web: {${image(tag)}, ${afterJob}, network_mode: "service:vpn", ${settings}}`;
-        const services = `migrate: {${image(`job${tag}`)}}, vpn: {image: vpn, deploy: {mode: global}}, ${web}`;
-        await cluster.change(`${cluster.deployment(`services: {${services}}`)} -d`, 10);
-        cluster.keepsRunning = true;
-      }
-      const old = serving();
-      cluster.report({ State: 'failed' }, 'shop_vpn');
+      const old = await crashVpn(settings);
       cluster.pass(15);
       const networks = running('vpn').map(containerName);
       const joined = running().filter(({ NamespaceContainer }) => networks.includes(NamespaceContainer));
@@ -133,6 +139,17 @@ describe('the migration job of a release', () => {
       cluster.report({ State: 'complete' }, 'shop_migrate');
       cluster.pass(30);
       assert.deepEqual([serving(), (await cluster.history()).at(-1)], [old.replaceAll('1', '2'), 'succeeded']);
+    });
+
+    it(`that completes while the old release waits for that task does not complete the update: ${settings}`, async () => {
+      await crashVpn(settings);
+      cluster.pass(1);
+      cluster.report({ State: 'complete' }, 'shop_migrate');
+      cluster.pass(1);
+      const state = () => cluster.store.byName('Service', 'shop_web')!.UpdateStatus?.State;
+      assert.deepEqual([serving(), state()], ['', 'updating']);
+      cluster.pass(30);
+      assert.deepEqual([[...new Set(serving().split(','))], state()], [['2'], 'completed']);
     });
   }
 
