@@ -18,6 +18,9 @@ describe('generated stacks', function () {
   it('let a job end before the task whose namespaces it shares moves to the data of another', () =>
     simulateEach('deployments', [36537006], '0.5'));
 
+  it('keep a sidecar with a new volume beside its replica in a rolling update', () =>
+    simulateEach('deployments', [37210526], '0.5'));
+
   it('are not changed by a second deployment during which the watch of a release begins', () =>
     simulateEach('deployments', [36637004], '0.5'));
 });

@@ -6,8 +6,9 @@ import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
-import { hasContainerStarted, isTaskEnded } from '../slots/task-state.js';
+import { hasContainerStarted, isTaskEnded, isTaskPrepared } from '../slots/task-state.js';
 import { hasUntriedUpdate } from '../updates/own-changes.js';
+import { isSuccessor } from '../updates/rolling-update.js';
 import { mayUseItsNode } from './volume-changes.js';
 
 // A task whose container shares namespaces with that of another service's task runs on the same node, starts after it, and is replaced once that one has
@@ -34,15 +35,21 @@ function isAboutToBeReplaced(service: Service, task: Task): boolean {
 
 function startedTaskFor(reconciler: ServiceReconciler, service: Service, slot: Slot): Task | undefined {
   const { view, plan } = reconciler.context;
-  const running = [...view.tasksOfService(service.ID)].filter(
-    (task) => hasContainerStarted(task) && plan.willBeDesiredUp(task) && mayUseItsNode(reconciler.context, task),
+  const live = [...view.tasksOfService(service.ID)].filter(
+    (task) => plan.willBeDesiredUp(task) && mayUseItsNode(reconciler.context, task),
   );
+  const running = live.filter(hasContainerStarted);
   if (reconciler.isGlobal) return running.find(({ NodeID }) => NodeID === slot.nodeID);
   const sameNumber = running.find(({ Slot }) => Slot === slot.number);
   if (sameNumber !== undefined) return sameNumber;
+  // In a rolling update another replica would be replaced next, and this task again with it.
+  if (live.some((task) => task.Slot === slot.number && isAboutToStart(reconciler, task))) return undefined;
   running.sort((a, b) => a.Slot - b.Slot || (a.ID < b.ID ? -1 : 1));
   return running[slot.number % running.length];
 }
+
+const isAboutToStart = ({ nodes }: ServiceReconciler, task: Task): boolean =>
+  isSuccessor(task) && isTaskPrepared(task) && !isTaskEnded(task) && nodes.isReachable(task.NodeID);
 
 /** Whether the task whose namespaces this one shares has ended. */
 export function hasLostNamespaces(view: View, { NamespaceContainer: container }: Task): boolean {

@@ -53,6 +53,27 @@ describe('a service that shares the network of another one', () => {
     }
   });
 
+  it('is replaced once, and keeps its pairs, in an update of several replicas', () => {
+    cluster.create('vpn', 2);
+    cluster.settle();
+    share(2);
+    cluster.settle();
+    const before = pairs();
+    cluster.setImage('vpn', 'vpn:2');
+    cluster.settle();
+    assert.deepEqual([pairs(), cluster.tasks('client').length], [before, 4]);
+  });
+
+  it('joins another replica while the one with its number waits for its restart', () => {
+    cluster.create('vpn', 2);
+    cluster.settle();
+    share(1);
+    cluster.settle();
+    cluster.report(cluster.running('vpn')[0]!, 'failed');
+    cluster.settleNow();
+    assert.deepEqual(pairs(), [[1, 2]]);
+  });
+
   it('is updated beside the other one, which keeps running', () => {
     cluster.create('vpn', 1);
     share(1);
