@@ -18,6 +18,8 @@ describe('a simulated cluster', function () {
   it('may show a rollback that got no answer, although its repetition was refused', () =>
     simulateEach('rebalancing', [37110529], '0.5'));
 
+  it('keeps a task for requests during which no entry is written', () => simulateEach('proxies', [37328007], '0.5'));
+
   it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
   it('stops the older of two running tasks of a slot when another update begins', () =>

@@ -35,6 +35,7 @@ class ProxiesScenario extends ScriptedScenario {
     await this.createService('single', 1, 'stop-first', { Labels: watched });
     await this.pass(15_000 + world.between(0, interval_ms));
     this.poll();
+    this.watchRequests();
 
     await this.setAvailability([first], 'drain'); // before there is a node to move to, or rebalancing would be first
     await this.step(() => this.setAvailability([others[0]!], 'active'));
@@ -83,6 +84,16 @@ class ProxiesScenario extends ScriptedScenario {
     this.world.after(interval_ms, () => this.poll());
   }
 
+  /** A task may be kept for its requests. They end without an entry, so `check` would not see until when they lasted. */
+  private watchRequests(): void {
+    const { cluster, world } = this;
+    if (hasDrainLimits(cluster.checks.latest()?.cluster())) {
+      const busy = cluster.hosts.flatMap(({ process }) => process?.plane.drainingTasks() ?? []);
+      for (const id of busy) if (this.leftAt.has(id)) this.leftAt.set(id, world.now_ms);
+    }
+    world.after(1_000, () => this.watchRequests());
+  }
+
   protected check(view: View): void {
     const running = new Set(this.cluster.hosts.flatMap(({ engine }) => engine.running().map(taskOf)));
     for (const [name, taskIDs] of this.known) {
@@ -92,10 +103,7 @@ class ProxiesScenario extends ScriptedScenario {
     const { now_ms } = this.world;
     for (const task of view.list('Task')) {
       if (task.Status?.State !== 'running' || task.DesiredState === 'running') continue;
-      const hasRequests =
-        hasDrainLimits(view.cluster()) &&
-        this.cluster.hosts.some(({ process }) => process?.plane.drainingTasks().includes(task.ID));
-      if (!this.leftAt.has(task.ID) || this.isLeaderRestarting || hasRequests) this.leftAt.set(task.ID, now_ms);
+      if (!this.leftAt.has(task.ID) || this.isLeaderRestarting) this.leftAt.set(task.ID, now_ms);
     }
     for (const [id, left_ms] of this.leftAt) {
       const { ServiceName = '', Status, Rebalancing } = view.get('Task', id) ?? {};
