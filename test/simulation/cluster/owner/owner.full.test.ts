@@ -62,6 +62,8 @@ describe('an owner who does ordinary things in random order', function () {
 
   it('moves a volume for which a rollback waits', () => simulateEach('owner', [35090592], '0.5'));
 
+  it('is asked before an advised rollback turns off standby copies', () => simulateEach('owner', [37422013], '0.5'));
+
   it('does not repeat a move whose target still has a previous volume', () => simulateEach('owner', [35090197], '0.5'));
 
   it('starts empty after the removal of a volume that has no copy on record', () =>

@@ -129,6 +129,9 @@ export abstract class Owner extends MachinesScenario {
         await this.type(line, false);
         continue;
       }
+      // The paused update had turned on copies or backups. A rollback is rightly refused until the owner gives them up.
+      if (code !== 0 && line === 'shoal service rollback db' && output.includes('this change disables'))
+        return this.type('shoal service rollback --accept-data-loss db');
       // It is advised for the cluster's state, and fails too if only the volume has no good backup.
       const isGood = (id: string) => {
         const { Last, LastGood } = this.view.get('VolumeBackup', id) ?? {};
