@@ -19,6 +19,7 @@ import { firstSeed, itInFull, scaled } from '../helpers/seeds.js';
 
 const projects = scaled(100);
 const firstProject = firstSeed * 1_000_000;
+const onceFailed = [37410541000095];
 /** A folder of people's projects, which are not a part of this one. */
 const corpus = process.env.COMPOSE_CORPUS ?? join(packageRoot(), '..', 'shared', 'compose-corpus', 'files');
 
@@ -39,7 +40,7 @@ describe('compose files, beside Docker Compose', function () {
   itInFull('are read alike when they are generated from the whole grammar', async () => {
     const wrong: string[] = [];
     let alike = 0;
-    for (let seed = firstProject; seed < firstProject + projects; seed++) {
+    for (const seed of [...onceFailed, ...Array.from({ length: projects }, (_, at) => firstProject + at)]) {
       const { files, ...reading } = generateProject(seed);
       const verdict = await withFiles(files, (directory) => judge(compose, { ...reading, directory }));
       if (verdict.kind === 'alike') alike++;

@@ -56,7 +56,13 @@ export function generateProject(seed: number): GeneratedProject {
   }
   const parents = ['web', '{service: web}', '{file: other/base.yml, service: top}'];
   const [bottom, top] = [whole('bottom'), block('top', ['extends: bottom', ...lines(true)])];
-  write('other/base.yml', block('services', [...bottom, ...top]));
+  // Compose reads `top` as keeping an optional dependency of `bottom`, but as requiring it when another file extends `top`.
+  const isOptional = bottom.some((line) => /^ {2}depends_on:.*required: false/.test(line));
+  const withRequired = (line: string) =>
+    isOptional && !line.includes('required:')
+      ? line.replace(/^ {2}depends_on:.*?\{db: \{/, '$&required: true, ')
+      : line;
+  write('other/base.yml', block('services', [...bottom, ...top.map(withRequired)]));
   // Compose has a bug here: a service that extends `top` cannot set a label or variable back to the value of `bottom`.
   const setTwice = keys.filter((key) => [bottom, top].every((one) => one.some((line) => line.startsWith(`  ${key}:`))));
   const child = (parent: string) =>
