@@ -20,6 +20,9 @@ describe('a simulated cluster', function () {
 
   it('keeps a task for requests during which no entry is written', () => simulateEach('proxies', [37328007], '0.5'));
 
+  it('runs no slot twice while one manager hangs and another is cut off', () =>
+    simulateEach('leases', [37610547], '0.5'));
+
   it('keeps its guarantees with seeds of "schedules" that once failed', () => simulateEach('schedules', [44], '0.1'));
 
   it('stops the older of two running tasks of a slot when another update begins', () =>

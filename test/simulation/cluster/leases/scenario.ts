@@ -218,10 +218,11 @@ class LeasesScenario extends ScriptedScenario {
     return this.running()[0]?.host ?? assert.fail('db does not run');
   }
 
-  /** Returns once the others have a leader. */
+  /** Returns once the others have a leader. They may need the vote of a manager that still hangs from the last fault. */
   private async cutOff(host: Host): Promise<void> {
     this.isolate(host);
-    await this.pass(20_000, () => (this.cluster.leader ?? host) !== host);
+    const hang_ms = Math.max(0, ...this.cluster.managers.map((one) => one.stalledUntil_ms - this.world.now_ms));
+    await this.pass(hang_ms + 20_000, () => (this.cluster.leader ?? host) !== host);
   }
 
   private async recover(after: string): Promise<void> {
