@@ -19,7 +19,7 @@ describe('generated stacks', function () {
     simulateEach('deployments', [36537006], '0.5'));
 
   it('keep a sidecar with a new volume beside its replica in a rolling update', () =>
-    simulateEach('deployments', [37210526], '0.5'));
+    simulateEach('deployments', [37210526, 37537013], '0.5'));
 
   it('are not changed by a second deployment during which the watch of a release begins', () =>
     simulateEach('deployments', [36637004], '0.5'));

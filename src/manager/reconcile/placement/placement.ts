@@ -1,3 +1,4 @@
+import { getOrAdd } from '../../../model/collections.js';
 import { isEnabled } from '../../../model/feature-level.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { isPerNode } from '../../../model/network/per-node-networks.js';
@@ -38,10 +39,10 @@ import { nodeWithImage } from './former-node.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { isBeingMoved } from './rebalancing.js';
 import { recentFailures } from './recent-failures.js';
-import { namespaceTask } from './shared-namespaces.js';
+import { awaitingNamespaces, namespaceTask } from './shared-namespaces.js';
 import { awaitedChangeOf, type ChangeGroup, groupsWithChanges } from './volume-changes.js';
 import { VolumePlacement } from './volumes.js';
-import { nodeOfCompanions } from './waiting-companions.js';
+import { isLocationProvisional, nodeOfCompanions } from './waiting-companions.js';
 import { nodeOfWrittenFile } from './written-files.js';
 
 type Group = PlacementGroup & ChangeGroup;
@@ -70,7 +71,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   for (const reconciler of reconcilers) groups.push(...groupsOf(reconciler, newTasks, unplacedTasks, volumes));
   if (groups.length === 0) return;
   const { placed, unplaced, awaitingRoom } = placeGroups(context, groups, volumes);
-  const used = new Set<string>();
+  const assigned = new Map<string, Task[]>(); // by node
   for (const [id, place] of placed) {
     const unplacedTask = unplacedTasks.get(id)!;
     if (place.stopFirst && isWithoutFallback(context, unplacedTask)) {
@@ -84,7 +85,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       leavePending(context, unplacedTask, attachments.why, stopsFirst);
       continue;
     }
-    used.add(place.nodeID);
+    getOrAdd(assigned, place.nodeID, (): Task[] => []).push(unplacedTask.task);
     // Set even if the update order is stop-first now: it may change, and both tasks cannot run.
     const { task, runningTask } = unplacedTask;
     const stopFirstReason =
@@ -121,14 +122,16 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       context.plan.setStatus(unplacedTask.task, status);
     }
   }
-  for (const [id, why] of unplaced) {
+  for (const [id, found] of unplaced) {
     const unplacedTask = unplacedTasks.get(id)!;
-    const { task, reconciler, runningTask } = unplacedTask;
+    const { task, reconciler, runningTask, namespaceTask: joined } = unplacedTask;
+    const isProvisional = joined && isLocationProvisional(context.view, task, joined, found, assigned);
+    const why = isProvisional ? awaitingNamespaces(joined.ServiceName) : found;
     if (awaitingRoom.has(id) && awaitsNodeUntil(task) > context.now) reconciler.wakeAt(awaitsNodeUntil(task));
     const stopsFirst = runningTask !== undefined && !awaitingRoom.has(id) && mustRelocate(reconciler, runningTask);
     leavePending(context, unplacedTask, withPreemptor(context, task, why), stopsFirst);
   }
-  for (const nodeID of used) checkNode(context, context.view.get('Node', nodeID));
+  for (const nodeID of assigned.keys()) checkNode(context, context.view.get('Node', nodeID));
 }
 
 /** Groups that may use a node which is closed to all others have a pool of their own, and take room on that node alone. */
@@ -192,13 +195,7 @@ function groupsOf(
         if (!awaitedChangeOf(reconciler.context.view, task))
           unplacedTask.namespaceTask = namespaceTask(reconciler, shared, slot);
         if (unplacedTask.namespaceTask === undefined) {
-          const text = `waits for ${shared} to start, to share its namespaces`;
-          leavePending(
-            reconciler.context,
-            unplacedTask,
-            explained(text, reason('namespaces', { service: shared })),
-            false,
-          );
+          leavePending(reconciler.context, unplacedTask, awaitingNamespaces(shared), false);
           continue;
         }
       }

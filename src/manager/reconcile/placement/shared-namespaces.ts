@@ -1,3 +1,4 @@
+import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { taskIDInName } from '../../../model/task/task-names.js';
@@ -21,6 +22,9 @@ export function namespaceTask(reconciler: ServiceReconciler, serviceName: string
   const task = startedTaskFor(reconciler, service, slot);
   return task && runsOnlyOnce(reconciler) && isAboutToBeReplaced(service, task) ? undefined : task;
 }
+
+export const awaitingNamespaces = (service: string): Explanation =>
+  explained(`waits for ${service} to start, to share its namespaces`, reason('namespaces', { service }));
 
 /** Such a task gets no successor when the other one ends, even if it has not started by then. */
 function runsOnlyOnce({ jobIteration, restartPolicy, service }: ServiceReconciler): boolean {

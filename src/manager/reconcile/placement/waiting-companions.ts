@@ -1,12 +1,12 @@
 import { constraintMatcher } from '../../../model/node/constraints.js';
-import { hasReason, nodeIDsOf } from '../../../model/reasons/reasons.js';
+import { type Explanation, hasReason, nodeIDsOf } from '../../../model/reasons/reasons.js';
 import { isNeverRestarted } from '../../../model/service/release-jobs.js';
 import { hasExited } from '../../../model/task/restart-policy.js';
 import { containerName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { anonymousMountsOf, hasVolumeOfNode, writesToHost } from '../../volumes/task-volumes.js';
+import { anonymousMountsOf, hasVolumeOfNode, namedMountsOf, writesToHost } from '../../volumes/task-volumes.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import type { Slot } from '../slots/slot.js';
 import { isOlder, isTaskEnded, isTaskRunning } from '../slots/task-state.js';
@@ -31,6 +31,25 @@ export function followCompanions(reconciler: ServiceReconciler, slot: Slot, task
   }
   const hasFailed = slot.ended.some((one) => one.ReplacesTaskID === task.ID && hasExited(one));
   if (slot.live.length <= 1 && !hasFailed) reconciler.createTask(slot, { replaces: task });
+}
+
+/**
+ * The plan that places another replica of the `joined` service counts it as a location of the companion's volumes. Only the next plan shows whether
+ * there is data to move to. `assigned`: the tasks that this plan places, by node.
+ */
+export function isLocationProvisional(
+  view: View,
+  companion: Task,
+  joined: Task,
+  why: Explanation,
+  assigned: ReadonlyMap<string, readonly Task[]>,
+): boolean {
+  if (hasReason(companion.Status, 'volume-node')) return false; // a move to that data may have begun
+  const isReplica = ({ ServiceID }: Task) => ServiceID === joined.ServiceID;
+  const hasVolume = (nodeID: string) =>
+    namedMountsOf(companion.Spec).some(({ Source }) => view.volumeOn(nodeID, Source));
+  const nodeIDs = nodeIDsOf({ Reasons: why.reasons }, 'volume-node');
+  return nodeIDs.some((id) => assigned.get(id)?.some(isReplica)) && !nodeIDs.some(hasVolume);
 }
 
 function destinationOf(reconciler: ServiceReconciler, slot: Slot, task: Task): string | undefined {

@@ -268,6 +268,27 @@ describe('a service with a local volume', () => {
     assert.equal(nodesOf('db').length, 1);
   });
 
+  it('does not take a replica that is added to that service for the place of its new volume', () => {
+    const home = start('vpn', {});
+    cluster.scale('vpn', 2);
+    const OptionLabels = { 'shoal.network-mode': 'service:vpn' };
+    const ContainerSpec = { Image: 'db:1', Mounts: [volume('data')], OptionLabels };
+    cluster.create('db', 1, { TaskTemplate: { ContainerSpec } });
+    cluster.settle();
+    assert.deepEqual(nodesOf('db'), [home]);
+    assert.equal(cluster.tasks('vpn').length, 2, 'no task was replaced');
+  });
+
+  it('shares a new volume with another service, although a replica is added to the one that it joins', () => {
+    start('vpn', {});
+    cluster.scale('vpn', 2);
+    const OptionLabels = { 'shoal.network-mode': 'service:vpn' };
+    const ContainerSpec = { Image: 'db:1', Mounts: [volume('data')], OptionLabels };
+    cluster.create('db', 1, { TaskTemplate: { ContainerSpec } });
+    const home = start('backup');
+    assert.deepEqual(nodesOf('db'), [home]);
+  });
+
   it('is global, and held back nowhere', () => {
     cluster.create('agent', 0, mounting([volume('data')], { Mode: { Global: {} } }));
     cluster.create('db', 1, mounting([volume('data')]));

@@ -56,6 +56,28 @@ describe('a service that runs before another one comes to share its network, wit
     assert.deepEqual(places(), [['node2'], ['node2']]);
   });
 
+  it('moves there although a replica is added on that node at the same time', () => {
+    start();
+    cluster.settle();
+    cluster.scale('vpn', 2);
+    share('db', 'data');
+    cluster.settle();
+    assert.deepEqual(places(), [['node2', 'node2'], ['node2']]);
+  });
+
+  it('moves two replicas at once to a volume that another service is about to create', () => {
+    start();
+    cluster.scale('vpn', 2);
+    cluster.settle();
+    const TaskTemplate = { Placement: { Constraints: ['node.id==node3'] } };
+    cluster.create('backup', 1, mounting([volumeMount('new')], { TaskTemplate }));
+    share('db', 'new');
+    cluster.scale('db', 2);
+    cluster.planAll();
+    cluster.settle();
+    assert.deepEqual(places().flat(), ['node3', 'node3', 'node3', 'node3']);
+  });
+
   it('stays while that node is down', () => {
     const id = start();
     cluster.settle();
