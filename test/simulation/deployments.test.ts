@@ -21,6 +21,9 @@ describe('generated stacks', function () {
   it('keep a sidecar with a new volume beside its replica in a rolling update', () =>
     simulateEach('deployments', [37210526, 37537013], '0.5'));
 
+  it('have a dry run that says how many tasks get the last resources of a node', () =>
+    simulateEach('deployments', [38237004], '0.5'));
+
   it('are not changed by a second deployment during which the watch of a release begins', () =>
     simulateEach('deployments', [36637004], '0.5'));
 });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ObjectPreview } from '../../../src/features/stacks/cli/apply/preview.js';
 import { isUpdating } from '../../../src/manager/reconcile/policy.js';
+import { hasReason } from '../../../src/model/reasons/reasons.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../src/model/service/depends-on.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
@@ -86,9 +87,18 @@ export class CheckedDeployer {
    * where all tasks are placed at once: else a choice depends on which other tasks have ended.
    */
   #withoutRaces({ objects, tasks, overlaps, places }: Effects, waiting: ReadonlySet<string>): string[] {
+    const waitsForOthers = ({ Spec }: Service) =>
+      dependenciesOf(Spec!.Labels).length > 0 || namespaceService(Spec!.Labels) !== undefined;
+    const isAtOnce = !tasks.some((line) => line.startsWith('stop ')) && !this.cluster.services().some(waitsForOthers);
+    const rivals = isAtOnce ? [] : this.#rivalsForResources();
     const slots = new Set<string>();
+    const winners = new Set<string>();
     const certain = [...tasks, ...overlaps].filter((line) => {
       const [, slot = '', name = ''] = /^\w+ (([^.]*)(?:\.\w+)?)$/.exec(line) ?? [];
+      if (rivals.includes(name) && slot !== name && !tasks.includes(`stop ${slot}`)) {
+        if (line.startsWith('start ')) winners.add(slot);
+        return false;
+      }
       const { Spec, PreviousSpec, CanaryStatus } = this.cluster.store.byName('Service', name) ?? {};
       const labels = Spec?.Labels ?? {};
       // Until canaries are promoted, added replicas have the previous spec.
@@ -100,10 +110,22 @@ export class CheckedDeployer {
       if (slot !== name) slots.add(isChanged ? `change ${slot}` : line);
       return slot === name;
     });
-    const waitsForOthers = ({ Spec }: Service) =>
-      dependenciesOf(Spec!.Labels).length > 0 || namespaceService(Spec!.Labels) !== undefined;
-    const isAtOnce = !tasks.some((line) => line.startsWith('stop ')) && !this.cluster.services().some(waitsForOthers);
-    return [...certain, ...slots, ...(isAtOnce ? places : [])];
+    return [...certain, ...slots, `${winners.size} get the last resources`, ...(isAtOnce ? places : [])];
+  }
+
+  /**
+   * The services that reserve as much as a task of another one, which waits for resources. The task that is free to start first gets the last of them,
+   * so only the number of added tasks is certain.
+   */
+  #rivalsForResources(): string[] {
+    const all = [...this.cluster.store.list('Task')].filter(isWanted);
+    const losers = all.filter((task) => isWaiting(task) && hasReason(task.Status, 'resources'));
+    const areRivals = (one: Task, other: Task) =>
+      one.ServiceID !== other.ServiceID &&
+      isDeepStrictEqual(one.Spec?.Resources?.Reservations, other.Spec?.Resources?.Reservations);
+    return losers.flatMap((loser) =>
+      all.flatMap((task) => (areRivals(loser, task) ? [loser.ServiceName, task.ServiceName] : [])),
+    );
   }
 
   /**
