@@ -7,9 +7,11 @@ import { isUpdating } from '../../../src/manager/reconcile/policy.js';
 import { hasReason } from '../../../src/model/reasons/reasons.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../src/model/service/depends-on.js';
+import { isJob } from '../../../src/model/service/service-mode.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
 import type { Service, Task } from '../../../src/model/types.js';
+import { hostMountsOf } from '../../../src/model/volume/host-mounts.js';
 import type { Commit } from '../../../src/store/view.js';
 import { type CliResult, cli } from '../cli.js';
 import type { StackCluster } from './stack-cluster.js';
@@ -110,7 +112,19 @@ export class CheckedDeployer {
       if (slot !== name) slots.add(isChanged ? `change ${slot}` : line);
       return slot === name;
     });
-    return [...certain, ...slots, `${winners.size} get the last resources`, ...(isAtOnce ? places : [])];
+    return [
+      ...certain,
+      ...slots,
+      `${winners.size} get the last resources`,
+      ...(isAtOnce ? this.#certainPlaces(places) : []),
+    ];
+  }
+
+  /** A task waits for the inspection of its host path. A dry run gets no reports, so there the jobs have ended and left their nodes by then. */
+  #certainPlaces(places: readonly string[]): readonly string[] {
+    const specOf = (line: string) => this.cluster.store.byName('Service', line.split('.')[0]!)?.Spec;
+    const hasJob = places.some((line) => isJob(specOf(line)?.Mode));
+    return hasJob ? places.filter((line) => hostMountsOf(specOf(line)?.TaskTemplate).length === 0) : places;
   }
 
   /**

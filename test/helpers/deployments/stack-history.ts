@@ -4,6 +4,7 @@ import { imageOfSpec, withImageNamed } from '../../../src/features/image-updates
 import { noLoad } from '../../../src/manager/usage/service-load.js';
 import { toJSON } from '../../../src/model/encoding/message-json.js';
 import type { Random } from '../../../src/model/random.js';
+import { recoveryLabels } from '../../../src/model/recovery.js';
 import { isAutoscaled } from '../../../src/model/service/autoscaling.js';
 import { isRolledBackDigest } from '../../../src/model/service/image-following.js';
 import type { Service } from '../../../src/model/types.js';
@@ -135,6 +136,7 @@ function withKeptImage(fresh: Service, deployed: Service): Service {
 function meaningOf({ store }: StackCluster, { Spec }: Service): unknown {
   return JSON.parse(JSON.stringify(toJSON('ServiceSpec', Spec!)), (key, value) => {
     if (key === 'ForceUpdate' || (key === 'Replicas' && isAutoscaled(Spec!.Labels))) return undefined;
+    if (key === recoveryLabels.hold.name) return undefined; // it outlasts deployments and rollbacks
     if (key === 'SecretID') return store.get('Secret', value)?.Spec;
     if (key === 'ConfigID') return store.get('Config', value)?.Spec;
     return key === 'Target' ? (store.get('Network', value)?.Spec?.Name ?? value) : value;

@@ -235,6 +235,7 @@ describe("the cluster's backup setting", () => {
   it('keeps a service held after a restore, until its owner says otherwise', async () => {
     const { Spec } = (await api.call('GET', '/services/shop_db')).body;
     await api.shoal('service update -d --label-add shoal.recovery.hold=why shop_db');
+    assert.equal((await api.shoal('service rollback -d shop_db')).code, 0);
     await api.deploy(Spec);
     await api.shoal(/service update .*hold=off.*/.exec((await api.shoal('status')).out)![0]);
     assert.deepEqual((await api.call('GET', '/services/shop_db')).body.Spec.Labels, Spec.Labels);
