@@ -24,8 +24,8 @@ describe('generated stacks', function () {
   it('have a dry run that says how many tasks get the last resources of a node', () =>
     simulateEach('deployments', [38237004], '0.5'));
 
-  it('have a dry run that names the nodes of tasks which do not wait for a host path', () =>
-    simulateEach('deployments', [38500021], '0.5'));
+  it('have a dry run that places a task with a new host path before jobs end and sidecars start', () =>
+    simulateEach('deployments', [38500021, 38610012], '0.5'));
 
   it('are rolled back although a service stays held', () => simulateEach('deployments', [38310577], '0.5'));
 

@@ -11,6 +11,7 @@ import type { Commit, View } from '../../store/view.js';
 import type { Controller } from '../controllers/controller.js';
 import { createControllers } from '../controllers/leader-controllers.js';
 import { ControllerSchedule } from '../controllers/schedule.js';
+import { unknownPathReports } from './host-path-reports.js';
 
 // An update of thousands of tasks, one at a time, is simulated step by step only so far: every step scans all of them.
 const steps_max = 60;
@@ -71,7 +72,7 @@ export class ClusterSimulation {
   async settle(): Promise<void> {
     for (let plans = 0; ; plans++) {
       const hasPlanned = this.plan();
-      const hasMoved = this.#advanceTasks();
+      const hasMoved = this.#reportHostPaths() || this.#advanceTasks();
       if (!hasPlanned && !hasMoved) {
         const wake = this.#schedule.nextWakeAt({ withPeriodic: false });
         if (wake !== undefined) this.now = Math.max(this.now, wake);
@@ -121,6 +122,14 @@ export class ClusterSimulation {
 
   get #progress(): number {
     return this.#starts + this.stoppedAt.size - this.stoppedFirst.size;
+  }
+
+  /** Nodes inspect a host path sooner than they start a task. Whether any reported. */
+  #reportHostPaths(): boolean {
+    const tasks = [...this.#activeTasks].flatMap((id) => this.store.get('Task', id) ?? []);
+    const operations = unknownPathReports(this.store, tasks);
+    if (operations.length > 0) this.#commit(operations, 'dispatcher');
+    return operations.length > 0;
   }
 
   /** Takes every task as far as its worker may. Whether any moved. */

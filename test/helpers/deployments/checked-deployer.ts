@@ -7,11 +7,9 @@ import { isUpdating } from '../../../src/manager/reconcile/policy.js';
 import { hasReason } from '../../../src/model/reasons/reasons.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../src/model/service/depends-on.js';
-import { isJob } from '../../../src/model/service/service-mode.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
 import type { Service, Task } from '../../../src/model/types.js';
-import { hostMountsOf } from '../../../src/model/volume/host-mounts.js';
 import type { Commit } from '../../../src/store/view.js';
 import { type CliResult, cli } from '../cli.js';
 import type { StackCluster } from './stack-cluster.js';
@@ -106,25 +104,13 @@ export class CheckedDeployer {
       // Until canaries are promoted, added replicas have the previous spec.
       const shared = [labels, (CanaryStatus && PreviousSpec?.Labels) || {}].map((one) => namespaceService(one));
       const losesNamespaces = tasks.some((one) => shared.some((other) => one.startsWith(`stop ${other}.`)));
-      if (!losesNamespaces && !this.#racesForHostPath(name, objects)) return true;
+      if (!losesNamespaces) return true;
       const isChanged = objects.some((one) => one.endsWith(` ${name}`));
       if (!isChanged && waiting.has(name) && dependenciesOf(labels).length > 0) return false;
       if (slot !== name) slots.add(isChanged ? `change ${slot}` : line);
       return slot === name;
     });
-    return [
-      ...certain,
-      ...slots,
-      `${winners.size} get the last resources`,
-      ...(isAtOnce ? this.#certainPlaces(places) : []),
-    ];
-  }
-
-  /** A task waits for the inspection of its host path. A dry run gets no reports, so there the jobs have ended and left their nodes by then. */
-  #certainPlaces(places: readonly string[]): readonly string[] {
-    const specOf = (line: string) => this.cluster.store.byName('Service', line.split('.')[0]!)?.Spec;
-    const hasJob = places.some((line) => isJob(specOf(line)?.Mode));
-    return hasJob ? places.filter((line) => hostMountsOf(specOf(line)?.TaskTemplate).length === 0) : places;
+    return [...certain, ...slots, `${winners.size} get the last resources`, ...(isAtOnce ? places : [])];
   }
 
   /**
@@ -140,21 +126,6 @@ export class CheckedDeployer {
     return losers.flatMap((loser) =>
       all.flatMap((task) => (areRivals(loser, task) ? [loser.ServiceName, task.ServiceName] : [])),
     );
-  }
-
-  /**
-   * Whether the service waits for a dependency while another one waits for the inspection of a host path that both write to. The one that is placed
-   * first chooses the node for both, and that node may not suit the other.
-   */
-  #racesForHostPath(name: string, objects: readonly string[]): boolean {
-    const pathsOf = ({ Spec }: Service) =>
-      Spec!.TaskTemplate!.ContainerSpec!.Mounts.flatMap((one) =>
-        one.Type === 'bind' && !one.ReadOnly ? one.Source : [],
-      );
-    const changed = this.cluster.services().filter(({ Spec }) => objects.some((one) => one.endsWith(` ${Spec!.Name}`)));
-    const own = changed.find(({ Spec }) => Spec!.Name === name);
-    if (own === undefined || dependenciesOf(own.Spec!.Labels).length === 0) return false;
-    return changed.some((other) => other !== own && pathsOf(other).some((path) => pathsOf(own).includes(path)));
   }
 
   /** Throws if the deployment announces or writes anything. */

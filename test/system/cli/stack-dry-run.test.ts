@@ -35,6 +35,13 @@ describe('a deployment and its dry run', () => {
     assert.equal((await stack('deploy', '-d')).out, `Service shop_web is up to date (id: ${service('web').ID})\n`);
   });
 
+  it('place a task with a new host path while a job still runs', async () => {
+    const job =
+      'job: {image: job, deploy: {mode: replicated-job, replicas: 2, placement: {constraints: [node.role==manager]}}}';
+    const { places } = await deploy(`${job}, db: {image: db, volumes: ["/srv/db:/db"]}`);
+    assert.ok(places.includes('shop_db.1 on second'), places.join());
+  });
+
   it('end well with the file that a failed update was rolled back to', async () => {
     await deploy('web: {image: web}');
     assert.ok(await harmlessIncidents['rollback of a failed update']!(deployer, () => 'shop_web'));

@@ -33,7 +33,7 @@ import { takeoverOf } from './compose-takeover.js';
 
 // The engine creates an empty directory for a missing source, so tasks go only to the nodes that have what they mount.
 
-/** Longer than a node takes to report that its inspection has failed. A dry run gets no reports. */
+/** Longer than a node takes to report that its inspection has failed. */
 const inspection_ms_max = 150_000;
 
 /** What a node must have at a path to get the task. */
@@ -48,7 +48,7 @@ interface PathNeed {
   isExempt?(nodeID: string): boolean;
 }
 
-const reportsPaths = (node: Node) => supportedLevelOf(node) >= levelOf('host-paths');
+export const reportsPaths = (node: Node) => supportedLevelOf(node) >= levelOf('host-paths');
 const hasData = (found?: HostPath) => found?.IsLost === false && ['directory', 'data-file'].includes(found.Kind);
 const fileKinds = ['file', 'data-file', 'special'] as const;
 

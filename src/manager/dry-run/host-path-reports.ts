@@ -1,0 +1,23 @@
+import { nodeDisplayName } from '../../model/node/node-names.js';
+import { hasReason } from '../../model/reasons/reasons.js';
+import type { OperationInit, Task } from '../../model/types.js';
+import { hostMountsOf } from '../../model/volume/host-mounts.js';
+import type { View } from '../../store/view.js';
+import { reportsPaths } from '../reconcile/placement/host-paths.js';
+import { hostPathOn } from '../volumes/host-directories.js';
+
+/** The reports that the tasks wait for. A dry run asks no node, so each says that the path's content is unknown. */
+export function unknownPathReports(view: View, tasks: readonly Task[]): OperationInit[] {
+  const waiting = tasks.filter(({ Status }) => hasReason(Status, 'host-paths-awaited'));
+  const paths = [...new Set(waiting.flatMap(({ Spec }) => hostMountsOf(Spec).map(({ path }) => path)))];
+  if (paths.length === 0) return [];
+  return [...view.list('Node')].flatMap((node): OperationInit[] => {
+    const { ID } = node;
+    const unreported = paths.filter((path) => !hostPathOn(view, ID, path));
+    if (unreported.length === 0 || node.Status?.State !== 'ready' || !reportsPaths(node)) return [];
+    const stored = view.get('NodePaths', ID);
+    const Paths = [...(stored?.Paths ?? []), ...unreported.map((Path) => ({ Path, Kind: 'unknown' as const }))];
+    const NodePaths = { ...stored, ID, NodeName: nodeDisplayName(node), Paths };
+    return [{ Action: stored ? 'update' : 'create', NodePaths }];
+  });
+}
