@@ -21,11 +21,20 @@ describe('generated stacks', function () {
   it('keep a sidecar with a new volume beside its replica in a rolling update', () =>
     simulateEach('deployments', [37210526, 37537013], '0.5'));
 
+  it('keep more sidecars than replicas on nodes with room in a rolling update', () =>
+    simulateEach('deployments', [38510033], '0.5'));
+
   it('have a dry run that says how many tasks get the last resources of a node', () =>
     simulateEach('deployments', [38237004], '0.5'));
 
   it('have a dry run that places a task with a new host path before jobs end and sidecars start', () =>
     simulateEach('deployments', [38500021, 38610012], '0.5'));
+
+  it('do not let a waiting job join the replica that an update replaces next', () =>
+    simulateEach('deployments', [38510056], '0.5'));
+
+  it('replace the tasks beside a canary when they lose namespaces that it does not share', () =>
+    simulateEach('deployments', [38610152], '0.5'));
 
   it('are rolled back although a service stays held', () => simulateEach('deployments', [38310577], '0.5'));
 

@@ -42,6 +42,14 @@ describe('a deployment and its dry run', () => {
     assert.ok(places.includes('shop_db.1 on second'), places.join());
   });
 
+  it('restart a sidecar that loses its network while a canary without that network waits', async () => {
+    const canary = 'deploy: {replicas: 2, labels: {shoal.canary.replicas: "1", shoal.canary.promote: manual}}';
+    await deploy(`vpn: {image: "vpn:1"}, web: {image: web, network_mode: "service:vpn", ${canary}}`);
+    await deploy(`vpn: {image: "vpn:1"}, web: {image: web, ${canary}}`);
+    const { tasks } = await deploy(`vpn: {image: "vpn:2"}, web: {image: web, ${canary}}`);
+    assert.ok(tasks.includes('stop shop_web.2') && tasks.includes('start shop_web.2'), tasks.join());
+  });
+
   it('end well with the file that a failed update was rolled back to', async () => {
     await deploy('web: {image: web}');
     assert.ok(await harmlessIncidents['rollback of a failed update']!(deployer, () => 'shop_web'));

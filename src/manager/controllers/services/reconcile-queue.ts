@@ -14,6 +14,7 @@ import type { Cluster, Node, Service, Task, Volume, VolumeChange } from '../../.
 import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import { isHeldBack } from '../../../model/volume/overlap.js';
 import type { Change, View } from '../../../store/view.js';
+import { namespaceServicesOf } from '../../reconcile/placement/shared-namespaces.js';
 import { earliestOf, type Plan } from '../../reconcile/plan/plan.js';
 import { allServiceIDs } from '../../reconcile/reconcile.js';
 
@@ -38,11 +39,10 @@ export class ReconcileQueue {
     const queue = new ReconcileQueue();
     queue.#all = false;
     for (const { NodeID, ServiceID } of view.list('Task')) if (NodeID === '') queue.#unplaced.add(ServiceID);
-    for (const { ID, Spec } of view.list('Service')) {
-      const awaited = dependenciesOf(Spec?.Labels ?? {}).map(({ service }) => service);
-      const shared = namespaceService(Spec?.Labels ?? {});
-      if (shared !== undefined) awaited.push(shared);
-      if (awaited.length > 0) queue.#awaitedServices.set(ID, new Set(awaited));
+    for (const one of view.list('Service')) {
+      const dependencies = dependenciesOf(one.Spec?.Labels ?? {}).map(({ service }) => service);
+      const awaited = [...dependencies, ...namespaceServicesOf(view, one)];
+      if (awaited.length > 0) queue.#awaitedServices.set(one.ID, new Set(awaited));
     }
     for (const { ID } of view.list('Service')) queue.#awaitingProgress.add(ID); // any of them may be in the middle of an update
     return queue;

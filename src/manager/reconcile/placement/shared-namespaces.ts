@@ -2,6 +2,7 @@ import { type Explanation, explained, reason } from '../../../model/reasons/reas
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { taskIDInName } from '../../../model/task/task-names.js';
+import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
@@ -47,9 +48,13 @@ function startedTaskFor(reconciler: ServiceReconciler, service: Service, slot: S
   const sameNumber = running.find(({ Slot }) => Slot === slot.number);
   if (sameNumber !== undefined) return sameNumber;
   // In a rolling update another replica would be replaced next, and this task again with it.
-  if (live.some((task) => task.Slot === slot.number && isAboutToStart(reconciler, task))) return undefined;
-  running.sort((a, b) => a.Slot - b.Slot || (a.ID < b.ID ? -1 : 1));
-  return running[slot.number % running.length];
+  const starting = live.filter(
+    (task) => isAboutToStart(reconciler, task) && !running.some(({ Slot }) => Slot === task.Slot),
+  );
+  if (starting.some(({ Slot }) => Slot === slot.number)) return undefined;
+  const replicas = [...running, ...starting].sort((a, b) => a.Slot - b.Slot || (a.ID < b.ID ? -1 : 1));
+  const chosen = replicas[slot.number % replicas.length];
+  return chosen && hasContainerStarted(chosen) ? chosen : undefined;
 }
 
 const isAboutToStart = ({ nodes }: ServiceReconciler, task: Task): boolean =>
@@ -62,8 +67,16 @@ export function hasLostNamespaces(view: View, { NamespaceContainer: container }:
   return other === undefined || isTaskEnded(other);
 }
 
-/** Has the service planned again whenever the one whose namespaces it shares changes. */
-export function followNamespaceService({ plan, service, taskTemplate }: ServiceReconciler): void {
-  const name = namespaceService(taskTemplate.ContainerSpec?.OptionLabels ?? {});
-  if (name !== undefined) plan.awaitServices(service.ID, [name]);
+/** The names of the services whose namespaces this one shares. Tasks with an earlier spec may share those of another one. */
+export function namespaceServicesOf(view: View, { ID, Spec, SpecVersion }: Service): string[] {
+  const specs = new Set([Spec?.TaskTemplate]);
+  for (const task of view.tasksOfService(ID))
+    if (task.SpecVersion !== SpecVersion && isDesiredUp(task)) specs.add(task.Spec);
+  return [...specs].flatMap((spec) => namespaceService(spec?.ContainerSpec?.OptionLabels ?? {}) ?? []);
+}
+
+/** Has the service planned again whenever one whose namespaces it shares changes. */
+export function followNamespaceService({ plan, service, context }: ServiceReconciler): void {
+  const names = namespaceServicesOf(context.view, service);
+  if (names.length > 0) plan.awaitServices(service.ID, names);
 }

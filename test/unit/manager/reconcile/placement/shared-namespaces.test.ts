@@ -53,16 +53,18 @@ describe('a service that shares the network of another one', () => {
     }
   });
 
-  it('is replaced once, and keeps its pairs, in an update of several replicas', () => {
-    cluster.create('vpn', 2);
-    cluster.settle();
-    share(2);
-    cluster.settle();
-    const before = pairs();
-    cluster.setImage('vpn', 'vpn:2');
-    cluster.settle();
-    assert.deepEqual([pairs(), cluster.tasks('client').length], [before, 4]);
-  });
+  for (const replicas of [2, 4]) {
+    it(`is replaced once, and keeps its ${replicas} pairs, in an update of two replicas`, () => {
+      cluster.create('vpn', 2);
+      cluster.settle();
+      share(replicas);
+      cluster.settle();
+      const before = pairs();
+      cluster.setImage('vpn', 'vpn:2');
+      cluster.settle();
+      assert.deepEqual([pairs(), cluster.tasks('client').length], [before, 2 * replicas]);
+    });
+  }
 
   it('joins another replica while the one with its number waits for its restart', () => {
     cluster.create('vpn', 2);
