@@ -37,6 +37,9 @@ describe('generated stacks of fixed seeds', function () {
   it('share a host path between a service that waits for a dependency and one that does not', () =>
     simulateEach('deployments', [35637016], '0.5'));
 
+  it('are rolled back past a change by hand to a service that the file no longer lists', () =>
+    simulateEach('deployments', [38620008], '0.5'));
+
   it('meet every incident and every effect', () => {
     const expected = [
       ...Object.keys({ ...harmlessIncidents, ...driftIncidents }),

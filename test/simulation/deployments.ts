@@ -57,7 +57,8 @@ async function deployVersions(
     note([...tasks.map((line) => line.split(' ')[0]!), ...(warnings.length > 0 ? ['warning'] : [])]);
     for (const { Spec } of deployer.cluster.services()) for (const label in Spec!.Labels) seen.add(label);
     await assertAsIfNew(deployer, flags);
-    meanings.set(lastNumber(deployer), meaningOfStack(deployer.cluster));
+    // A deployment without a change gets no number, and a service that it no longer lists may have been changed by hand.
+    if (!meanings.has(lastNumber(deployer))) meanings.set(lastNumber(deployer), meaningOfStack(deployer.cluster));
     await deployer.deployUnchanged(...flags);
     const incidents = await letHappen(harmlessIncidents, deployer, random);
     note(incidents);
