@@ -154,7 +154,7 @@ export class ReconcileQueue {
     const hasOtherState =
       before?.Status?.State !== after?.Status?.State || before?.DesiredState !== after?.DesiredState;
     const hasOtherPorts = before?.Status?.Listening?.Ports.length !== after?.Status?.Listening?.Ports.length;
-    if (hasStarted || hasOtherState || hasOtherPorts) this.#addDependents(ServiceName);
+    if (hasStarted || hasOtherState || hasOtherPorts || (after && isHeldBack(after))) this.#addDependents(ServiceName);
     const unplaced = [before, after].find((task) => task?.NodeID === '');
     const shared = unplaced && namespaceService(unplaced.Spec?.ContainerSpec?.OptionLabels ?? {});
     const lender = shared && view.byName('Service', shared);

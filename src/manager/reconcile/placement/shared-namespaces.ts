@@ -4,6 +4,7 @@ import { namespaceService } from '../../../model/service/container-options/share
 import { taskIDInName } from '../../../model/task/task-names.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, Task } from '../../../model/types.js';
+import { isHeldBack } from '../../../model/volume/overlap.js';
 import type { View } from '../../../store/view.js';
 import { isUpdating } from '../policy.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
@@ -58,7 +59,11 @@ function startedTaskFor(reconciler: ServiceReconciler, service: Service, slot: S
 }
 
 const isAboutToStart = ({ nodes }: ServiceReconciler, task: Task): boolean =>
-  isSuccessor(task) && isTaskPrepared(task) && !isTaskEnded(task) && nodes.isReachable(task.NodeID);
+  isSuccessor(task) &&
+  isTaskPrepared(task) &&
+  !isTaskEnded(task) &&
+  !isHeldBack(task) &&
+  nodes.isReachable(task.NodeID);
 
 /** Whether the task whose namespaces this one shares has ended. */
 export function hasLostNamespaces(view: View, { NamespaceContainer: container }: Task): boolean {

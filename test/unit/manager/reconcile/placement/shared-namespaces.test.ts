@@ -76,6 +76,24 @@ describe('a service that shares the network of another one', () => {
     assert.deepEqual(pairs(), [[1, 2]]);
   });
 
+  it('joins another replica while a node holds back the successor of its own', () => {
+    cluster.create('vpn', 2);
+    cluster.settle();
+    const [old] = cluster.running('vpn');
+    cluster.setImage('vpn', 'vpn:2');
+    cluster.planAll();
+    const successor = () => cluster.tasks('vpn').find(({ ReplacesTaskID }) => ReplacesTaskID === old!.ID)!;
+    cluster.report(successor(), 'ready');
+    cluster.planAll();
+    cluster.report(old!, 'shutdown');
+    share(1);
+    cluster.planAll();
+    assert.equal(cluster.tasks('client')[0]!.NodeID, '');
+    cluster.report(successor(), 'starting', { Err: 'waits for the container backup to stop' });
+    cluster.planAll();
+    assert.equal(cluster.tasks('client')[0]!.NamespaceContainer, containerName(cluster.running('vpn')[0]!));
+  });
+
   it('is updated beside the other one, which keeps running', () => {
     cluster.create('vpn', 1);
     share(1);
