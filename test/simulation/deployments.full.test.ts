@@ -40,6 +40,12 @@ describe('generated stacks of fixed seeds', function () {
   it('are rolled back past a change by hand to a service that the file no longer lists', () =>
     simulateEach('deployments', [38620008], '0.5'));
 
+  it('share a new volume between a sidecar and a service that ignores its location', () =>
+    simulateEach('deployments', [38520128], '0.4'));
+
+  it('announce stop-first for a successor that was already waiting for a node', () =>
+    simulateEach('deployments', [38620016], '0.5'));
+
   it('meet every incident and every effect', () => {
     const expected = [
       ...Object.keys({ ...harmlessIncidents, ...driftIncidents }),

@@ -199,8 +199,8 @@ export class ClusterSimulation {
     if (after !== undefined) {
       this.#activeTasks.add(id);
       this.changedTasks.set(id, after);
-      if (before === undefined && after.ReplacesTaskID !== '') this.#successors.set(after.ReplacesTaskID, id);
       if (before === undefined || before.NodeID !== after.NodeID) {
+        if (after.ReplacesTaskID !== '') this.#successors.set(after.ReplacesTaskID, id);
         this.startedAt.set(id, this.steps);
         this.#starts++;
       }

@@ -4,19 +4,22 @@ import type { OperationInit, Task } from '../../model/types.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
 import { reportsPaths } from '../reconcile/placement/host-paths.js';
-import { hostPathOn } from '../volumes/host-directories.js';
+import { kindsOf } from '../volumes/host-directories.js';
 
-/** The reports that the tasks wait for. A dry run asks no node, so each says that the path's content is unknown. */
+/**
+ * The reports of new host paths that the tasks wait for. A dry run asks no node, so each says that the content is unknown. A path that some node has
+ * reported is left out: a file there would count as present on the others.
+ */
 export function unknownPathReports(view: View, tasks: readonly Task[]): OperationInit[] {
   const waiting = tasks.filter(({ Status }) => hasReason(Status, 'host-paths-awaited'));
-  const paths = [...new Set(waiting.flatMap(({ Spec }) => hostMountsOf(Spec).map(({ path }) => path)))];
+  const mounted = new Set(waiting.flatMap(({ Spec }) => hostMountsOf(Spec).map(({ path }) => path)));
+  const paths = [...mounted].filter((path) => [...kindsOf(view, path)].every((kind) => kind === undefined));
   if (paths.length === 0) return [];
   return [...view.list('Node')].flatMap((node): OperationInit[] => {
     const { ID } = node;
-    const unreported = paths.filter((path) => !hostPathOn(view, ID, path));
-    if (unreported.length === 0 || node.Status?.State !== 'ready' || !reportsPaths(node)) return [];
+    if (node.Status?.State !== 'ready' || !reportsPaths(node)) return [];
     const stored = view.get('NodePaths', ID);
-    const Paths = [...(stored?.Paths ?? []), ...unreported.map((Path) => ({ Path, Kind: 'unknown' as const }))];
+    const Paths = [...(stored?.Paths ?? []), ...paths.map((Path) => ({ Path, Kind: 'unknown' as const }))];
     const NodePaths = { ...stored, ID, NodeName: nodeDisplayName(node), Paths };
     return [{ Action: stored ? 'update' : 'create', NodePaths }];
   });

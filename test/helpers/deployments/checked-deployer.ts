@@ -4,12 +4,14 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ObjectPreview } from '../../../src/features/stacks/cli/apply/preview.js';
 import { isUpdating } from '../../../src/manager/reconcile/policy.js';
+import { namedMountsOf } from '../../../src/manager/volumes/task-volumes.js';
 import { hasReason } from '../../../src/model/reasons/reasons.js';
 import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
 import { dependenciesOf } from '../../../src/model/service/depends-on.js';
+import { volumePlacementOf } from '../../../src/model/service/local-volumes.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
-import type { Service, Task } from '../../../src/model/types.js';
+import type { Service, ServiceSpec, Task } from '../../../src/model/types.js';
 import type { Commit } from '../../../src/store/view.js';
 import { type CliResult, cli } from '../cli.js';
 import type { StackCluster } from './stack-cluster.js';
@@ -91,10 +93,12 @@ export class CheckedDeployer {
       dependenciesOf(Spec!.Labels).length > 0 || namespaceService(Spec!.Labels) !== undefined;
     const isAtOnce = !tasks.some((line) => line.startsWith('stop ')) && !this.cluster.services().some(waitsForOthers);
     const rivals = isAtOnce ? [] : this.#rivalsForResources();
+    const undecided = this.#racingWithVolumeReport(objects);
     const slots = new Set<string>();
     const winners = new Set<string>();
     const certain = [...tasks, ...overlaps].filter((line) => {
       const [, slot = '', name = ''] = /^\w+ (([^.]*)(?:\.\w+)?)$/.exec(line) ?? [];
+      if (undecided.includes(name)) return false;
       if (rivals.includes(name) && slot !== name && !tasks.includes(`stop ${slot}`)) {
         if (line.startsWith('start ')) winners.add(slot);
         return false;
@@ -111,6 +115,24 @@ export class CheckedDeployer {
       return slot === name;
     });
     return [...certain, ...slots, `${winners.size} get the last resources`, ...(isAtOnce ? places : [])];
+  }
+
+  /**
+   * A service that ignores where a volume is creates it on its own node. That node may report it before or after a new sidecar with the same volume is
+   * placed. Returns such sidecars, and the services that may have to follow them.
+   */
+  #racingWithVolumeReport(objects: readonly string[]): string[] {
+    const specs = this.cluster.services().map(({ Spec }) => Spec!);
+    const changed = specs.filter(({ Name }) => objects.some((one) => one.endsWith(` ${Name}`)));
+    const volumesOf = (spec: ServiceSpec) => namedMountsOf(spec.TaskTemplate).map(({ Source }) => Source);
+    const ignores = ({ Labels }: ServiceSpec) => volumePlacementOf(Labels) === 'ignore';
+    const created = changed.filter(ignores).flatMap(volumesOf);
+    return changed.flatMap((spec) => {
+      const joined = namespaceService(spec.Labels);
+      return joined && !ignores(spec) && volumesOf(spec).some((name) => created.includes(name))
+        ? [spec.Name, joined]
+        : [];
+    });
   }
 
   /**
