@@ -43,6 +43,12 @@ describe('generated stacks of fixed seeds', function () {
   it('share a new volume between a sidecar and a service that ignores its location', () =>
     simulateEach('deployments', [38520128], '0.4'));
 
+  it('have replicas of a sidecar that compete for one external volume', () =>
+    simulateEach('deployments', [38630072], '0.4'));
+
+  it('have a running job that completes before it loses its namespaces', () =>
+    simulateEach('deployments', [38530223], '0.5'));
+
   it('announce stop-first for a successor that was already waiting for a node', () =>
     simulateEach('deployments', [38620016], '0.5'));
 

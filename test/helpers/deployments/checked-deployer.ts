@@ -11,7 +11,7 @@ import { dependenciesOf } from '../../../src/model/service/depends-on.js';
 import { volumePlacementOf } from '../../../src/model/service/local-volumes.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
 import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
-import type { Service, ServiceSpec, Task } from '../../../src/model/types.js';
+import type { Service, Task } from '../../../src/model/types.js';
 import type { Commit } from '../../../src/store/view.js';
 import { type CliResult, cli } from '../cli.js';
 import type { StackCluster } from './stack-cluster.js';
@@ -64,6 +64,7 @@ export class CheckedDeployer {
     assert.equal(store.index, index, 'the dry run changed something');
     const previews: ObjectPreview[] = dryRun.code === 0 ? JSON.parse(dryRun.out) : [];
     const waiting = new Set([...store.list('Task')].filter(isWaiting).map(({ ServiceName }) => ServiceName));
+    const running = [...store.list('Task')].filter(({ Status }) => Status?.State === 'running');
     const recorder = new Recorder(this.cluster);
     const real = await this.shoal(...command);
     assert.ok(recorder.entries <= 1, `it took ${recorder.entries} entries`);
@@ -72,6 +73,12 @@ export class CheckedDeployer {
     this.cluster.settle();
     const happened = { ...recorder.finish(), warnings: linesOf(real.err).sort() };
     const announced = announcedEffects(previews, dryRun.err);
+    // A dry run assumes that a running job takes long, and so announces a stop that its end may forestall.
+    const completed = running.filter(({ ID }) => store.get('Task', ID)?.Status?.State === 'complete');
+    announced.tasks = without(
+      announced.tasks,
+      completed.map((task) => `stop ${nameOf(task)}`),
+    );
     const [said, done] = [announced, happened].map((one) => [
       ...one.objects,
       ...this.#withoutRaces(one, waiting),
@@ -118,20 +125,20 @@ export class CheckedDeployer {
   }
 
   /**
-   * A service that ignores where a volume is creates it on its own node. That node may report it before or after a new sidecar with the same volume is
-   * placed. Returns such sidecars, and the services that may have to follow them.
+   * A dry run gets no reports of volumes, and time decides whether one comes before a new sidecar has its node. That matters if a service which ignores
+   * the volume's location creates it, or if another replica takes the only external one. Returns such sidecars, and the services that may follow them.
    */
   #racingWithVolumeReport(objects: readonly string[]): string[] {
-    const specs = this.cluster.services().map(({ Spec }) => Spec!);
-    const changed = specs.filter(({ Name }) => objects.some((one) => one.endsWith(` ${Name}`)));
-    const volumesOf = (spec: ServiceSpec) => namedMountsOf(spec.TaskTemplate).map(({ Source }) => Source);
-    const ignores = ({ Labels }: ServiceSpec) => volumePlacementOf(Labels) === 'ignore';
+    const changed = this.cluster.services().filter(({ Spec }) => objects.some((one) => one.endsWith(` ${Spec!.Name}`)));
+    const volumesOf = ({ Spec }: Service) => namedMountsOf(Spec!.TaskTemplate).map(({ Source }) => Source);
+    const ignores = ({ Spec }: Service) => volumePlacementOf(Spec!.Labels) === 'ignore';
     const created = changed.filter(ignores).flatMap(volumesOf);
-    return changed.flatMap((spec) => {
-      const joined = namespaceService(spec.Labels);
-      return joined && !ignores(spec) && volumesOf(spec).some((name) => created.includes(name))
-        ? [spec.Name, joined]
-        : [];
+    const isRacing = (service: Service) =>
+      (!ignores(service) && volumesOf(service).some((name) => created.includes(name))) ||
+      [...this.cluster.store.tasksOfService(service.ID)].some(({ Status }) => hasReason(Status, 'volume-external'));
+    return changed.filter(isRacing).flatMap(({ Spec }) => {
+      const joined = namespaceService(Spec!.Labels);
+      return joined === undefined ? [] : [Spec!.Name, joined];
     });
   }
 
