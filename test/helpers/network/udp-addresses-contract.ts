@@ -5,6 +5,7 @@ import { isIPv6 } from 'node:net';
 import { createLogger } from 'winston';
 import { systemTools } from '../../../src/network/tools/kernel-tools.js';
 import { UserSpaceDataPlane } from '../../../src/network/user-space/user-space-data-plane.js';
+import { eventually } from '../eventually.js';
 import { ManualClock } from '../manual-clock.js';
 import { route } from './data-plane-contract.js';
 
@@ -16,8 +17,12 @@ export function udpAddressesContract(ipv4: readonly [string, string]): void {
   let plane: UserSpaceDataPlane;
   let echoPort: number;
 
-  const addAddress = (address: string) =>
-    systemTools.run('ip', ['addr', 'replace', `${address}/128`, 'dev', 'lo', 'nodad']);
+  /** The kernel adds the local route in the background. A datagram that is sent before then is lost. */
+  async function addAddress(address: string): Promise<void> {
+    await systemTools.run('ip', ['addr', 'replace', `${address}/128`, 'dev', 'lo', 'nodad']);
+    const isLocal = async () => (await systemTools.run('ip', ['route', 'get', address])).startsWith('local');
+    await eventually(isLocal, `a local route to ${address}`);
+  }
   async function bound(address: string, port = 0): Promise<Socket> {
     const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4');
     sockets.push(socket);
