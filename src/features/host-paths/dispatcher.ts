@@ -5,8 +5,9 @@ import type {
   FeatureSession,
 } from '../../manager/dispatcher/dispatcher-feature.js';
 import { retryOnConflict } from '../../manager/replicated-store/optimistic-updates.js';
+import { reportsPaths } from '../../manager/volumes/path-reports.js';
 import { timestamp } from '../../model/async/clock.js';
-import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
+import { isEnabled } from '../../model/feature-level.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { FromNode, HostPathRequest, Service, Task } from '../../model/types.js';
@@ -69,7 +70,7 @@ export class HostPathExchange implements DispatcherFeature {
 
   #send(nodeID: string): void {
     const [node, session] = [this.context.store.get('Node', nodeID), this.context.sessionOf(nodeID)];
-    if (!node || !session || supportedLevelOf(node) < levelOf('host-paths')) return;
+    if (!node || !session || !reportsPaths(node)) return;
     const HostPathRequest = this.#currentRequest();
     if (!isDeepStrictEqual(HostPathRequest, this.#sent.get(session) ?? nothing)) session.send({ HostPathRequest });
     this.#sent.set(session, HostPathRequest);

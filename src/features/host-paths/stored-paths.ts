@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { hostPathOn } from '../../manager/volumes/host-directories.js';
-import { nodeDisplayName } from '../../model/node/node-names.js';
+import { storePaths } from '../../manager/volumes/path-reports.js';
 import type { HostPath, OperationInit } from '../../model/types.js';
 import { directoryVolumeName } from '../../model/volume/aliases.js';
 import { inspectedPathsOf } from '../../model/volume/host-mounts.js';
@@ -28,8 +27,7 @@ export function storeReport(
   );
   const Paths = [...mounted].flatMap((path) => merged(path, hostPathOn(view, ID, path), found.get(path)) ?? []);
   if (node === undefined || isDeepStrictEqual(Paths, stored?.Paths ?? [])) return [];
-  const NodePaths = { ...stored, ID, NodeName: nodeDisplayName(node), Paths };
-  return [stored ? updateIfUnchanged('NodePaths', NodePaths) : { Action: 'create', NodePaths }];
+  return [storePaths(view, node, Paths)];
 }
 
 function merged(Path: string, before: HostPath | undefined, now: InspectedPath | undefined): HostPath | undefined {

@@ -1,10 +1,9 @@
-import { nodeDisplayName } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import type { OperationInit, Task } from '../../model/types.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
-import { reportsPaths } from '../reconcile/placement/host-paths.js';
 import { kindsOf } from '../volumes/host-directories.js';
+import { reportsPaths, storePaths } from '../volumes/path-reports.js';
 
 /**
  * The reports of new host paths that the tasks wait for. A dry run asks no node, so each says that the content is unknown. A path that some node has
@@ -15,12 +14,8 @@ export function unknownPathReports(view: View, tasks: readonly Task[]): Operatio
   const mounted = new Set(waiting.flatMap(({ Spec }) => hostMountsOf(Spec).map(({ path }) => path)));
   const paths = [...mounted].filter((path) => [...kindsOf(view, path)].every((kind) => kind === undefined));
   if (paths.length === 0) return [];
-  return [...view.list('Node')].flatMap((node): OperationInit[] => {
-    const { ID } = node;
-    if (node.Status?.State !== 'ready' || !reportsPaths(node)) return [];
-    const stored = view.get('NodePaths', ID);
-    const Paths = [...(stored?.Paths ?? []), ...paths.map((Path) => ({ Path, Kind: 'unknown' as const }))];
-    const NodePaths = { ...stored, ID, NodeName: nodeDisplayName(node), Paths };
-    return [{ Action: stored ? 'update' : 'create', NodePaths }];
-  });
+  const unknown = paths.map((Path) => ({ Path, Kind: 'unknown' as const }));
+  return [...view.list('Node')]
+    .filter((node) => node.Status?.State === 'ready' && reportsPaths(node))
+    .map((node) => storePaths(view, node, [...(view.get('NodePaths', node.ID)?.Paths ?? []), ...unknown]));
 }

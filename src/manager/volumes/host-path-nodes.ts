@@ -1,4 +1,3 @@
-import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import { explained, reason } from '../../model/reasons/reasons.js';
 import type { Node, ServiceSpec } from '../../model/types.js';
@@ -10,6 +9,7 @@ import type { NodeExclusion } from '../../scheduler/placement.js';
 import type { View } from '../../store/view.js';
 import { mustHaveData } from './emptied-volumes.js';
 import { hostPathOn } from './host-directories.js';
+import { reportsPaths } from './path-reports.js';
 
 // Whether a task may go to a node that lacks the source of its bind mount.
 
@@ -37,7 +37,7 @@ export function unsearchedExclusion(
  * older ones would make it a directory. With a backup or copy, the task waits on its node, and status offers those.
  */
 export function mayLackFile(view: View, nodeID: string, path: string, homes: readonly string[]): boolean {
-  if (homes.length === 0 || supportedLevelOf(view.get('Node', nodeID)!) < levelOf('host-paths')) return false;
+  if (homes.length === 0 || !reportsPaths(view.get('Node', nodeID)!)) return false;
   if (!homes.includes(nodeID) || hostPathOn(view, nodeID, path)?.Kind !== 'data-file') return true;
   return mustHaveData(view, view.volumeOn(nodeID, directoryVolumeName(path)));
 }

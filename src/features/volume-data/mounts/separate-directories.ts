@@ -1,6 +1,7 @@
+import { reportsPaths } from '../../../manager/volumes/path-reports.js';
 import { repositoryDirectories } from '../../../manager/volumes/repository-directories.js';
 import { ShoalError } from '../../../model/errors.js';
-import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
+import { levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { Node, Service, ServiceSpec } from '../../../model/types.js';
 import {
@@ -67,7 +68,7 @@ function exposuresOf(spec: ServiceSpec, repositories: readonly string[]): string
 
 /** An older node would back up or replace a repository together with the project directory that contains it. */
 export function repositoryObstacle(view: View, node: Node, names: readonly string[]): string | undefined {
-  if (supportedLevelOf(node) >= levelOf('host-paths')) return undefined;
+  if (reportsPaths(node)) return undefined;
   const path = Object.values(projectHostPaths(view, names)).find((one) =>
     repositoryDirectories(view).some((repository) => isPathWithin(repository, one)),
   );

@@ -4,9 +4,9 @@ import {
   pinsHostPaths,
   takesAnyContent,
 } from '../../../manager/volumes/host-directories.js';
+import { reportsPaths } from '../../../manager/volumes/path-reports.js';
 import { currentData } from '../../../manager/volumes/replica-data.js';
 import { isTemplatedMount, namedMountsOf } from '../../../manager/volumes/task-volumes.js';
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { abbreviatedNodeList } from '../../../model/node/node-names.js';
 import type { HostPath, Recovery, ServiceSpec } from '../../../model/types.js';
@@ -47,9 +47,7 @@ function providedPaths(view: View, spec: ServiceSpec): string[] {
 /** Whether a new machine has yet to report paths that it may well have, such as /etc/ssl/certs. */
 export function awaitsPathReports(view: View): boolean {
   const paths = wantedSpecs(view).flatMap((spec) => providedPaths(view, spec));
-  return readyNodes(view).some(
-    (node) => supportedLevelOf(node) >= levelOf('host-paths') && paths.some((path) => !hostPathOn(view, node.ID, path)),
-  );
+  return readyNodes(view).some((node) => reportsPaths(node) && paths.some((path) => !hostPathOn(view, node.ID, path)));
 }
 
 /** One step for each host path and external volume that tasks wait for. */

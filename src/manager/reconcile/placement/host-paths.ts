@@ -1,5 +1,4 @@
 import { memoized } from '../../../model/collections.js';
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { abbreviatedList, abbreviatedNodeList } from '../../../model/node/node-names.js';
@@ -26,6 +25,7 @@ import {
   usesDirectory,
 } from '../../volumes/host-directories.js';
 import { mayLackFile, unsearchedExclusion } from '../../volumes/host-path-nodes.js';
+import { reportsPaths } from '../../volumes/path-reports.js';
 import { hasRun } from '../../volumes/replica-data.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { parseTime } from '../time.js';
@@ -48,7 +48,6 @@ interface PathNeed {
   isExempt?(nodeID: string): boolean;
 }
 
-export const reportsPaths = (node: Node) => supportedLevelOf(node) >= levelOf('host-paths');
 const hasData = (found?: HostPath) => found?.IsLost === false && ['directory', 'data-file'].includes(found.Kind);
 const fileKinds = ['file', 'data-file', 'special'] as const;
 
