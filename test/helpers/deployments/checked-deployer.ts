@@ -4,31 +4,15 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { ObjectPreview } from '../../../src/features/stacks/cli/apply/preview.js';
 import { isUpdating } from '../../../src/manager/reconcile/policy.js';
-import { namedMountsOf } from '../../../src/manager/volumes/task-volumes.js';
-import { hasReason } from '../../../src/model/reasons/reasons.js';
-import { namespaceService } from '../../../src/model/service/container-options/shared-namespaces.js';
-import { dependenciesOf } from '../../../src/model/service/depends-on.js';
-import { volumePlacementOf } from '../../../src/model/service/local-volumes.js';
 import { slotKey } from '../../../src/model/task/task-names.js';
-import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
 import type { Service, Task } from '../../../src/model/types.js';
 import type { Commit } from '../../../src/store/view.js';
 import { type CliResult, cli } from '../cli.js';
+import { type Effects, isWaiting, isWanted } from './effects.js';
+import { withoutRaces } from './races.js';
 import type { StackCluster } from './stack-cluster.js';
 
 const kinds = ['Network', 'Secret', 'Config', 'Service'] as const;
-
-/** What a deployment does, in sorted lines such as `update service shop_web` and `start shop_web.1`. */
-export interface Effects {
-  objects: string[];
-  tasks: string[];
-  /** Tasks that start while the one before them still runs. */
-  overlaps: string[];
-  /** Where tasks start: `shop_web.1 on second`. */
-  places: string[];
-  /** With the reason for a refusal. */
-  warnings: string[];
-}
 
 type Outcome = Effects & { isRefused: boolean; previews: ObjectPreview[] };
 
@@ -81,80 +65,12 @@ export class CheckedDeployer {
     );
     const [said, done] = [announced, happened].map((one) => [
       ...one.objects,
-      ...this.#withoutRaces(one, waiting),
+      ...withoutRaces(this.cluster, one, waiting),
       ...one.warnings,
     ]);
     const [onlySaid, onlyDone] = [without(said!, done!), without(done!, said!)];
     assert.ok(onlySaid.length + onlyDone.length === 0, `announced only: ${onlySaid}\nhappened only: ${onlyDone}`);
     return { ...happened, isRefused: real.code !== 0, previews };
-  }
-
-  /**
-   * A new task that shares the namespaces of a service which is being updated joins the task that runs at that moment, and is replaced with it: time
-   * decides how often. Of a service that is changed together with that one, only the slots that are concerned are compared. If it is unchanged and
-   * had a task `waiting`, time decides whether that starts at all: a job that it depends on may end before or after the other service's gap. Nodes are compared
-   * where all tasks are placed at once: else a choice depends on which other tasks have ended.
-   */
-  #withoutRaces({ objects, tasks, overlaps, places }: Effects, waiting: ReadonlySet<string>): string[] {
-    const waitsForOthers = ({ Spec }: Service) =>
-      dependenciesOf(Spec!.Labels).length > 0 || namespaceService(Spec!.Labels) !== undefined;
-    const isAtOnce = !tasks.some((line) => line.startsWith('stop ')) && !this.cluster.services().some(waitsForOthers);
-    const rivals = isAtOnce ? [] : this.#rivalsForResources();
-    const undecided = this.#racingWithVolumeReport(objects);
-    const slots = new Set<string>();
-    const winners = new Set<string>();
-    const certain = [...tasks, ...overlaps].filter((line) => {
-      const [, slot = '', name = ''] = /^\w+ (([^.]*)(?:\.\w+)?)$/.exec(line) ?? [];
-      if (undecided.includes(name)) return false;
-      if (rivals.includes(name) && slot !== name && !tasks.includes(`stop ${slot}`)) {
-        if (line.startsWith('start ')) winners.add(slot);
-        return false;
-      }
-      const { Spec, PreviousSpec, CanaryStatus } = this.cluster.store.byName('Service', name) ?? {};
-      const labels = Spec?.Labels ?? {};
-      // Until canaries are promoted, added replicas have the previous spec.
-      const shared = [labels, (CanaryStatus && PreviousSpec?.Labels) || {}].map((one) => namespaceService(one));
-      const losesNamespaces = tasks.some((one) => shared.some((other) => one.startsWith(`stop ${other}.`)));
-      if (!losesNamespaces) return true;
-      const isChanged = objects.some((one) => one.endsWith(` ${name}`));
-      if (!isChanged && waiting.has(name) && dependenciesOf(labels).length > 0) return false;
-      if (slot !== name) slots.add(isChanged ? `change ${slot}` : line);
-      return slot === name;
-    });
-    return [...certain, ...slots, `${winners.size} get the last resources`, ...(isAtOnce ? places : [])];
-  }
-
-  /**
-   * A dry run gets no reports of volumes, and time decides whether one comes before a new sidecar has its node. That matters if a service which ignores
-   * the volume's location creates it, or if another replica takes the only external one. Returns such sidecars, and the services that may follow them.
-   */
-  #racingWithVolumeReport(objects: readonly string[]): string[] {
-    const changed = this.cluster.services().filter(({ Spec }) => objects.some((one) => one.endsWith(` ${Spec!.Name}`)));
-    const volumesOf = ({ Spec }: Service) => namedMountsOf(Spec!.TaskTemplate).map(({ Source }) => Source);
-    const ignores = ({ Spec }: Service) => volumePlacementOf(Spec!.Labels) === 'ignore';
-    const created = changed.filter(ignores).flatMap(volumesOf);
-    const isRacing = (service: Service) =>
-      (!ignores(service) && volumesOf(service).some((name) => created.includes(name))) ||
-      [...this.cluster.store.tasksOfService(service.ID)].some(({ Status }) => hasReason(Status, 'volume-external'));
-    return changed.filter(isRacing).flatMap(({ Spec }) => {
-      const joined = namespaceService(Spec!.Labels);
-      return joined === undefined ? [] : [Spec!.Name, joined];
-    });
-  }
-
-  /**
-   * The services that reserve as much as a task of another one, which waits for resources. The task that is free to start first gets the last of them,
-   * so only the number of added tasks is certain.
-   */
-  #rivalsForResources(): string[] {
-    const all = [...this.cluster.store.list('Task')].filter(isWanted);
-    const losers = all.filter((task) => isWaiting(task) && hasReason(task.Status, 'resources'));
-    const areRivals = (one: Task, other: Task) =>
-      one.ServiceID !== other.ServiceID &&
-      isDeepStrictEqual(one.Spec?.Resources?.Reservations, other.Spec?.Resources?.Reservations);
-    return losers.flatMap((loser) =>
-      all.flatMap((task) => (areRivals(loser, task) ? [loser.ServiceName, task.ServiceName] : [])),
-    );
   }
 
   /** Throws if the deployment announces or writes anything. */
@@ -305,7 +221,3 @@ class Recorder {
 }
 
 const nameOf = (task: Task) => `${task.ServiceName}.${slotKey(task)}`;
-const isWanted = (task: Task | undefined) =>
-  task !== undefined && stateOrder(task.DesiredState) < stateOrder('shutdown');
-const isWaiting = (task: Task) =>
-  isWanted(task) && task.Status?.State !== 'running' && !isFinal(task.Status?.State ?? '');
