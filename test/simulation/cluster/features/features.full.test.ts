@@ -63,6 +63,9 @@ describe('services with random combinations of all features', function () {
   it('start no update of a global service whose tasks all wait for room after a rollback', () =>
     simulateEach('features', [37110528], '0.5'));
 
+  it('remove no replicas while the few that have room are overloaded', () =>
+    simulateEach('features', [39010521], '0.5'));
+
   it('keep problems open that come back with each run of a job', () => {
     const defaults = [
       '0.3',

@@ -1,3 +1,4 @@
+import { hasReason } from '../../../../../src/model/reasons/reasons.js';
 import type { Service } from '../../../../../src/model/types.js';
 import { period_ms, requestsOfReplica } from '../features.js';
 import { cannotRun, isAutoscaled, isPaused, isUpdating, labelOf, replicasOf, versionOf } from '../versions.js';
@@ -43,7 +44,10 @@ export const scalingPromises: readonly GuidePromise[] = [
       );
       const isMeasured = tasks.some(isServing) && !makesRoom;
       const hasFormerTasks = tasks.some((task) => isServing(task) && task.SpecVersion !== service.SpecVersion);
-      const isOverloaded = cannotRun(versionOf(service.Spec)) && tasks.filter(isServing).length < demand;
+      const lacksRoom = tasks.some(
+        ({ DesiredState, Status }) => DesiredState === 'running' && hasReason(Status, 'resources'),
+      );
+      const isOverloaded = (lacksRoom || cannotRun(versionOf(service.Spec))) && tasks.filter(isServing).length < demand;
       const isHeld =
         isUpdating(service) ||
         isOverloaded ||
