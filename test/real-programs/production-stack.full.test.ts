@@ -136,7 +136,7 @@ describe('the production stack on three hosts, behind the real Traefik with its 
         assert.equal(code, 0, `${each.name}: ${stderr}`);
       }
       await pause(nextPoll_ms);
-      assert.equal(await tasks(), before);
+      assert.equal(await tasks(), before, await dockerOutput(host(1), 'stack', 'ps', '--no-trunc', 'production'));
     }));
 
   it('loses none in rolling updates of both orders, deployed by the other client', async () => {

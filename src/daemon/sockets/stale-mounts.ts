@@ -25,6 +25,8 @@ export interface Remount {
   problem: string | undefined;
 }
 
+const mountNamespaceOf = (pid: string) => readlink(`/proc/${pid}/ns/mnt`).catch(() => undefined);
+
 /** Mounts the socket in place of its predecessors, in all running containers that this process may look into. Needs root and Linux 5.2. */
 export async function remountSocket(socket: string): Promise<Remount[]> {
   const findStale = staleMountFinder(socket);
@@ -32,10 +34,10 @@ export async function remountSocket(socket: string): Promise<Remount[]> {
   const namespaces = new Set<string>();
   const remounts: Remount[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
-    const namespace = await readlink(`/proc/${pid}/ns/mnt`).catch(() => undefined);
+    const namespace = await mountNamespaceOf(pid);
     if (namespace === undefined || namespaces.has(namespace)) continue;
-    const mountinfo = await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(() => undefined);
-    if (mountinfo === undefined) continue; // it has ended
+    const mountinfo = await readFile(`/proc/${pid}/mountinfo`, 'utf8').catch(() => '');
+    if (mountinfo === '') continue; // it has ended, or sees no mounts from its chroot
     namespaces.add(namespace);
     for (const { target, isReadOnly } of findStale(mountinfo)) {
       const args = ['--', program, socket, pid, target, isReadOnly ? 'ro' : 'rw'];
@@ -43,7 +45,9 @@ export async function remountSocket(socket: string): Promise<Remount[]> {
         () => undefined,
         (error: { stderr?: string }) => error.stderr?.trim() || messageOf(error),
       );
-      remounts.push({ pid: Number(pid), target, problem });
+      // The process may have been a health check that has ended. The next one in its namespace then takes its place.
+      if (problem !== undefined && (await mountNamespaceOf(pid)) !== namespace) namespaces.delete(namespace);
+      else remounts.push({ pid: Number(pid), target, problem });
     }
   }
   return remounts;
