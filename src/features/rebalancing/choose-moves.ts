@@ -67,7 +67,8 @@ export function chooseMoves(
     const slots = [...reconciler.slots.values()];
     const successors = slots.flatMap(({ live }) => live.filter(isSuccessor));
     const isBusy =
-      slots.some(({ live }) => live.length > 1) || successors.some((task) => task.NodeID !== '' && !isTaskReady(task));
+      slots.some(({ live }) => live.length > 1 || live.some(isBeingMoved)) ||
+      successors.some((task) => task.NodeID !== '' && !isTaskReady(task));
     if (isBusy) continue;
     if (slots.some((slot) => hasFailedLately(slot, context.now))) {
       settled.push(service.ID);

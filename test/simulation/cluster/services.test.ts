@@ -11,6 +11,10 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     simulateEach('services', [74010142], '0.4'),
   );
 
+  itInFull('respects parallelism when moves wait for their successors', () =>
+    simulateEach('services', [39010649], '0.5'),
+  );
+
   it('converges while its daemons are upgraded one by one, and has the newest feature level then', () =>
     simulateSeeds('upgrades', { short: 1, full: 30 }, ['acknowledged']));
 

@@ -106,6 +106,17 @@ describe('rebalancing', () => {
     assert.equal(startedTasks(), 10 + 2);
   });
 
+  it('moves no further task of a service while those that are to move have no successor yet', () => {
+    cluster.addNodes(1);
+    start('web', 10);
+    cluster.addNode('node2');
+    for (let look = 0; look < 3; look++) {
+      const { transactions } = controller.plan(cluster.store, cluster.now, cluster.random);
+      for (const transaction of transactions) cluster.apply(transaction);
+    }
+    assert.equal(cluster.tasks().filter(({ Rebalancing }) => Rebalancing === 'moving').length, 2);
+  });
+
   it('spreads many small services over a new node as well', () => {
     cluster.addNodes(2);
     const startFirst = { UpdateConfig: { Parallelism: 1, Order: 'start-first' } };
