@@ -66,6 +66,9 @@ describe('services with random combinations of all features', function () {
   it('remove no replicas while the few that have room are overloaded', () =>
     simulateEach('features', [39010521], '0.5'));
 
+  it('give a swarm-cronjob service no new image while its run waits for room', () =>
+    simulateEach('features', [39410582], '0.4'));
+
   it('keep problems open that come back with each run of a job', () => {
     const defaults = [
       '0.3',

@@ -112,8 +112,10 @@ export class FollowedImages {
 
 /** For a user, for a node, or for the end of a run. */
 function waitsForOthers(view: View, service: Service): boolean {
-  const runs =
-    isJob(service) && !labelOf(service, 'shoal.schedule') && [...view.tasksOfService(service.ID)].some(isWanted);
-  const isOff = replicasOf(service) === 0 && !isAutoscaled(service) && !labelOf(service, 'swarm.cronjob.enable');
-  return isPaused(service) || isUpdating(service) || runs || isOff;
+  const wanted = [...view.tasksOfService(service.ID)].filter(isWanted);
+  const isCronjob = labelOf(service, 'swarm.cronjob.enable') !== undefined;
+  const runs = isJob(service) && !labelOf(service, 'shoal.schedule') && wanted.length > 0;
+  const runLacksRoom = isCronjob && wanted.some(({ Status }) => hasReason(Status, 'resources'));
+  const isOff = replicasOf(service) === 0 && !isAutoscaled(service) && !isCronjob;
+  return isPaused(service) || isUpdating(service) || runs || runLacksRoom || isOff;
 }
