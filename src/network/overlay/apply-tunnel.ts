@@ -24,11 +24,10 @@ export async function applyTunnel<T extends ObservedTunnel & Partial<Pick<Observ
   if (isResync && desired.tunnel !== undefined) {
     for (const [path, value] of sysctlsFor(desired, balancesPorts)) await tools.setSysctl(path, value);
   }
-  await runBatch(
-    'ip',
-    ip.filter((line) => !isOfDevice(line)),
-    tools,
-  );
+  // Disabling IPv6 has already deleted its addresses, neighbours and routes from the tunnel.
+  const isIPv6Disabled = isResync && desired.tunnel?.address6 === '';
+  const remaining = ip.filter((line) => !isOfDevice(line) && !(isIPv6Disabled && isIPv6Deletion(line)));
+  await runBatch('ip', remaining, tools);
   await runBatch('bridge', bridge, tools);
   await runBatch('ip', ipAfterBridge, tools);
   return { ...observed, ...stateAfter(desired, observed), bypassing: [] };
@@ -47,6 +46,7 @@ function portConflict(reason: string, { via, tunnel }: DesiredTunnel): ShoalErro
 }
 
 const isOfDevice = (line: string) => line.startsWith('link ');
+const isIPv6Deletion = (line: string) => /^(?:addr|neigh|route) del \S*:/.test(line);
 
 /** A container may end, and its port with it, after the bridge was looked at. */
 const isOfMissingPorts = (reason: string): boolean =>

@@ -52,9 +52,10 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
   const isMoving = isSame && found.local !== tunnel.local;
   if (isMoving) ip.push(`link set ${device} type vxlan local 0.0.0.0`);
   const addresses = tunnelAddresses(tunnel).map(inCIDR);
-  for (const address of now.tunnel?.addresses ?? []) {
-    if (!addresses.includes(address)) ip.push(`addr del ${address} dev ${device}`);
-  }
+  // The kernel deletes the routes whose source is a deleted address. So these go last, once all routes have been written again.
+  const addressDeletions = (now.tunnel?.addresses ?? [])
+    .filter((address) => !addresses.includes(address))
+    .map((address) => `addr del ${address} dev ${device}`);
   for (const address of addresses) {
     // No other node can have the address: without duplicate address detection it is usable at once.
     const more = looksLikeIPv6(address) ? ' nodad' : '';
@@ -68,7 +69,7 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
   // In a batch, not as arguments: there may be more than one call accepts.
   const tunnelCommands = [
     ...neighbourCommands(desired, now),
-    ...routeCommands(desired, now),
+    ...routeCommands(desired, now, addressDeletions.length > 0),
     ...proxyCommands(desired, now),
   ];
   const replyCommands = [
@@ -77,7 +78,7 @@ export function diffCommands(desired: DesiredTunnel, actual: ObservedTunnel): IP
     ...directRouteCommands(desired, now),
   ];
   return {
-    ip: [...ip, ...tunnelCommands, ...replyCommands],
+    ip: [...ip, ...tunnelCommands, ...replyCommands, ...addressDeletions],
     bridge: [...forwardingCommands(desired, now), ...hairpinCommands(now)],
     ...(isMoving && { ipAfterBridge: [`link set ${device} type vxlan local ${tunnel.local}`] }),
   };
@@ -165,14 +166,14 @@ function allRoutes({
   return routes;
 }
 
-function routeCommands(desired: DesiredTunnel, { routes }: ObservedTunnel): string[] {
+function routeCommands(desired: DesiredTunnel, { routes }: ObservedTunnel, replacesAll: boolean): string[] {
   const { device } = desired.via;
   const expected = routesOf(desired);
   const lines: string[] = [];
   for (const address of routes.keys()) {
     if (!expected.has(address)) lines.push(`route del ${inCIDR(address)} dev ${device}`);
   }
-  for (const [address, gateway] of changedEntries(routes, expected)) {
+  for (const [address, gateway] of replacesAll ? expected : changedEntries(routes, expected)) {
     const via = gateway === '' ? '' : ` via ${gateway}`;
     const metric = desired.fallbackRoutes.has(address) ? ` metric ${fallbackMetric}` : '';
     const source = sourceFor(gateway || address, desired);

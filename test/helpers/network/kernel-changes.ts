@@ -21,6 +21,16 @@ const seed = firstSeed;
 const random = seededRandom(seed);
 const log = createLogger({ silent: true });
 const own = 'node1';
+const [oneSubnet, otherSubnet] = ['100.96.0.0/14', '246.196.0.0/14'];
+/** The phases of a move to another tunnel subnet, and back. */
+const tunnelPhases = [
+  [oneSubnet],
+  [oneSubnet, otherSubnet],
+  [otherSubnet, oneSubnet],
+  [otherSubnet],
+  [otherSubnet, oneSubnet],
+  [oneSubnet, otherSubnet],
+];
 const isLikely = () => random.below(3) > 0;
 const someOf = <T>(all: readonly T[]): T | undefined => all[random.below(Math.max(1, all.length))];
 
@@ -80,13 +90,16 @@ class State {
   /** How often. */
   bridgesChanged = 0;
   private count = 0;
+  private phase = 0;
 
   constructor() {
     this.addPeer(1);
   }
 
   get items(): NetworkTopology {
-    return { peers: new Map(this.peers), networks: new Map(this.networks), services: new Map(this.services) };
+    const TunnelSubnets = tunnelPhases[this.phase % tunnelPhases.length]!;
+    const peers = new Map([...this.peers].map(([id, peer]) => [id, { ...peer, TunnelSubnets }]));
+    return { peers, networks: new Map(this.networks), services: new Map(this.services) };
   }
 
   get routes(): Route[] {
@@ -104,6 +117,7 @@ class State {
       () => this.removeBridges(),
       () => this.publish(8000 + random.below(6)),
       () => this.published.delete(`tcp/${8000 + random.below(6)}`),
+      () => this.phase++,
     ];
     // Mostly tasks come and go.
     if (isLikely()) this.changeService();
@@ -273,6 +287,7 @@ describe('a kernel that carries the networks of a cluster', function () {
     let agent = new Agent();
     const done: string[] = [];
     let made = 0;
+    const history = () => `seed ${seed}, ${made} changes, the last of: ${done.slice(-5).join('; ')}`;
     /** Whatever the state is by now; by a successor if the agent dies of it. */
     const tell = async (hasToLook: boolean) => {
       for (let isNew = hasToLook; ; isNew = true) {
@@ -301,11 +316,12 @@ describe('a kernel that carries the networks of a cluster', function () {
       // What others have done is seen by a look, which the agent takes by itself every few seconds.
       await tell(chance >= 13 || bridges !== state.bridgesChanged);
       agent.tools.dieAfter(Number.POSITIVE_INFINITY);
+      // The next synchronisation would repair a failure, but the node rejects tasks until then.
+      assert.equal(agent.kernel.error, '', history());
     };
     while (made < changes) {
       for (let steps = 1 + random.below(8); steps > 0; steps--) await step();
-      const differences = await agent.kernel.verify();
-      assert.deepEqual(differences, [], `seed ${seed}, ${made} changes, the last of: ${done.slice(-5).join('; ')}`);
+      assert.deepEqual(await agent.kernel.verify(), [], history());
     }
     await agent.kernel.close();
     await state.removeAll();
