@@ -8,7 +8,8 @@ import { slotKey } from '../../../src/model/task/task-names.js';
 import type { Service, Task } from '../../../src/model/types.js';
 import type { Commit } from '../../../src/store/view.js';
 import { type CliResult, cli } from '../cli.js';
-import { type Effects, isWaiting, isWanted } from './effects.js';
+import { isWanted } from '../wanted-task.js';
+import { type Effects, isWaiting } from './effects.js';
 import { withoutRaces } from './races.js';
 import type { StackCluster } from './stack-cluster.js';
 

@@ -1,5 +1,6 @@
-import { isFinal, stateOrder } from '../../../src/model/task/task-states.js';
+import { isFinal } from '../../../src/model/task/task-states.js';
 import type { Task } from '../../../src/model/types.js';
+import { isWanted } from '../wanted-task.js';
 
 /** What a deployment does, in sorted lines such as `update service shop_web` and `start shop_web.1`. */
 export interface Effects {
@@ -13,7 +14,5 @@ export interface Effects {
   warnings: string[];
 }
 
-export const isWanted = (task: Task | undefined) =>
-  task !== undefined && stateOrder(task.DesiredState) < stateOrder('shutdown');
 export const isWaiting = (task: Task) =>
   isWanted(task) && task.Status?.State !== 'running' && !isFinal(task.Status?.State ?? '');

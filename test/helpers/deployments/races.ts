@@ -5,7 +5,8 @@ import { namespaceService } from '../../../src/model/service/container-options/s
 import { dependenciesOf } from '../../../src/model/service/depends-on.js';
 import { volumePlacementOf } from '../../../src/model/service/local-volumes.js';
 import type { Service, Task } from '../../../src/model/types.js';
-import { type Effects, isWaiting, isWanted } from './effects.js';
+import { isWanted } from '../wanted-task.js';
+import { type Effects, isWaiting } from './effects.js';
 import type { StackCluster } from './stack-cluster.js';
 
 // What a dry run cannot predict, because it depends on timing.

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import type { Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
+import { isWanted } from '../../../helpers/wanted-task.js';
 import type { Host } from '../hosts/host.js';
 import { ReturnedNodes } from '../invariants/stale-plans.js';
 import { listeningPromises } from './listening.js';
 import { httpPromises } from './promises/http.js';
 import { ownWritePromises } from './promises/own-writes.js';
 import { placementPromises } from './promises/placement.js';
-import { type GuidePromise, isServing, isUnplaced, isWanted, type Moment, type Past } from './promises/promise.js';
+import { type GuidePromise, isServing, isUnplaced, type Moment, type Past } from './promises/promise.js';
 import { runPromises } from './promises/runs.js';
 import { scalingPromises } from './promises/scaling.js';
 import { statusPromises } from './promises/status.js';

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { isSpared } from '../../../../src/model/task/spared-tasks.js';
-import { isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
+import { isWanted } from '../../../helpers/wanted-task.js';
 import { reservedBy, yieldsTo } from './placement.js';
-
-const isWanted = ({ DesiredState }: Task) => !isLaterState(DesiredState, 'complete');
 
 /** Which healthy tasks the cluster may take off their nodes: for a higher priority, and to even out nodes. */
 export class DisplacementInvariants {

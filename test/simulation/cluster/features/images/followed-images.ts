@@ -4,8 +4,8 @@ import { imageUpdatesStatus } from '../../../../../src/features/image-updates/st
 import { hasReason } from '../../../../../src/model/reasons/reasons.js';
 import type { Service, ServiceSpec } from '../../../../../src/model/types.js';
 import type { Commit, View } from '../../../../../src/store/view.js';
+import { isWanted } from '../../../../helpers/wanted-task.js';
 import type { World } from '../../../world.js';
-import { isWanted } from '../promises/promise.js';
 import {
   isAutoscaled,
   isJob,

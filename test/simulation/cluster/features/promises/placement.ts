@@ -1,8 +1,9 @@
 import { hasReason } from '../../../../../src/model/reasons/reasons.js';
 import type { Service, Task } from '../../../../../src/model/types.js';
+import { isWanted } from '../../../../helpers/wanted-task.js';
 import { hasOneAttempt } from '../../invariants/release-jobs.js';
 import { dependencyOf, isJob, isPaused, isScheduled, isUpdating, labelOf, replicasOf } from '../versions.js';
-import { type GuidePromise, isServing, isUnplaced, isWanted, type Moment } from './promise.js';
+import { type GuidePromise, isServing, isUnplaced, type Moment } from './promise.js';
 
 function reasonToStay(service: Service): string | undefined {
   const reasons = {

@@ -1,6 +1,6 @@
-import { isLaterState } from '../../../../../src/model/task/task-states.js';
 import type { Service, Task } from '../../../../../src/model/types.js';
 import type { View } from '../../../../../src/store/view.js';
+import { isWanted } from '../../../../helpers/wanted-task.js';
 
 /** A service at one moment, with what only the simulation knows of it. */
 export interface Moment {
@@ -57,7 +57,6 @@ export interface GuidePromise {
   atRest?(moment: Moment): Breach;
 }
 
-export const isWanted = ({ DesiredState }: Task) => !isLaterState(DesiredState, 'complete');
 export const isServing = (task: Task) => task.DesiredState === 'running' && task.Status?.State === 'running';
 export const isUnplaced = (task: Task) => isWanted(task) && task.NodeID === '';
 export const hasFailed = ({ Status }: Task) => Status?.State === 'failed' || Status?.State === 'rejected';

@@ -1,9 +1,10 @@
 import { runs_max } from '../../../../../src/features/schedules/runs.js';
 import type { Service } from '../../../../../src/model/types.js';
+import { isWanted } from '../../../../helpers/wanted-task.js';
 import { period_ms } from '../features.js';
 import { cannotRun, imageOf, isCronjob, isJob, isScheduled, labelOf, replicasOf, versionOf } from '../versions.js';
 import { isRollbackAfterFailure } from './own-writes.js';
-import { type GuidePromise, isUnplaced, isWanted, type Moment } from './promise.js';
+import { type GuidePromise, isUnplaced, type Moment } from './promise.js';
 
 /** An election, and a plan. */
 const late_ms_max = 8_000;

@@ -1,3 +1,4 @@
+import { isWanted } from '../../../../helpers/wanted-task.js';
 import { serviceLacks } from '../../invariants/convergence.js';
 import { isSkippedByRollback } from '../../invariants/release-jobs.js';
 import {
@@ -14,7 +15,7 @@ import {
   versionOf,
 } from '../versions.js';
 import { isRollbackAfterFailure } from './own-writes.js';
-import { type GuidePromise, hasFailed, isServing, isUnplaced, isWanted, type Moment } from './promise.js';
+import { type GuidePromise, hasFailed, isServing, isUnplaced, type Moment } from './promise.js';
 import { couldNotStart, mayHaveMigrated, rollsBackByDefault } from './releases.js';
 
 /** The image of the user's latest update, while that is to be tried by canaries first. */
