@@ -25,6 +25,7 @@ describe('a generated stack that Docker’s client has deployed', () => {
 
   async function deployWithDocker(seed: number, stack: GeneratedStack, resolve: string): Promise<void> {
     const cluster = await new StackCluster(seed).start();
+    cluster.changeLeader('releases'); // a dry run does not announce that a release fails if no node joins for its tasks
     deployer = new CheckedDeployer(cluster);
     deployer.write(stack.files());
     const options = ['--config', cluster.api.folder, '-H', cluster.host];
@@ -47,7 +48,7 @@ describe('a generated stack that Docker’s client has deployed', () => {
     assert.deepEqual(unpinned(), []);
   }
 
-  for (const seed of new Set([...Array.from({ length: seeds }, (_, at) => firstSeed + at), 340_200_665])) {
+  for (const seed of new Set([...Array.from({ length: seeds }, (_, at) => firstSeed + at), 340_200_665, 40_010_595])) {
     it(`is not changed by a deployment of the same file, and as announced by the next version: seed ${seed}`, async () => {
       const dealt = Object.keys(features).filter((_, at) => at % round === seed % round);
       const stack = new GeneratedStack(seededRandom(seed), features, dealt, kinds);
