@@ -13,6 +13,8 @@ export interface ReconcileContext {
   view: View;
   /** Milliseconds since 1970: one moment for the whole plan. */
   now: number;
+  /** When this leader made its first plan; 0 if the plan is not a leader's. */
+  leadsSince: number;
   random: Random;
   nodes: ClusterNodes;
   silenced: SilencedTasks;

@@ -16,11 +16,13 @@ export function createReconcileContext(
   now: number,
   random: Random,
   nodesWithinCapacity?: ReadonlySet<string>,
+  leadsSince = 0,
 ): ReconcileContext {
   return {
     requestFinders: requestFindersOf(view),
     view,
     now,
+    leadsSince,
     random,
     nodes: new ClusterNodes(view, nodesWithinCapacity),
     silenced: new SilencedTasks(view, now),

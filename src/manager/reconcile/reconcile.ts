@@ -48,7 +48,7 @@ import { overlappingRuns } from './slots/scheduled-runs.js';
  * one stopped. `random` draws task ids.
  *
  * `services`: only these are reconciled (ids, those of removed services too); all when absent. `nodesWithinCapacity`: nodes that have not
- * changed since a plan found room for all their tasks; they are not checked again.
+ * changed since a plan found room for all their tasks; they are not checked again. `leadsSince`: see ReconcileContext. It only makes a new leader wait longer.
  */
 export function reconcile(
   view: View,
@@ -56,8 +56,9 @@ export function reconcile(
   random: Random,
   services?: ReadonlySet<string>,
   nodesWithinCapacity?: ReadonlySet<string>,
+  leadsSince?: number,
 ): Plan {
-  const context = createReconcileContext(view, now, random, nodesWithinCapacity);
+  const context = createReconcileContext(view, now, random, nodesWithinCapacity, leadsSince);
   const { plan } = context;
   const reconcilers: ServiceReconciler[] = [];
   const deferred = new Set<string>();

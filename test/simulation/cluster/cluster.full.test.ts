@@ -43,6 +43,13 @@ describe('a simulated cluster', function () {
   it("keeps the time at a change of leader, after a restarted manager's clock was minutes ahead", () =>
     simulateEach('upgrades', [33040448], '0.5'));
 
+  it('waits for a stopping task under a restarted leader whose clock is minutes ahead', () =>
+    simulateEach(
+      'placement',
+      [41104003],
+      '0.3,shoal.lb.default-hold=2m,shoal.mass-silence.period=10m,shoal.image-lookup=indexed,shoal.image-expiry=all,shoal.adaptive-heartbeat=on,shoal.http.breaking-changes=refuse,shoal.volume.backup.default-timeout=12h,shoal.volume.backup.keep-within=48h,shoal.volume.anonymous=keep,shoal.backup.check=0 5 * * 0',
+    ));
+
   it('moves tasks with the parallelism of updates once a rollback has completed', () =>
     simulateEach('canaries', [74010116], '0.5'));
 

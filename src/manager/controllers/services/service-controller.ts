@@ -17,11 +17,14 @@ export class ServiceController implements Controller {
   #leftOver = 0;
   /** How many services are still to be planned one by one, after a plan for several was faulty. */
   #oneByOne = 0;
+  /** The earliest time of a plan. A dry run does not begin a new term. */
+  #leadsSince: number;
 
   /** `upToDate`: see ControllerInputs. */
   constructor(upToDate?: View) {
     this.#queue = upToDate === undefined ? new ReconcileQueue() : ReconcileQueue.upToDate(upToDate);
     this.#slices = upToDate === undefined ? new ServiceSlices() : undefined;
+    this.#leadsSince = upToDate === undefined ? Number.POSITIVE_INFINITY : 0;
   }
 
   concerns(change: Change, view: View): boolean {
@@ -29,6 +32,7 @@ export class ServiceController implements Controller {
   }
 
   plan(view: View, now: number, random: Random): ControllerPlan {
+    this.#leadsSince = Math.min(this.#leadsSince, now);
     const due = this.#oneByOne > 0 ? this.#queue.takeOne(now, view) : this.#queue.take(now);
     this.#oneByOne = due === undefined ? 0 : Math.max(0, this.#oneByOne - 1);
     if (due === undefined) return { transactions: [], wakeAt: this.#queue.nextWakeAt() };
@@ -37,7 +41,7 @@ export class ServiceController implements Controller {
     this.#queue.add(rest);
     this.#planned = services;
     this.#leftOver = rest.length;
-    const plan = reconcile(view, now, random, services, this.#queue.nodesWithinCapacity);
+    const plan = reconcile(view, now, random, services, this.#queue.nodesWithinCapacity, this.#leadsSince);
     this.#queue.recordPlan(due === 'all' ? due : services, plan);
     const continues = this.#oneByOne > 0 || plan.deferred.size + rest.length > 0;
     return { transactions: plan.transactions, wakeAt: continues ? now : this.#queue.nextWakeAt(), services };

@@ -133,13 +133,14 @@ function staysForProxies(reconciler: ServiceReconciler, slot: Slot): boolean {
 
 /**
  * When the task was told to stop: now if this plan does it, else when its desired state last changed. A time that a wrong clock put into
- * the future is written anew, so that this leader and the next count from now.
+ * the future is written anew, so that this leader and the next count from now. A new leader counts from its first plan at the earliest: if
+ * its clock is ahead, an earlier time would end the wait at once.
  */
 function stopRequestedAt(reconciler: ServiceReconciler, task: Task): number {
   const { now } = reconciler;
   if (isDesiredUp(task)) return now;
   const requestedAt = parseTime(task.UpdatedAt) ?? 0;
-  if (!isInTheFuture(requestedAt, now)) return requestedAt;
+  if (!isInTheFuture(requestedAt, now)) return Math.max(requestedAt, reconciler.context.leadsSince);
   reconciler.plan.changeTask(task, { DesiredState: task.DesiredState });
   return now;
 }

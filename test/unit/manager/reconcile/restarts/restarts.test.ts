@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { ServiceController } from '../../../../../src/manager/controllers/services/service-controller.js';
 import type { RestartPolicyInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
@@ -242,6 +243,24 @@ describe('restarts', () => {
     world.advanceClock(70_000);
     world.plan();
     assert.equal(world.desiredUp('web')[0]?.DesiredState, 'running');
+  });
+
+  it('wait for the stopping task as long as usual under a new leader whose clock is ahead', () => {
+    running(1);
+    const [stuck] = world.running('web');
+    world.setImage('web', 'web:2');
+    world.plan();
+    world.runWorkers();
+    world.unresponsiveNodes.add(stuck!.NodeID);
+    world.settleNow();
+    const leader = new ServiceController();
+    const states = [360_000, 69_999, 1].map((step_ms) => {
+      world.advanceClock(step_ms);
+      for (const transaction of leader.plan(world.store, world.now, world.random).transactions)
+        world.apply(transaction);
+      return world.desiredUp('web')[0]?.DesiredState;
+    });
+    assert.deepEqual(states, ['ready', 'ready', 'running']);
   });
 
   it('wait for the stopping task as long as usual if its stop was requested by a clock that was ahead', () => {
