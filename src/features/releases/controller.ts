@@ -5,10 +5,10 @@ import { judgeProgress } from '../../manager/status/judge-service.js';
 import { awaitedJobsOf, verdictByOthers } from '../../manager/status/release-verdicts.js';
 import { ServiceSlots } from '../../manager/status/service-slots.js';
 import { groupBy } from '../../model/collections.js';
-import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
+import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
 import { isReleaseTask, openReleaseOf, withFailedRelease } from '../../model/service/release.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
-import type { Service } from '../../model/types.js';
+import type { Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { isDormant } from './watch/observation.js';
 
@@ -59,12 +59,23 @@ class ReleaseController implements Controller {
     if (!service.Release!.RollsBack && service.Spec!.UpdateConfig?.FailureAction !== 'rollback') return undefined;
     const tasks = [...view.tasksOfService(service.ID)];
     if (tasks.some((task) => isReleaseTask(service, task) && task.NodeID !== '')) return undefined;
-    const Waiting = [service, ...awaitedJobsOf({ view, service, now_ms })]
-      .map((one) => judgeProgress(new ServiceSlots({ view, service: one, now_ms })).Waiting)
-      .find((one) => one?.For === 'node');
-    if (Waiting === undefined) return undefined;
+    const cause = [service, ...awaitedJobsOf({ view, service, now_ms })]
+      .map((one) => whyUnplaced(new ServiceSlots({ view, service: one, now_ms })))
+      .find((one) => one !== undefined);
+    if (cause === undefined) return undefined;
     this.#unplacedSince.set(service.ID, since ?? now_ms);
     if (now_ms - (since ?? now_ms) < placement_ms) return undefined;
-    return explained(`a task that no node can run: ${Waiting.Message}`, reason('release-unplaced', {}));
+    return explained(`a task that no node can run: ${cause}`, reason('release-unplaced', {}));
   }
+}
+
+/** Of the waits for the node that has the data, only a lack of resources counts: that node may be down, or the data about to be moved. */
+function whyUnplaced(slots: ServiceSlots): string | undefined {
+  const { Waiting } = judgeProgress(slots);
+  if (Waiting?.For === 'node') return Waiting.Message;
+  const isTooLarge = (task: Task) =>
+    task.Status?.State === 'pending' && hasReason(task.Status, 'volume-node') && hasReason(task.Status, 'resources');
+  return slots.tasks.some((task) => slots.hasPresentSpec(task) && isTooLarge(task))
+    ? `insufficient resources on the node that has the data of ${slots.service.Spec!.Name}`
+    : undefined;
 }
