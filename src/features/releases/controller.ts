@@ -1,15 +1,15 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { updatedService } from '../../manager/services/write-service.js';
-import { judgeProgress } from '../../manager/status/judge-service.js';
 import { awaitedJobsOf, verdictByOthers } from '../../manager/status/release-verdicts.js';
 import { ServiceSlots } from '../../manager/status/service-slots.js';
 import { groupBy } from '../../model/collections.js';
-import { type Explanation, explained, hasReason, reason } from '../../model/reasons/reasons.js';
+import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { isReleaseTask, openReleaseOf, withFailedRelease } from '../../model/service/release.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
-import type { Service, Task } from '../../model/types.js';
+import type { Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { whyUnplaced } from './unplaced-tasks.js';
 import { isDormant } from './watch/observation.js';
 
 const interval_ms = 1_000;
@@ -67,15 +67,4 @@ class ReleaseController implements Controller {
     if (now_ms - (since ?? now_ms) < placement_ms) return undefined;
     return explained(`a task that no node can run: ${cause}`, reason('release-unplaced', {}));
   }
-}
-
-/** Of the waits for the node that has the data, only a lack of resources counts: that node may be down, or the data about to be moved. */
-function whyUnplaced(slots: ServiceSlots): string | undefined {
-  const { Waiting } = judgeProgress(slots);
-  if (Waiting?.For === 'node') return Waiting.Message;
-  const isTooLarge = (task: Task) =>
-    task.Status?.State === 'pending' && hasReason(task.Status, 'volume-node') && hasReason(task.Status, 'resources');
-  return slots.tasks.some((task) => slots.hasPresentSpec(task) && isTooLarge(task))
-    ? `insufficient resources on the node that has the data of ${slots.service.Spec!.Name}`
-    : undefined;
 }

@@ -114,32 +114,6 @@ describe('a release of a stack', () => {
     });
   }
 
-  for (const source of ['/srv/data', 'data']) {
-    const file = (tag: string, more = '') =>
-      cluster.deployment(
-        `services: {web: {image: "${cluster.push(tag)}", volumes: ["${source}:/data"], ${more}}}\nvolumes: {data: {}}`,
-      );
-
-    it(`that is too large for the node with its data is rolled back: ${source}`, async () => {
-      await cluster.change(`${file('1')} -d`);
-      const old = running();
-      const text = await cluster.exits(1, file('2', 'mem_reservation: 512G'));
-      assert.match(text, /shop_web: rolled back: .*insufficient resources on the node that has the data of shop_web/);
-      assert.deepEqual([state(), running()], ['1 rollback_completed', old]);
-      assert.doesNotMatch(await status(), /--start-empty/);
-    });
-
-    it(`waits for the node with its data while that is paused: ${source}`, async () => {
-      await cluster.change(`${file('1')} -d`);
-      const node = cluster.store.get('Task', running()[0]!)!.NodeID;
-      await cluster.change(`node update --availability pause ${node}`, 1);
-      await cluster.change(`${file('2', 'mem_reservation: 8M')} -d`, 60);
-      assert.equal(state(), '2 updating');
-      await cluster.change(`node update --availability active ${node}`);
-      assert.equal(state(), '2 completed');
-    });
-  }
-
   it('takes the services and scheduled jobs of the same build back with it, and no others', async () => {
     const deploy = (tag: string, other: string, web = '') => {
       const [image, own] = [tag, other].map((one) => `image: "${cluster.push(one)}"`);

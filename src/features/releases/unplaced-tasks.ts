@@ -1,0 +1,35 @@
+import { isUpdating } from '../../manager/reconcile/policy.js';
+import { judgeProgress } from '../../manager/status/judge-service.js';
+import { isTaskWanted, type ServiceSlots } from '../../manager/status/service-slots.js';
+import { isUnderWay } from '../../manager/volumes/changes.js';
+import { parseConstraints, satisfies } from '../../model/node/constraints.js';
+import { hasReason, nodeIDsOf } from '../../model/reasons/reasons.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { Task } from '../../model/types.js';
+import type { View } from '../../store/view.js';
+
+/** Why no node can run a task of the service's present spec; undefined if its tasks have nodes, or wait for something that may end. */
+export function whyUnplaced(slots: ServiceSlots): string | undefined {
+  const { Waiting } = judgeProgress(slots);
+  if (Waiting?.For === 'node') return Waiting.Message;
+  return slots.tasks.some((task) => slots.hasPresentSpec(task) && isTooLargeForItsDataNode(slots.view, task))
+    ? `insufficient resources on the node that has the data of ${slots.service.Spec!.Name}`
+    : undefined;
+}
+
+/** A constraint that excludes the node announces a move of the data. */
+function isTooLargeForItsDataNode(view: View, task: Task): boolean {
+  if (task.Status?.State !== 'pending' || !hasReason(task.Status, 'volume-node')) return false;
+  const node = view.get('Node', nodeIDsOf(task.Status, 'resources')[0] ?? '');
+  if (node === undefined || !satisfies(node, parseConstraints(task.Spec?.Placement?.Constraints ?? []))) return false;
+  return !mayFreeResources(view, node.ID, task.ServiceID);
+}
+
+/** Whether data is leaving the node, a task there is stopping, or another service's update may replace one. */
+function mayFreeResources(view: View, nodeID: string, serviceID: string): boolean {
+  if ([...view.list('VolumeChange')].some((one) => isUnderWay(one) && one.FromNodeID === nodeID)) return true;
+  const mayLeave = (task: Task) =>
+    !isTaskWanted(task) ||
+    (task.ServiceID !== serviceID && isUpdating(view.get('Service', task.ServiceID)?.UpdateStatus ?? null));
+  return [...view.tasksOfNode(nodeID)].some((task) => !isFinal(task.Status?.State) && mayLeave(task));
+}

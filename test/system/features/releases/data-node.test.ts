@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
+
+describe('a release that the node with its data cannot run', () => {
+  let cluster: ReleasingCluster;
+  beforeEach(async () => {
+    cluster = await new ReleasingCluster(1).start();
+  });
+  afterEach(() => cluster.api.stop());
+
+  const stored = () => cluster.store.byName('Service', 'shop_web')!;
+  const state = () => `${cluster.buildOf(stored().Spec)} ${stored().UpdateStatus?.State}`;
+  const running = () =>
+    [...cluster.store.tasksOfService(stored().ID)].filter(({ Status }) => Status?.State === 'running');
+  const file = (tag: string, settings = '', others = '', source = 'data') =>
+    cluster.deployment(
+      `services: {web: {image: "${cluster.push(tag)}", volumes: ["${source}:/data"], ${settings}}, ${others}}\nvolumes: {data: {}}`,
+    );
+  /** Three replicas on node1, which has 8 GiB. */
+  const neighbour = (memory: string) =>
+    `cache: {image: "${cluster.push('cache')}", mem_reservation: ${memory}, deploy: {replicas: 3, update_config: {delay: 20s}, placement: {constraints: [node.hostname==node1]}}}`;
+  const large = 'mem_reservation: 6G';
+  async function fillNode(source = 'data'): Promise<void> {
+    await cluster.change(`${file('1', '', '', source)} -d`);
+    await cluster.change(`${file('1', '', neighbour('2G'), source)} -d`);
+  }
+
+  for (const source of ['/srv/data', 'data']) {
+    it(`is rolled back if it is too large for that node: ${source}`, async () => {
+      await fillNode(source);
+      const old = running();
+      const text = await cluster.exits(1, file('2', large, neighbour('2G'), source));
+      assert.match(text, /shop_web: rolled back: .*insufficient resources on the node that has the data of shop_web/);
+      assert.deepEqual([state(), running()], ['1 rollback_completed', old]);
+      assert.doesNotMatch((await cluster.shoal('status')).out, /--start-empty/);
+    });
+  }
+
+  it('waits while the node is paused', async () => {
+    await cluster.change(`${file('1')} -d`);
+    await cluster.change('node update --availability pause node1', 1);
+    await cluster.change(`${file('2', large)} -d`, 60);
+    assert.equal(state(), '2 updating');
+    await cluster.change('node update --availability active node1');
+    assert.equal(state(), '2 completed');
+  });
+
+  it('waits for the update of a neighbour that makes room', async () => {
+    await fillNode();
+    await cluster.change(`${file('2', large, neighbour('512M'))} -d`, 150);
+    assert.equal(state(), '2 completed');
+  });
+
+  it('waits for a neighbour that stops slowly', async () => {
+    await fillNode();
+    const { backend } = cluster.api;
+    const commit = backend.commit;
+    backend.commit = (transaction) =>
+      commit.call(backend, {
+        ...transaction,
+        Operations: transaction.Operations!.filter(({ Task }) => Task?.Status?.State !== 'shutdown'),
+      });
+    await cluster.change(`${file('2', large)} -d --prune`, 45);
+    assert.equal(state(), '2 updating');
+    backend.commit = commit;
+    cluster.pass(30);
+    assert.equal(state(), '2 completed');
+  });
+
+  it('waits while the data is being moved', async () => {
+    await fillNode();
+    await cluster.change(`${file('2', large, neighbour('2G'))} -d`, 5);
+    await cluster.change('volume move -d shop_data node2', 60);
+    assert.equal(state(), '2 updating');
+  });
+
+  it('waits for a move if a constraint excludes the node, until the stack is rolled back', async () => {
+    await fillNode();
+    const elsewhere = `${large}, deploy: {placement: {constraints: [node.hostname==node2]}}`;
+    await cluster.change(`${file('2', elsewhere, neighbour('2G'))} -d`, 60);
+    assert.equal(state(), '2 updating');
+    await cluster.change('stack rollback -d shop');
+    assert.deepEqual([cluster.buildOf(stored().Spec), running().length], ['1', 1]);
+  });
+});
