@@ -228,7 +228,8 @@ describe('restarts', () => {
     assert.deepEqual([world.running('web')[0]?.NodeID, world.running('web')[0]?.Failures.length], ['bad', 1]);
   });
 
-  it('are not blocked forever by a task that does not stop', () => {
+  /** Updates a service whose only task is told to stop, and never does. */
+  function updateStuckTask(): void {
     running(1);
     const [stuck] = world.running('web');
     world.setImage('web', 'web:2');
@@ -236,6 +237,10 @@ describe('restarts', () => {
     world.runWorkers();
     world.unresponsiveNodes.add(stuck!.NodeID);
     world.settleNow();
+  }
+
+  it('are not blocked forever by a task that does not stop', () => {
+    updateStuckTask();
     assert.equal(world.running('web').length, 0);
     assert.equal(world.reconcile().wakeAt, world.now + 70_000); // the stop grace and Docker's minute
     world.unresponsiveNodes.clear();
@@ -246,13 +251,7 @@ describe('restarts', () => {
   });
 
   it('wait for the stopping task as long as usual under a new leader whose clock is ahead', () => {
-    running(1);
-    const [stuck] = world.running('web');
-    world.setImage('web', 'web:2');
-    world.plan();
-    world.runWorkers();
-    world.unresponsiveNodes.add(stuck!.NodeID);
-    world.settleNow();
+    updateStuckTask();
     const leader = new ServiceController();
     const states = [360_000, 69_999, 1].map((step_ms) => {
       world.advanceClock(step_ms);
@@ -264,13 +263,7 @@ describe('restarts', () => {
   });
 
   it('wait for the stopping task as long as usual if its stop was requested by a clock that was ahead', () => {
-    running(1);
-    const [stuck] = world.running('web');
-    world.setImage('web', 'web:2');
-    world.plan();
-    world.runWorkers();
-    world.unresponsiveNodes.add(stuck!.NodeID);
-    world.settleNow();
+    updateStuckTask();
     world.advanceClock(-600_000); // it is set right
     world.settleNow();
     assert.equal(world.desiredUp('web')[0]?.DesiredState, 'ready');
