@@ -189,8 +189,10 @@ export function explainRestriction(
   const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes.map(displayName), 'and')}`;
   const why = isOne ? (unavailability(first.node) ?? explain(first)) : undefined;
   const wayOut = isOne ? restriction.wayOut(first.node.ID) : undefined;
+  const isFull = hasReason({ Reasons: why?.reasons }, 'resources');
+  const makeRoom = isFull && !wayOut ? 'to keep the data, reserve less or remove other tasks from that node; ' : '';
   return explained(
-    `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${wayOut ?? remedy}`,
+    `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${makeRoom}${wayOut ?? remedy}`,
     volumeNodeReason(restriction),
     ...(why?.reasons ?? []),
   );

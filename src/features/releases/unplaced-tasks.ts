@@ -22,14 +22,19 @@ function isTooLargeForItsDataNode(view: View, task: Task): boolean {
   if (task.Status?.State !== 'pending' || !hasReason(task.Status, 'volume-node')) return false;
   const node = view.get('Node', nodeIDsOf(task.Status, 'resources')[0] ?? '');
   if (node === undefined || !satisfies(node, parseConstraints(task.Spec?.Placement?.Constraints ?? []))) return false;
-  return !mayFreeResources(view, node.ID, task.ServiceID);
+  return !mayFreeResources(view, node.ID);
 }
 
-/** Whether data is leaving the node, a task there is stopping, or another service's update may replace one. */
-function mayFreeResources(view: View, nodeID: string, serviceID: string): boolean {
+/** Whether data is leaving the node, or a task there is stopping, belongs to a job, or may be replaced by an update. */
+function mayFreeResources(view: View, nodeID: string): boolean {
   if ([...view.list('VolumeChange')].some((one) => isUnderWay(one) && one.FromNodeID === nodeID)) return true;
   const mayLeave = (task: Task) =>
-    !isTaskWanted(task) ||
-    (task.ServiceID !== serviceID && isUpdating(view.get('Service', task.ServiceID)?.UpdateStatus ?? null));
+    !isTaskWanted(task) || task.DesiredState === 'complete' || isUpdateAdvancing(view, task.ServiceID);
   return [...view.tasksOfNode(nodeID)].some((task) => !isFinal(task.Status?.State) && mayLeave(task));
+}
+
+/** An update that itself waits for a node is not counted on: two such updates would wait for each other forever. */
+function isUpdateAdvancing(view: View, serviceID: string): boolean {
+  if (!isUpdating(view.get('Service', serviceID)?.UpdateStatus ?? null)) return false;
+  return ![...view.tasksOfService(serviceID)].some((task) => isTaskWanted(task) && task.NodeID === '');
 }

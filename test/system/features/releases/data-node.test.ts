@@ -25,6 +25,21 @@ describe('a release that the node with its data cannot run', () => {
     await cluster.change(`${file('1', '', neighbour('2G'), source)} -d`);
   }
 
+  /** No task reaches that state until the returned function is called. */
+  function withholdReports(taskState: string): () => void {
+    const { backend } = cluster.api;
+    const commit = backend.commit;
+    backend.commit = (transaction) =>
+      commit.call(backend, {
+        ...transaction,
+        Operations: transaction.Operations!.filter(({ Task }) => Task?.Status?.State !== taskState),
+      });
+    return () => {
+      backend.commit = commit;
+      cluster.pass(30);
+    };
+  }
+
   for (const source of ['/srv/data', 'data']) {
     it(`is rolled back if it is too large for that node: ${source}`, async () => {
       await fillNode(source);
@@ -35,6 +50,52 @@ describe('a release that the node with its data cannot run', () => {
       assert.doesNotMatch((await cluster.shoal('status')).out, /--start-empty/);
     });
   }
+
+  it('says first how to keep the data while it waits', async () => {
+    await fillNode();
+    const nodeOfData = running()[0]!.NodeID;
+    const pausing = `${large}, deploy: {update_config: {failure_action: pause}}`;
+    await cluster.change(`${file('2', pausing, neighbour('2G'))} -d`, 60);
+    assert.match(
+      (await cluster.shoal('status')).out,
+      /\(insufficient resources on 1 node\); to keep the data, reserve less or remove other tasks from that node; /,
+    );
+    await cluster.change('service update -d --reserve-memory 1G shop_web');
+    assert.deepEqual([state(), running().map(({ NodeID }) => NodeID)], ['2 completed', [nodeOfData]]);
+  });
+
+  it('is rolled back if a neighbour with the same data is too large as well', async () => {
+    const both = (tag: string, settings: string) =>
+      file(
+        tag,
+        settings,
+        `${neighbour('2G')}, worker: {image: "${cluster.push(`w${tag}`)}", volumes: ["data:/data"], ${settings}}`,
+      );
+    await fillNode();
+    await cluster.change(`${both('1', '')} -d`);
+    await cluster.change(`${both('2', large)} -d`, 60);
+    assert.equal(state(), '1 rollback_completed');
+    assert.equal(cluster.store.byName('Service', 'shop_worker')!.UpdateStatus?.State, 'rollback_completed');
+  });
+
+  it('is rolled back if the job that it waits for is too large', async () => {
+    await fillNode();
+    const job = `migrate: {image: "${cluster.push('migrate')}", volumes: ["data:/data"], ${large}}`;
+    const awaiting = 'depends_on: {migrate: {condition: service_completed_successfully}}';
+    await cluster.change(`${file('2', awaiting, `${neighbour('2G')}, ${job}`)} -d`, 60);
+    assert.equal(state(), '1 rollback_completed');
+  });
+
+  it('waits for a running job that will make room', async () => {
+    await cluster.change(`${file('1')} -d`);
+    const resume = withholdReports('complete');
+    const job = `--mode replicated-job --reserve-memory 4G --constraint node.hostname==node1 ${cluster.push('job')}`;
+    await cluster.change(`service create -d --name report ${job}`);
+    await cluster.change(`${file('2', large)} -d`, 45);
+    assert.equal(state(), '2 updating');
+    resume();
+    assert.equal(state(), '2 completed');
+  });
 
   it('waits while the node is paused', async () => {
     await cluster.change(`${file('1')} -d`);
@@ -53,17 +114,10 @@ describe('a release that the node with its data cannot run', () => {
 
   it('waits for a neighbour that stops slowly', async () => {
     await fillNode();
-    const { backend } = cluster.api;
-    const commit = backend.commit;
-    backend.commit = (transaction) =>
-      commit.call(backend, {
-        ...transaction,
-        Operations: transaction.Operations!.filter(({ Task }) => Task?.Status?.State !== 'shutdown'),
-      });
+    const resume = withholdReports('shutdown');
     await cluster.change(`${file('2', large)} -d --prune`, 45);
     assert.equal(state(), '2 updating');
-    backend.commit = commit;
-    cluster.pass(30);
+    resume();
     assert.equal(state(), '2 completed');
   });
 
