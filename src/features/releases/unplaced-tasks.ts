@@ -3,15 +3,19 @@ import { judgeProgress } from '../../manager/status/judge-service.js';
 import { isTaskWanted, type ServiceSlots } from '../../manager/status/service-slots.js';
 import { isUnderWay } from '../../manager/volumes/changes.js';
 import { parseConstraints, satisfies } from '../../model/node/constraints.js';
-import { hasReason, nodeIDsOf } from '../../model/reasons/reasons.js';
+import { factsOf, hasReason, nodeIDsOf } from '../../model/reasons/reasons.js';
+import { isJob } from '../../model/service/service-mode.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { Task } from '../../model/types.js';
+import { demandOf } from '../../scheduler/demand.js';
 import type { View } from '../../store/view.js';
 
 /** Why no node can run a task of the service's present spec; undefined if its tasks have nodes, or wait for something that may end. */
 export function whyUnplaced(slots: ServiceSlots): string | undefined {
   const { Waiting } = judgeProgress(slots);
   if (Waiting?.For === 'node') return Waiting.Message;
+  // A job would keep waiting after the rollback, and migrate the previous version's data once the node has room.
+  if (isJob(slots.service.Spec!.Mode)) return undefined;
   return slots.tasks.some((task) => slots.hasPresentSpec(task) && isTooLargeForItsDataNode(slots.view, task))
     ? `insufficient resources on the node that has the data of ${slots.service.Spec!.Name}`
     : undefined;
@@ -25,16 +29,32 @@ function isTooLargeForItsDataNode(view: View, task: Task): boolean {
   return !mayFreeResources(view, node.ID);
 }
 
-/** Whether data is leaving the node, or a task there is stopping, belongs to a job, or may be replaced by an update. */
+/** Whether data is leaving the node, or a task that reserves resources there is stopping, belongs to a job, or may be replaced by an update. */
 function mayFreeResources(view: View, nodeID: string): boolean {
   if ([...view.list('VolumeChange')].some((one) => isUnderWay(one) && one.FromNodeID === nodeID)) return true;
   const mayLeave = (task: Task) =>
     !isTaskWanted(task) || task.DesiredState === 'complete' || isUpdateAdvancing(view, task.ServiceID);
-  return [...view.tasksOfNode(nodeID)].some((task) => !isFinal(task.Status?.State) && mayLeave(task));
+  return [...view.tasksOfNode(nodeID)].some(
+    (task) => !isFinal(task.Status?.State) && reservesResources(task) && mayLeave(task),
+  );
 }
 
-/** An update that itself waits for a node is not counted on: two such updates would wait for each other forever. */
+function reservesResources({ Spec }: Task): boolean {
+  const { nanoCPUs, memory_bytes, generic, gpus } = demandOf(Spec);
+  return nanoCPUs > 0 || memory_bytes > 0 || generic.length > 0 || gpus !== undefined;
+}
+
+/** False if the update waits for resources, also through its dependencies. Two such updates would wait for each other forever. */
 function isUpdateAdvancing(view: View, serviceID: string): boolean {
   if (!isUpdating(view.get('Service', serviceID)?.UpdateStatus ?? null)) return false;
-  return ![...view.tasksOfService(serviceID)].some((task) => isTaskWanted(task) && task.NodeID === '');
+  const awaited = new Set([serviceID]);
+  for (const id of awaited) {
+    for (const task of view.tasksOfService(id)) {
+      if (!isTaskWanted(task) || task.NodeID !== '') continue;
+      if (hasReason(task.Status, 'resources')) return false;
+      const dependency = view.byName('Service', factsOf(task.Status, 'dependency')?.service ?? '');
+      if (dependency) awaited.add(dependency.ID);
+    }
+  }
+  return true;
 }

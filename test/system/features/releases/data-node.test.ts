@@ -20,6 +20,8 @@ describe('a release that the node with its data cannot run', () => {
   const neighbour = (memory: string) =>
     `cache: {image: "${cluster.push('cache')}", mem_reservation: ${memory}, deploy: {replicas: 3, update_config: {delay: 20s}, placement: {constraints: [node.hostname==node1]}}}`;
   const large = 'mem_reservation: 6G';
+  const onNode1 = 'deploy: {placement: {constraints: [node.hostname==node1]}}';
+  const afterJob = 'depends_on: {migrate: {condition: service_completed_successfully}}';
   async function fillNode(source = 'data'): Promise<void> {
     await cluster.change(`${file('1', '', '', source)} -d`);
     await cluster.change(`${file('1', '', neighbour('2G'), source)} -d`);
@@ -78,20 +80,49 @@ describe('a release that the node with its data cannot run', () => {
     assert.equal(cluster.store.byName('Service', 'shop_worker')!.UpdateStatus?.State, 'rollback_completed');
   });
 
-  it('is rolled back if the job that it waits for is too large', async () => {
+  it('is rolled back if the update of a neighbour waits for it', async () => {
+    const dependent = (tag: string) =>
+      `${neighbour('2G')}, app: {image: "${cluster.push(`app${tag}`)}", mem_reservation: 1G, ${onNode1}, depends_on: {web: {condition: service_started, restart: true}}}`;
     await fillNode();
-    const job = `migrate: {image: "${cluster.push('migrate')}", volumes: ["data:/data"], ${large}}`;
-    const awaiting = 'depends_on: {migrate: {condition: service_completed_successfully}}';
-    await cluster.change(`${file('2', awaiting, `${neighbour('2G')}, ${job}`)} -d`, 60);
+    await cluster.change(`${file('1', '', dependent('1'))} -d`);
+    await cluster.change(`${file('2', large, dependent('2'))} -d`, 60);
     assert.equal(state(), '1 rollback_completed');
   });
 
-  it('waits for a running job that will make room', async () => {
+  it('waits together with a job that is too large, so that the job never migrates the previous version later', async () => {
+    await fillNode();
+    const job = `migrate: {image: "${cluster.push('migrate')}", volumes: ["data:/data"], ${large}}`;
+    await cluster.change(`${file('2', afterJob, `${neighbour('2G')}, ${job}`)} -d`, 60);
+    assert.equal(state(), '2 updating');
+    await cluster.change('service rm shop_cache');
+    assert.equal(state(), '2 completed');
+  });
+
+  for (const [reserved, size, meanwhile, finalState] of [
+    ['4G', large, '2 updating', '2 completed'],
+    ['0', 'mem_reservation: 7G', '1 rollback_completed', '1 rollback_completed'],
+  ]) {
+    it(`waits for a running job only if that reserves resources: ${reserved}`, async () => {
+      await cluster.change(`${file('1')} -d`);
+      await cluster.change(`${file('1', '', neighbour('512M'))} -d`);
+      const resume = withholdReports('complete');
+      const job = `--mode replicated-job --reserve-memory ${reserved} --constraint node.hostname==node1`;
+      await cluster.change(`service create -d --name report ${job} ${cluster.push('job')}`);
+      await cluster.change(`${file('2', size, neighbour('512M'))} -d`, 45);
+      assert.equal(state(), meanwhile);
+      resume();
+      assert.equal(state(), finalState);
+    });
+  }
+
+  it('waits for a neighbour that makes room after its migration on another node', async () => {
+    const app = (memory: string, more = '') =>
+      `app: {image: "${cluster.push('app')}", mem_reservation: ${memory}, ${onNode1}, ${more}}`;
     await cluster.change(`${file('1')} -d`);
+    await cluster.change(`${file('1', '', app('4G'))} -d`);
     const resume = withholdReports('complete');
-    const job = `--mode replicated-job --reserve-memory 4G --constraint node.hostname==node1 ${cluster.push('job')}`;
-    await cluster.change(`service create -d --name report ${job}`);
-    await cluster.change(`${file('2', large)} -d`, 45);
+    const job = `migrate: {image: "${cluster.push('migrate')}", deploy: {placement: {constraints: [node.hostname==node2]}}}`;
+    await cluster.change(`${file('2', large, `${app('1G', afterJob)}, ${job}`)} -d`, 45);
     assert.equal(state(), '2 updating');
     resume();
     assert.equal(state(), '2 completed');
