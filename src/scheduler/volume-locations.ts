@@ -162,7 +162,7 @@ function nodeOf({ data, placedOn }: VolumeCopy, nodePool: NodePool): Candidate |
   return nodePool.get(data?.nodeID ?? '') ?? data?.removedNode ?? nodePool.get(placedOn);
 }
 
-/** Why a task waits for its volumes, and the command to start it without them. `explain`: why a node that takes tasks does not take this one. */
+/** Why a task waits for its volumes, and what to do about it. `explain`: why a node that takes tasks does not take this one. */
 export function explainRestriction(
   restriction: VolumeRestriction,
   explain: (candidate: Candidate) => Explanation,
@@ -189,10 +189,11 @@ export function explainRestriction(
   const what = `${isOne ? 'has' : 'have'} the volume${volumes.length === 1 ? '' : 's'} ${joinedNames(volumes.map(displayName), 'and')}`;
   const why = isOne ? (unavailability(first.node) ?? explain(first)) : undefined;
   const wayOut = isOne ? restriction.wayOut(first.node.ID) : undefined;
+  // A lack of resources is no reason to give up data.
   const isFull = hasReason({ Reasons: why?.reasons }, 'resources');
-  const makeRoom = isFull && !wayOut ? 'to keep the data, reserve less or remove other tasks from that node; ' : '';
+  const advice = wayOut ?? (isFull ? 'reserve less, or make room on that node' : remedy);
   return explained(
-    `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${makeRoom}${wayOut ?? remedy}`,
+    `waits for ${namesOf(candidates)}, which ${what}${why ? ` (${why.text})` : ''}; ${advice}`,
     volumeNodeReason(restriction),
     ...(why?.reasons ?? []),
   );

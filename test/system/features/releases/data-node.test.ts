@@ -49,19 +49,18 @@ describe('a release that the node with its data cannot run', () => {
       const text = await cluster.exits(1, file('2', large, neighbour('2G'), source));
       assert.match(text, /shop_web: rolled back: .*insufficient resources on the node that has the data of shop_web/);
       assert.deepEqual([state(), running()], ['1 rollback_completed', old]);
-      assert.doesNotMatch((await cluster.shoal('status')).out, /--start-empty/);
+      assert.doesNotMatch(text + (await cluster.shoal('status')).out, /--start-empty/);
     });
   }
 
-  it('says first how to keep the data while it waits', async () => {
+  it('gives advice that keeps the data while it waits', async () => {
     await fillNode();
     const nodeOfData = running()[0]!.NodeID;
     const pausing = `${large}, deploy: {update_config: {failure_action: pause}}`;
     await cluster.change(`${file('2', pausing, neighbour('2G'))} -d`, 60);
-    assert.match(
-      (await cluster.shoal('status')).out,
-      /\(insufficient resources on 1 node\); to keep the data, reserve less or remove other tasks from that node; /,
-    );
+    const { out } = await cluster.shoal('status');
+    assert.match(out, /\(insufficient resources on 1 node\); reserve less, or make room on that node$/m);
+    assert.doesNotMatch(out, /--start-empty/);
     await cluster.change('service update -d --reserve-memory 1G shop_web');
     assert.deepEqual([state(), running().map(({ NodeID }) => NodeID)], ['2 completed', [nodeOfData]]);
   });
