@@ -1,13 +1,14 @@
 import { randomFillSync } from 'node:crypto';
-import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
 import { parseArgs } from 'node:util';
-import tar from 'tar-stream';
 import type { Host } from '../src/lab/hosts/host.js';
 import { importImage } from '../src/lab/image.js';
 import { Lab } from '../src/lab/lab.js';
 import { run as runCommand } from '../src/lab/run.js';
+import { writeTar } from '../src/model/encoding/write-tar.js';
 import { formCluster } from '../test/helpers/lab.js';
 import { createService, removeService, tasksOf } from '../test/helpers/service.js';
 import { median, printTable } from './figures.js';
@@ -89,16 +90,11 @@ async function limitLink(lab: Lab, host: Host, rate: string): Promise<void> {
 /** The lab's image with a file of random bytes, so that nothing can be compressed or shared. */
 async function importRandomImage(lab: Lab, host: Host, image: string, megabytes: number): Promise<void> {
   const file = join(lab.layout.directory, 'random.tar');
-  const archive = tar.pack();
-  const output = createWriteStream(file);
-  archive.pipe(output);
-  const entry = archive.entry({ name: 'random', size: megabytes * piece_bytes });
-  for (let at = 0; at < megabytes; at++) {
-    if (!entry.write(randomFillSync(Buffer.allocUnsafe(piece_bytes)))) await once(entry, 'drain');
+  function* pieces() {
+    for (let at = 0; at < megabytes; at++) yield randomFillSync(Buffer.allocUnsafe(piece_bytes));
   }
-  entry.end();
-  archive.finalize();
-  await once(output, 'close');
+  const archive = writeTar((add) => add({ name: 'random', size: megabytes * piece_bytes }, Readable.from(pieces())));
+  await pipeline(archive, createWriteStream(file));
   await importImage(file, host.engineSocket, new Map([[image, 'bench']]));
 }
 

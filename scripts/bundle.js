@@ -38,7 +38,7 @@ const { metafile, outputFiles } = await build({
   splitting: true, // a command loads what it needs
   platform: 'node',
   format: 'esm',
-  target: 'node20',
+  target: 'node26',
   sourcemap: 'inline',
   metafile: true,
   write: false,
@@ -74,7 +74,7 @@ for (const { path, text } of outputFiles) {
   const { code, map } = await transform(text, {
     format: 'cjs',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     supported: { 'dynamic-import': false },
     minifyWhitespace: true,
     minifySyntax: true,

@@ -70,7 +70,7 @@ export async function timeWhenIdle(work: () => Promise<void>, idle_ms_max = 15_0
 /** Gives up waiting after a while on a machine with other work: it slows down both sides alike. */
 async function waitUntilIdle(idle_ms_max: number): Promise<void> {
   const until = performance.now() + idle_ms_max;
-  for (let isBusy = true; isBusy && performance.now() < until; ) {
+  for (let isBusy = true; isBusy && performance.now() < until;) {
     const before = machineSeconds();
     await new Promise((resolve) => setTimeout(resolve, 500));
     const after = machineSeconds();

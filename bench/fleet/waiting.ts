@@ -12,7 +12,7 @@ export async function waitForCount(
   pause_ms = poll_ms,
 ): Promise<void> {
   const began = performance.now();
-  for (let reported_ms = began; ; ) {
+  for (let reported_ms = began; ;) {
     const asked = performance.now();
     const now = await count().catch(() => -1); // a manager may say that there is no leader
     const took_ms = performance.now() - asked;

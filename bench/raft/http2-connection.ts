@@ -76,7 +76,7 @@ export class HTTP2Connection {
     this.window = initialWindow;
     this.unread = Buffer.alloc(0);
     socket.setNoDelay(true);
-    socket.on('data', (bytes) => this.read(socket, bytes));
+    socket.on('data', (bytes: Buffer) => this.read(socket, bytes));
     socket.on('error', () => {});
     socket.on('close', () => {
       if (this.socket === socket) this.fail('the connection is closed');

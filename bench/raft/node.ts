@@ -24,7 +24,7 @@ const stateMachine: StateMachine = {
   // As the managers' own: the current state in chunks, with a turn of the event loop between two of them.
   async *snapshot() {
     const all = [...values];
-    for (let at = 0; at < all.length; ) {
+    for (let at = 0; at < all.length;) {
       const parts: Buffer[] = [];
       for (let bytes = 0; at < all.length && bytes < chunkBytes; at++) {
         const [key, value] = all[at] as [string, Uint8Array];
@@ -39,7 +39,7 @@ const stateMachine: StateMachine = {
   async restore(_index, chunks) {
     for await (const chunk of chunks) {
       const bytes = Buffer.from(chunk);
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const end = at + 5 + bytes.readUInt32BE(at + 1);
         const { key, value } = readRequest(bytes.subarray(at + 5, end));
         values.set(key, value);
@@ -81,7 +81,7 @@ async function answer(stream: ServerHttp2Stream, path: string, request: Buffer):
 }
 
 const server = createServer({ settings: { maxConcurrentStreams: 10_000 } });
-server.on('stream', (stream, headers) => {
+server.on('stream', (stream: ServerHttp2Stream, headers) => {
   const parts: Buffer[] = [];
   stream.on('data', (part: Buffer) => parts.push(part));
   stream.on('error', () => {});

@@ -15,7 +15,7 @@ export function splitCommand(line: string, fieldPath: FieldPath): string[] {
   const note = (text: string) => fieldPath.diagnostics.note(text, fieldPath);
   const words: string[] = [];
   let word: string | undefined;
-  for (let at = 0; at < line.length; ) {
+  for (let at = 0; at < line.length;) {
     piece.lastIndex = at;
     const match = piece.exec(line);
     if (match === null)

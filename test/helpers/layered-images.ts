@@ -1,18 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
-import tar from 'tar-stream';
 import { memoized } from '../../src/model/collections.js';
 import { sha256Hex } from '../../src/model/sha256.js';
+import { archiveOf } from './tar-archives.js';
 
 export function randomLayer(size_bytes: number): Promise<Buffer> {
-  const archive = tar.pack();
-  archive.entry({ name: 'data' }, randomBytes(size_bytes));
-  archive.finalize();
-  return buffer(archive as unknown as Readable);
+  return archiveOf({ name: 'data', content: randomBytes(size_bytes) });
 }
 
 const compressed = memoized((layer: Buffer) => gzipSync(layer));

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { recordResult, testName } from '../runner/results.js';
 import { firstSeed, scaled } from './seeds.js';
 

@@ -72,7 +72,7 @@ export class TestClient {
     this.socket.on('connect', () => {
       this.connected = true;
     });
-    this.socket.on('data', (bytes) => {
+    this.socket.on('data', (bytes: Buffer) => {
       this.received = Buffer.concat([this.received, bytes]);
     });
     this.socket.on('end', () => {

@@ -14,7 +14,7 @@ export interface Packet {
 /** The packets of IPv4 in what tcpdump wrote (the format of libpcap 2.4, of this machine's byte order). */
 export function parsePackets(capture: Buffer): Packet[] {
   const packets: Packet[] = [];
-  for (let at = 24; at + 16 <= capture.length; ) {
+  for (let at = 24; at + 16 <= capture.length;) {
     const length = capture.readUInt32LE(at + 8);
     const frame = capture.subarray(at + 16, at + 16 + length);
     at += 16 + length;

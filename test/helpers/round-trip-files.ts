@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 // Compose files with the values that are easily lost or changed when a stack is printed.
 

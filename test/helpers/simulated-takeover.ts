@@ -157,7 +157,7 @@ export class SimulatedTakeover {
 
   /** Follows a plan, for at most `limit` steps, waits among them. Returns what is left to do next. */
   run(plan: (clusters: Clusters) => TakeoverStep[], limit = 400): TakeoverStep[] {
-    for (let left = limit; ; ) {
+    for (let left = limit; ;) {
       const steps = plan(this.read());
       if (steps.length === 0 || left <= 0) return steps;
       for (const step of steps.slice(0, left)) this.apply(step);

@@ -1,12 +1,12 @@
-import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import tar, { type Headers } from 'tar-stream';
+import { type TarHeader, writeTar } from '../../src/model/encoding/write-tar.js';
 
-export type ArchiveEntry = Headers & { content?: string };
+export type ArchiveEntry = TarHeader & { content?: string | Buffer };
 
 export function archiveOf(...entries: ArchiveEntry[]): Promise<Buffer> {
-  const archive = tar.pack();
-  for (const { content = '', ...header } of entries) archive.entry(header, content);
-  archive.finalize();
-  return buffer(archive.pipe(new PassThrough()));
+  return buffer(
+    writeTar(async (add) => {
+      for (const { content, ...header } of entries) await add(header, content);
+    }),
+  );
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseAllDocuments } from 'yaml';
 import { generateStackKeys } from '../../src/features/git-deploy/api/credentials.js';
 import { decryptSops, isEncryptedBySops } from '../../src/features/git-deploy/program/sops.js';
@@ -72,7 +72,7 @@ describe('a file that the real SOPS has encrypted', () => {
 
   itInFull('has the same values as by SOPS in generated JSON', () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.dictionary(fc.string({ minLength: 1 }), fc.oneof(fc.string(), fc.integer(), fc.array(fc.boolean())), {
           minKeys: 1,
         }),

@@ -36,7 +36,7 @@ describe('the packages', () => {
 
   it('have no install script beyond those that are known, and none of those is needed', () => {
     const scripts = packages.filter(({ hasInstallScript }) => hasInstallScript).map(({ name }) => name);
-    assert.deepEqual(scripts.sort(), ['cpu-features', 'esbuild', 'koffi', 'protobufjs', 'ssh2']);
+    assert.deepEqual([...new Set(scripts)].sort(), ['cpu-features', 'esbuild', 'koffi', 'protobufjs', 'ssh2']);
     for (const name of scripts) assert.match(decision, new RegExp(`^\\| .*\\b${name}\\b`, 'm'));
   });
 
@@ -48,8 +48,9 @@ describe('the packages', () => {
       [name, here] = first === '' ? [name, here] : [first, second];
       const found = packages.filter((one) => one.name === name);
       assert.ok(found.length > 0, `${name}: there is no such package any more`);
-      for (const { version } of found) {
-        assert.equal(version, here, `${name}: the decision tells of another version`);
+      const versions = [...new Set(found.map(({ version }) => version))].sort();
+      assert.equal(versions.join(','), here, `${name}: the decision tells of another version`);
+      for (const version of versions) {
         assert.ok(mended === 'not fixed' || isAtLeast(version, mended), `${name} ${version} is older than ${mended}`);
         checked += 1;
       }

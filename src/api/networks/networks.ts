@@ -78,7 +78,7 @@ export async function createClusterNetwork(api: Api, spec: NetworkSpec): Promise
   validateNetworkSpec(spec);
   const ID = newID(api.random);
   // Networks that are created at the same time choose the same subnet. One gets it, and the others try the next.
-  for (let refused: IPAMOptions | undefined; ; ) {
+  for (let refused: IPAMOptions | undefined; ;) {
     const view = wholeView(await manager.read()); // subnets of other stacks are taken, too
     const network = newNetwork(view, ID, spec);
     const { IPAMOptions } = network;

@@ -1,9 +1,8 @@
 import { createWriteStream } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
-import { PassThrough, Readable, type Writable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import type { Headers, Pack } from 'tar-stream';
 
 /** Content that is read while the archive is written. */
 export interface StreamedContent {
@@ -42,7 +41,7 @@ export const byEntryPath = (a: { path: string }, b: { path: string }) => (a.path
 
 /** Writes a compressed tar archive in which everything belongs to root and has the time `time_s`. */
 export async function writeTarball(path: string, entries: Entries, time_s: number, { compress }: Compressor) {
-  await pipeline(compress(tarOf(entries, time_s, '')), createWriteStream(path));
+  await pipeline(compress(await tarOf(entries, time_s, '')), createWriteStream(path));
 }
 
 /** Writes a Debian package, as deb(5) describes it. Entries in DEBIAN/ are its control files. */
@@ -53,19 +52,19 @@ export async function writeDeb(path: string, entries: Entries, time_s: number, {
   const dataFiles = entries.filter((entry) => !entry.path.startsWith('DEBIAN/'));
   const file = await open(path, 'w');
   // The header of an ar member has its size, which is known only after the compression.
-  const addMember = async (name: string, content: () => string | AsyncIterable<Buffer>) => {
+  const addMember = async (name: string, content: () => Promise<string | AsyncIterable<Buffer>>) => {
     const start = (await file.stat()).size;
     const { bytesWritten } = await file.write(arHeader(name, time_s, 0));
-    await writeFile(file, content());
+    await writeFile(file, await content());
     const size = (await file.stat()).size - start - bytesWritten;
     if (size % 2 === 1) await file.write('\n');
     await file.write(arHeader(name, time_s, size), start);
   };
   try {
     await file.write('!<arch>\n');
-    await addMember('debian-binary', () => '2.0\n');
-    await addMember(`control.tar${extension}`, () => compress(tarOf(controlFiles, time_s, './')));
-    await addMember(`data.tar${extension}`, () => compress(tarOf(dataFiles, time_s, './')));
+    await addMember('debian-binary', async () => '2.0\n');
+    await addMember(`control.tar${extension}`, async () => compress(await tarOf(controlFiles, time_s, './')));
+    await addMember(`data.tar${extension}`, async () => compress(await tarOf(dataFiles, time_s, './')));
   } finally {
     await file.close();
   }
@@ -75,34 +74,21 @@ function arHeader(name: string, time_s: number, size: number): string {
   return `${name.padEnd(16)}${String(time_s).padEnd(12)}0     0     100644  ${String(size).padEnd(10)}\`\n`;
 }
 
-function tarOf(entries: Entries, time_s: number, prefix: string): Readable {
-  const output = new PassThrough();
-  writeEntries(output, entries, time_s, prefix).catch((error) => output.destroy(error));
-  return output;
-}
-
-async function writeEntries(output: Writable, entries: Entries, time_s: number, prefix: string): Promise<void> {
-  const archive = (await import('tar-stream')).default.pack();
-  archive.pipe(output);
+async function tarOf(entries: Entries, time_s: number, prefix: string): Promise<Readable> {
+  const { writeTar } = await import('../../model/encoding/write-tar.js');
   const common = { mtime: new Date(time_s * 1000), uname: 'root', gname: 'root' };
   const directories = new Set<string>();
-  for (const { path, content, isExecutable, target } of entries.toSorted(byEntryPath)) {
-    const name = prefix + path;
-    for (const { index } of name.matchAll(/\//g)) {
-      const directory = name.slice(0, index + 1);
-      if (!directories.has(directory)) archive.entry({ ...common, name: directory, type: 'directory', mode: 0o755 });
-      directories.add(directory);
+  return writeTar(async (add) => {
+    for (const { path, content, isExecutable, target } of entries.toSorted(byEntryPath)) {
+      const name = prefix + path;
+      for (const { index } of name.matchAll(/\//g)) {
+        const directory = name.slice(0, index + 1);
+        if (!directories.has(directory)) await add({ ...common, name: directory, type: 'directory', mode: 0o755 });
+        directories.add(directory);
+      }
+      const header = { ...common, name, mode: isExecutable ? 0o755 : 0o644, size: content.length };
+      if (target !== undefined) await add({ ...header, type: 'symlink', linkname: target, mode: 0o777 });
+      else await add(header, Buffer.isBuffer(content) ? content : Readable.from(content.chunks));
     }
-    const header = { ...common, name, mode: isExecutable ? 0o755 : 0o644, size: content.length };
-    if (target !== undefined) archive.entry({ ...header, type: 'symlink', linkname: target, mode: 0o777 });
-    else await addFile(archive, header, Readable.from(Buffer.isBuffer(content) ? [content] : content.chunks));
-  }
-  archive.finalize();
-}
-
-/** Without `pipeline`, which never sees the end of this library's streams. */
-function addFile(archive: Pack, header: Headers, content: Readable): Promise<void> {
-  return new Promise((resolve, reject) => {
-    content.on('error', reject).pipe(archive.entry(header, (error) => (error ? reject(error) : resolve())));
   });
 }

@@ -61,7 +61,7 @@ export function windowOpensAt(window: WeeklyWindow, timeZone: string, now_ms: nu
     const { weekday, hour, minute } = Object.fromEntries(clock.formatToParts(time_ms).map((p) => [p.type, p.value]));
     return dayNames.indexOf(weekday!.toLowerCase()) * minutesOfDay + minuteOf(`${hour}:${minute}`);
   };
-  for (let time_ms = now_ms; ; ) {
+  for (let time_ms = now_ms; ;) {
     const shown = shownAt(time_ms);
     if (window.some(([from, until]) => minutesBetween(from, shown) < until - from)) return time_ms;
     const wait = Math.min(...window.map(([from]) => minutesBetween(shown, from)));

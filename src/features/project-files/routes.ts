@@ -57,7 +57,7 @@ async function receiveFiles(api: Api, context: RequestContext): Promise<void> {
   uploads.lease(Stack, digests);
   const reader = new StreamReader(context.request);
   let failure: unknown;
-  for (let [total_bytes, count] = [0, 0]; !(await reader.isAtEnd()); ) {
+  for (let [total_bytes, count] = [0, 0]; !(await reader.isAtEnd());) {
     const Blobs: Buffer[] = [];
     const end_bytes = total_bytes + blobBatch_bytes;
     while (total_bytes < end_bytes && Blobs.length < blobBatch_count && !(await reader.isAtEnd())) {

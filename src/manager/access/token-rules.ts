@@ -16,15 +16,7 @@ import { findNetwork } from '../services/find-network.js';
 
 /** Checks that compare a value with the cluster's state. src/api/access/service-checks.ts and network-checks.ts have the function of each. */
 export type StateCheck =
-  | 'role'
-  | 'host'
-  | 'credentials'
-  | 'volumes'
-  | 'namespaces'
-  | 'ports'
-  | 'dns'
-  | 'driver'
-  | 'subnets';
+  'role' | 'host' | 'credentials' | 'volumes' | 'namespaces' | 'ports' | 'dns' | 'driver' | 'subnets';
 
 /**
  * - `own`: affects only the object's own tasks, or uses capacity, for which stacks have no quota.
@@ -47,9 +39,7 @@ export interface RuleContext {
 
 /** A function describes the parts of a value that need the role admin. `name`: of the field or label. */
 export type TokenRule<T> =
-  | RuleName
-  | readonly RuleName[]
-  | ((value: T, context: RuleContext, name: string) => string[]);
+  RuleName | readonly RuleName[] | ((value: T, context: RuleContext, name: string) => string[]);
 
 type FieldRules<Message> = { [Field in keyof Message]?: TokenRule<NonNullable<Message[Field]>> };
 

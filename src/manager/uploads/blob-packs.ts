@@ -74,7 +74,7 @@ export class BlobPacks {
     const rest = [...digests].filter((digest) => this.has(digest)).reverse();
     while (rest.length > 0) {
       const batch: string[] = [];
-      for (let size = 0; rest.length > 0 && size < blobBatch_bytes && batch.length < blobBatch_count; ) {
+      for (let size = 0; rest.length > 0 && size < blobBatch_bytes && batch.length < blobBatch_count;) {
         batch.push(rest.pop()!);
         size += this.sizeOf(batch.slice(-1));
       }

@@ -157,7 +157,7 @@ export class ClusterUploads {
     return getOrAdd(this.#fetches, Stack, () => new SerialQueue()).run(async () => {
       const peers = this.#managers().filter(({ ID }) => ID !== this.runtime.nodeID);
       peers.sort((a, b) => Number(b.ID === holder) - Number(a.ID === holder));
-      for (let missing = new Set<string>(); ; ) {
+      for (let missing = new Set<string>(); ;) {
         if (missing.size === 0) missing = asSet(await this.store.findMissing(Stack, uploads));
         if (missing.size === 0) return;
         if (peers[0] === undefined) throw lostUploads(Stack);

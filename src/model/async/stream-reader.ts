@@ -19,7 +19,7 @@ export class StreamReader {
   /** Whether the stream has that many more bytes. */
   async #fill(length: number): Promise<boolean> {
     const parts: Uint8Array[] = [this.#rest];
-    for (let size = this.#rest.length; size < length; ) {
+    for (let size = this.#rest.length; size < length;) {
       const { done, value } = await this.#chunks.next();
       if (done === true) break;
       parts.push(value);

@@ -1,6 +1,5 @@
-import { once } from 'node:events';
-import type { Readable } from 'node:stream';
-import tar, { type Headers } from 'tar-stream';
+import { Readable } from 'node:stream';
+import tar, { type Header } from 'tar-stream';
 
 /**
  * Calls `read` for each file of an archive, one after the other. It must read the content to its end, or throw. Throws the first error of either, and destroys
@@ -8,18 +7,25 @@ import tar, { type Headers } from 'tar-stream';
  */
 export async function readTar(
   archive: Readable,
-  read: (header: Headers, content: NodeJS.ReadableStream) => Promise<void>,
+  read: (header: Header, content: Readable) => Promise<void>,
 ): Promise<void> {
+  const { promise, resolve, reject } = Promise.withResolvers<void>();
   const extract = tar.extract();
-  extract.on('entry', (header, content, next) => {
-    read(header, content).then(() => next(), next);
+  const fail = (error: Error) => {
+    reject(error);
+    extract.destroy(error);
+    archive.destroy();
+  };
+  extract.on('entry', (header, source, next) => {
+    // The library's streams are not those of Node.js. Their errors are also the archive's.
+    const content = Readable.from(source, { objectMode: false }).on('error', () => {});
+    read(header, content).then(() => next(), fail);
   });
-  extract.on('error', () => archive.destroy());
-  const ended = once(extract, 'finish'); // the library's streams are older than what `pipeline` expects
-  archive.on('error', (error) => extract.destroy(error));
+  extract.on('error', fail).on('finish', resolve);
+  archive.on('error', fail);
   archive.on('close', () => {
-    if (!archive.readableEnded) extract.destroy(new Error('the archive is truncated'));
+    if (!archive.readableEnded) fail(new Error('the archive is truncated'));
   });
   archive.pipe(extract);
-  await ended;
+  await promise;
 }

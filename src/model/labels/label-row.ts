@@ -12,15 +12,7 @@ export type LabelMap = Readonly<Record<string, string>>;
 
 /** What can have labels. `file`: a secret or config. */
 export type LabelPlace =
-  | 'service'
-  | 'node'
-  | 'cluster'
-  | 'network'
-  | 'container'
-  | 'engine'
-  | 'image'
-  | 'file'
-  | 'volume';
+  'service' | 'node' | 'cluster' | 'network' | 'container' | 'engine' | 'image' | 'file' | 'volume';
 
 export type TrafficOptions = Pick<Route, 'CountsTraffic' | 'StartsOnDemand'>;
 

@@ -11,9 +11,7 @@ export type FactsOf<Code extends ReasonCode> = Readonly<Record<ReasonFacts[Code]
 
 /** A status, as stored or as the API shows it. */
 export type HasReasons =
-  | { readonly Reasons?: readonly ReasonInit[] | undefined; readonly Message?: string | undefined }
-  | null
-  | undefined;
+  { readonly Reasons?: readonly ReasonInit[] | undefined; readonly Message?: string | undefined } | null | undefined;
 
 /** At feature level 3 these stored messages are the only record of their reasons, which cannot be found again. They must not be reworded. */
 const reasonsAtLevel3: ReadonlyMap<string | undefined, readonly Reason[]> = new Map([

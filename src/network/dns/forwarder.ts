@@ -146,7 +146,7 @@ export class Forwarder {
       const frames = new TcpMessageReader();
       socket.on('error', () => end());
       socket.on('close', () => end());
-      socket.on('data', (bytes) => {
+      socket.on('data', (bytes: Buffer) => {
         for (const answer of frames.add(bytes)) {
           const isIts =
             answer.length > 2 && answer.readUInt16BE(0) === query.readUInt16BE(0) && isAnswerTo(query, answer);

@@ -29,7 +29,7 @@ export class TcpStream {
 
   constructor(private readonly socket: Socket) {
     socket.pause();
-    socket.on('data', (bytes) => this.events.data(bytes));
+    socket.on('data', (bytes: Buffer) => this.events.data(bytes));
     socket.on('end', () => (this.wasReset() ? this.fail('ECONNRESET') : this.events.ended()));
     socket.on('finish', () => this.events.finished());
     socket.on('error', (error: NodeJS.ErrnoException) => this.fail(error.code ?? 'UNKNOWN'));

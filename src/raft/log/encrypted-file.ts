@@ -32,7 +32,7 @@ export class EncryptedFile implements DiskFile {
   async read(position: number, length: number): Promise<Buffer> {
     const end = Math.min(position + length, await this.size());
     const parts: Buffer[] = [];
-    for (let at = position; at < end; ) {
+    for (let at = position; at < end;) {
       const block = Math.floor(at / blockBytes);
       const plain = await this.block(block);
       const from = at - block * blockBytes;

@@ -77,7 +77,7 @@ export class ByteChannel extends Duplex {
 function* inBatches(chunks: readonly Buffer[]): Generator<Buffer[], undefined> {
   let [batch, room]: [Buffer[], number] = [[], batch_bytes_max];
   for (const chunk of chunks) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const piece = chunk.subarray(at, at + room);
       batch.push(piece);
       at += piece.length;

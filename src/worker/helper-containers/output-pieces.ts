@@ -11,7 +11,7 @@ export class OutputPieces {
 
   /** Throws if these are no frames. */
   *push(chunk: Buffer): Generator<LogFrame> {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#left > 0) {
         const payload = chunk.subarray(at, at + this.#left);
         at += payload.length;

@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
+import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
-import tar from 'tar-stream';
 import { installedBuild } from '../../model/build.js';
+import { type AddTarEntry, writeTar } from '../../model/encoding/write-tar.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { bundledKoffi, koffiModulePath, packageRoot } from '../../model/package-root.js';
 import type { EngineAccess } from '../engine/engine-requests.js';
@@ -69,14 +69,12 @@ export function importHostFiles(
   libraries: readonly string[],
 ): Promise<void> {
   return createHelperImage(engine.images, name, async (draft) => {
-    const upload = tar.pack();
     // The image has no cache of the loader, which finds libraries in unusual places.
     const changes = `ENV LD_LIBRARY_PATH=${[...new Set(libraries.map((path) => dirname(path)))].join(':')}`;
     const query = { fromSrc: '-', repo: draft, changes };
-    const [answer] = await Promise.all([
+    const answer = await uploadFiles(files, (upload) =>
       engine.request('an import', 'POST', '/images/create', { query, upload, timeout_ms: importTimeout_ms }),
-      pack(files, upload).catch(cannotPack),
-    ]).finally(() => upload.destroy());
+    );
     if (await engine.images.find(draft)) return;
     const text = Buffer.isBuffer(answer) ? answer.toString() : JSON.stringify(answer);
     throw new ShoalError('unavailable', `the engine did not import the image ${name}: ${text.trim()}`);
@@ -135,15 +133,24 @@ function koffiBinary(): string {
 }
 
 /** The files get the present time, so the layer is a new one: the engine would reuse an equal layer that a power cut has damaged. */
-export async function pack(files: ImageFiles, archive: tar.Pack): Promise<void> {
+export async function uploadFiles<T>(files: ImageFiles, send: (upload: Readable) => Promise<T>): Promise<T> {
+  const failure = Promise.withResolvers<never>();
+  const upload = writeTar((add) => addFiles(files, add).catch(cannotPack)).on('error', failure.reject);
+  try {
+    return await Promise.race([failure.promise, send(upload)]);
+  } finally {
+    upload.destroy();
+  }
+}
+
+async function addFiles(files: ImageFiles, add: AddTarEntry): Promise<void> {
   for (const [name, source] of files) {
     const header = { name: name.slice(1), mode: 0o755 };
-    if (typeof source !== 'string') {
-      archive.entry(header, source);
-      continue;
-    }
-    const entry = archive.entry({ ...header, size: (await stat(source)).size });
-    await pipeline(createReadStream(source, { highWaterMark: 1024 * 1024 }), entry);
+    if (typeof source !== 'string') await add(header, source);
+    else
+      await add(
+        { ...header, size: (await stat(source)).size },
+        createReadStream(source, { highWaterMark: 1024 * 1024 }),
+      );
   }
-  archive.finalize();
 }

@@ -1,4 +1,3 @@
-import tar from 'tar-stream';
 import type { Logger } from 'winston';
 import { SerialQueue } from '../../model/async/serial-queue.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
@@ -8,7 +7,14 @@ import type { EngineAccess } from '../engine/engine-requests.js';
 import { pullErrorIn } from '../engine/json-lines.js';
 import { HelperContainers } from './helper-containers.js';
 import { createHelperImage, removeOtherImages } from './helper-image.js';
-import { type HelperProgram, imageFiles, pack, programCommand, runtimeLibraries, runtimeTag } from './program-image.js';
+import {
+  type HelperProgram,
+  imageFiles,
+  programCommand,
+  runtimeLibraries,
+  runtimeTag,
+  uploadFiles,
+} from './program-image.js';
 
 const home = '/shoal-runtime';
 const timeout_ms = 600_000;
@@ -99,19 +105,16 @@ export class ToolImages {
     const files = await imageFiles(libraries, home);
     const helpers = new HelperContainers(engine, this.owner);
     const Id = await helpers.create({ Image: baseID, Entrypoint: commandWith(this.tool, libraries) });
-    const upload = tar.pack();
     try {
-      await Promise.all([
+      await uploadFiles(files, (upload) =>
         engine.request('an upload', 'PUT', `/containers/${Id}/archive`, { query: { path: '/' }, upload, timeout_ms }),
-        pack(files, upload),
-      ]);
+      );
       const query = { container: Id, repo: repositoryOf(name), tag: pullReference(name).tag };
       await engine.request('a commit', 'POST', '/commit', { query, body: {}, timeout_ms });
     } catch (cause) {
       const message = `cannot add Shoal's files to the image of ${this.tool.name}: ${messageOf(cause)}`;
       throw new ShoalError('unavailable', message, { cause });
     } finally {
-      upload.destroy();
       await helpers.remove(Id);
     }
   }

@@ -1,11 +1,11 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { PassThrough, Readable, Writable } from 'node:stream';
+import { Readable, Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { finished, pipeline } from 'node:stream/promises';
-import tar from 'tar-stream';
+import { pipeline } from 'node:stream/promises';
 import { readTar } from '../../model/encoding/read-tar.js';
 import { tarSize } from '../../model/encoding/tar-size.js';
+import { writeTar } from '../../model/encoding/write-tar.js';
 import { ShoalError } from '../../model/errors.js';
 import type { DiskReserve } from '../../model/node/disks.js';
 import type { ImageDescription, ImageFile } from '../../model/types.js';
@@ -33,7 +33,7 @@ export class ImageArchive {
       if (type === 'file' && size > inline_bytes_max) {
         const growing = new GrowingFile(join(directory, String(files.size)), size, reserve);
         files.set(Name, growing);
-        await finished(content.pipe(appendTo(growing))); // leaving a loop over the library's stream would never end
+        await pipeline(content, appendTo(growing));
         described.push({ Name, Size: size, LinkTarget: '', Data: Buffer.alloc(0) });
       } else {
         const Data = await buffer(content);
@@ -82,26 +82,16 @@ export class ImageArchive {
 
   /** In the format that engines load, as the image `name`. Ends with an error when a file cannot be completed. Destroy it if it is not read to its end. */
   pack(name: string): Readable {
-    const pack = tar.pack();
-    const write = async () => {
+    return writeTar(async (add) => {
       for (const file of this.description.Files) {
         const large = this.files.get(file.Name);
         if (large === undefined && isLarge(file)) continue; // the engine has this layer
         const header = { name: file.Name, mode: 0o644 };
-        if (file.LinkTarget !== '') {
-          pack.entry({ ...header, type: 'symlink', linkname: file.LinkTarget });
-        } else if (large === undefined) {
-          pack.entry(header, Buffer.from(renamed(file, name)));
-        } else {
-          await pipeline(Readable.from(large.read()), pack.entry({ ...header, ...tarSize(file.Size) }));
-        }
+        if (file.LinkTarget !== '') await add({ ...header, type: 'symlink', linkname: file.LinkTarget });
+        else if (large === undefined) await add(header, Buffer.from(renamed(file, name)));
+        else await add({ ...header, ...tarSize(file.Size) }, Readable.from(large.read()));
       }
-      pack.finalize();
-    };
-    const output = new PassThrough();
-    write().catch((error: Error) => output.destroy(error));
-    output.on('close', () => pack.destroy()); // closes the file that is being read
-    return pack.pipe(output);
+    });
   }
 
   /** Ends all readers, and deletes the files. */

@@ -61,7 +61,7 @@ export class HttpCheck {
     const setting = (name: keyof typeof defaults) => config?.[name] || defaults[name];
     const startBy_ms =
       clock.monotonic() + ((config?.StartPeriod ?? 0) + setting('Interval') * setting('Retries')) / 1e6;
-    for (let [failures, reports] = [0, 0]; !signal.aborted && this.health !== 'unhealthy'; ) {
+    for (let [failures, reports] = [0, 0]; !signal.aborted && this.health !== 'unhealthy';) {
       const failure = await this.#request(probe, container, setting('Timeout') / 1e6);
       if (signal.aborted) return;
       const before = this.health;

@@ -52,7 +52,7 @@ async function readRows(path: string, isWanted: (row: Row, at: number) => boolea
   try {
     const rows: Row[] = [];
     const buffer = Buffer.allocUnsafe(4096);
-    for (let rest = ''; ; ) {
+    for (let rest = ''; ;) {
       const { bytesRead } = await file.read(buffer, 0, buffer.length, null);
       if (bytesRead === 0) return rows;
       const lines = (rest + buffer.toString('latin1', 0, bytesRead)).split('\n');

@@ -21,8 +21,7 @@ export type OnImageWait = (why: Explanation) => void;
 
 /** Resolves with the digest to pull for an image, or undefined if it needs no check. Throws why it must not be pulled. */
 export type VerifyPull =
-  | ((image: string, auth: string, signal: AbortSignal) => Promise<string | undefined>)
-  | undefined;
+  ((image: string, auth: string, signal: AbortSignal) => Promise<string | undefined>) | undefined;
 
 export const pullVerifierOf = (task: Task, features: readonly NodeFeature[]): VerifyPull =>
   task.VerifiesPulls ? features.find((one) => one.verifyPull)?.verifyPull?.bind(undefined, task) : undefined;

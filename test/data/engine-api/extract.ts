@@ -19,7 +19,7 @@ const kept: { paths: Tree; definitions: Tree } = { paths: {}, definitions: {} };
 for (const [path, methods] of Object.entries(paths)) {
   if (/^\/(swarm|nodes|services|tasks|secrets|configs|networks)/.test(path)) kept.paths[path] = bare(methods);
 }
-for (let wanted = [...JSON.stringify(kept.paths).matchAll(/#\/definitions\/(\w+)/g)]; wanted.length > 0; ) {
+for (let wanted = [...JSON.stringify(kept.paths).matchAll(/#\/definitions\/(\w+)/g)]; wanted.length > 0;) {
   const fresh = new Set(wanted.map(([, name]) => name as string).filter((name) => !(name in kept.definitions)));
   for (const name of fresh) kept.definitions[name] = bare(definitions[name]);
   wanted = [...fresh].flatMap((name) => [...JSON.stringify(kept.definitions[name]).matchAll(/#\/definitions\/(\w+)/g)]);

@@ -57,7 +57,7 @@ export class Pebble {
   readonly #udp = createSocket('udp4');
   readonly #tcp = createServer((socket) => {
     socket.on('error', () => {});
-    socket.once('data', (query) => socket.end(dnsPacket.streamEncode(this.#answer(query.subarray(2)))));
+    socket.once('data', (query: Buffer) => socket.end(dnsPacket.streamEncode(this.#answer(query.subarray(2)))));
   });
   #run = () => {};
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type protobuf from 'protobufjs';
-import { API, type Checker, SymbolFlags, type Type, TypeFlags } from 'typescript/unstable/sync';
+import { API, type Checker, SymbolFlags, type Type, TypeFlags } from 'typescript/sync';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { commentOf } from './message-schemas.js';
 import { choice, type Fields, flag, list, object, reference, type Schema, text } from './schema.js';
@@ -13,7 +13,7 @@ export function typeSchemas(messages: protobuf.Root): Fields {
   const compiler = new API({ cwd: directory });
   try {
     const { checker, program } = compiler
-      .updateSnapshot({ openProjects: [join(directory, 'tsconfig.json')] })
+      .createSnapshot({ openProjects: [join(directory, 'tsconfig.json')] })
       .getProjects()[0]!;
     const module = checker.getSymbolAtLocation(program.getSourceFile(join(directory, 'body-types.ts'))!)!;
     const bodies = checker.getDeclaredTypeOfSymbol(checker.getMemberInModuleExports(module, 'BodyTypes')!);

@@ -173,7 +173,7 @@ export class StackCluster {
 
   /** As `live`, without coming to rest afterwards. */
   pass(seconds: number): void {
-    for (const end = this.clock.now() + seconds * 1_000; this.clock.now() < end; ) {
+    for (const end = this.clock.now() + seconds * 1_000; this.clock.now() < end;) {
       this.#plan(true);
       if (!this.#work(true)) this.clock.skip(1_000);
     }

@@ -133,6 +133,7 @@ export class GitCluster extends StackCluster {
     const writable = watching('{"result":[', markBusy);
     writable.pipe(program.stdin.on('error', () => {}));
     const readable = program.stdout.pipe(watching('"heads":[', () => this.#busy.delete(program)));
+    // @ts-expect-error The types omit that Node.js takes a pair of its own streams.
     return Duplex.from({ readable, writable }).once('close', () => program.kill());
   }
 

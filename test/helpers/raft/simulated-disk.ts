@@ -244,7 +244,7 @@ function torn(operation: FileOperation, random: Random): FileOperation[] {
   const { position, data } = operation;
   if (how === 2) return [{ position, data: data.subarray(0, random.below(data.length + 1)) }];
   const parts: FileOperation[] = [];
-  for (let at = 0; at < data.length; ) {
+  for (let at = 0; at < data.length;) {
     const end = Math.min(data.length, at + sectorBytes - ((position + at) % sectorBytes));
     if (random.below(2) === 0) parts.push({ position: position + at, data: data.subarray(at, end) });
     at = end;

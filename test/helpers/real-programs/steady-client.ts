@@ -51,7 +51,7 @@ const send = (target: Target, agent: Agent | false) => (target.isPostgreSQL ? qu
 
 async function warmUp(target: Target): Promise<void> {
   const deadline_ms = performance.now() + timeout_ms;
-  for (let streak = 0; streak < warmUpRequests; ) {
+  for (let streak = 0; streak < warmUpRequests;) {
     try {
       await send(target, false);
       streak += 1;

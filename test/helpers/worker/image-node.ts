@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import tar from 'tar-stream';
 import winston from 'winston';
@@ -108,7 +108,7 @@ export class MemoryImageStore implements ImageStore {
     for (const [at, layer] of layers.entries()) archive.entry({ name: Layers[at]! }, layer);
     archive.entry({ name: 'manifest.json' }, JSON.stringify([{ Config: 'config.json', RepoTags: null, Layers }]));
     archive.finalize();
-    await read(archive as unknown as Readable);
+    await read(Readable.from(archive, { objectMode: false }));
   }
 
   async load(archive: Readable): Promise<void> {

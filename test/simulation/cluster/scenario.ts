@@ -188,7 +188,7 @@ class Scenario {
   private async rest(): Promise<void> {
     const { world } = this;
     const until_ms = world.now_ms + rest_ms_max;
-    for (let since_ms = world.now_ms, before = this.activity(); world.now_ms - since_ms < rest_ms; ) {
+    for (let since_ms = world.now_ms, before = this.activity(); world.now_ms - since_ms < rest_ms;) {
       await world.run(world.now_ms + 1_000);
       const now = this.activity();
       if (now === before) continue;

@@ -60,7 +60,7 @@ class ListMachine implements StateMachine {
 function startOfLastBatch(content: Buffer, fileNumber: number): number {
   let start = 0;
   let batch = -1;
-  for (let at = 0; at < content.length; ) {
+  for (let at = 0; at < content.length;) {
     const record = readRecord(content, at, fileNumber);
     if (record === undefined || record.batch < batch) break;
     if (record.batch > batch) start = at;

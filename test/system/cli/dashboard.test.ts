@@ -144,7 +144,7 @@ describe('shoal dashboard', () => {
         const address = `${url.origin.replace('http', 'ws')}/shoal/tasks/x/shell?columns=80`;
         const page = new WebSocket(address, { headers: { cookie }, origin: url.origin });
         const messages = on(page, 'message');
-        const next = async () => String((await messages.next()).value[0]);
+        const next = async () => String((await messages.next()).value![0]);
         assert.equal(await next(), '/shoal/tasks/x/shell?columns=80 undefined');
         page.send('typed');
         assert.equal(await next(), 'typed');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { comparableTaskSpec } from '../../../src/model/service/comparable-spec.js';
 import { ApiFixture } from '../../helpers/api-fixture.js';
 import { type CliEnvironment, cli } from '../../helpers/cli.js';
@@ -96,7 +96,7 @@ async function checkRoundTrips(path: string, world: CliEnvironment): Promise<boo
 describe('a stack that is printed and read again', () => {
   it('gives the same deployment, whatever its values are', async function () {
     this.timeout(numRuns * 4000);
-    const property = fc.asyncProperty(roundTripFile, async (file) => {
+    const property = fc.property(roundTripFile, async (file) => {
       const files = { ...roundTripFolder, '/s/c.yml': JSON.stringify(file) };
       if (await checkRoundTrips('/s/c.yml', { files })) return;
       assert.fail(await withCluster(async ({ run }) => (await run(deployOf('/s/c.yml'), { files })).err));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mergeByKey, mergeEnv, mergeHosts, mergeMap, mergeSorted } from '../../../src/cli/service/flags/merge.js';
 import { mergeMounts } from '../../../src/cli/service/flags/mounts.js';
 import { formatPorts, imageWithoutDigest } from '../../../src/cli/service/ls.js';
@@ -14,8 +14,8 @@ const names = fc.array(name);
 const variables = fc.array(fc.tuple(name, fc.string()).map(([key, value]) => `${key}=${value}`));
 
 describe('merging lists', () => {
-  it('adds all new items and removes the others', () => {
-    fc.assert(
+  it('adds all new items and removes the others', async () => {
+    await fc.assert(
       fc.property(variables, names, variables, (current, removed, added) => {
         const merged = mergeEnv(mergeEnv([], [], current), removed, added);
         const keys = merged.map((each) => each.split('=', 1)[0]!);
@@ -33,8 +33,8 @@ describe('merging lists', () => {
     );
   });
 
-  it('has no further effect when repeated', () => {
-    fc.assert(
+  it('has no further effect when repeated', async () => {
+    await fc.assert(
       fc.property(names, names, names, (current, removed, added) => {
         const once = mergeSorted(current, removed, added);
         assert.deepEqual(mergeSorted(once, removed, added), once);
@@ -99,8 +99,8 @@ describe('capabilities', () => {
   const capability = fc.constantFrom('chown', 'CAP_KILL', 'net_admin').map(parseCapability);
   const some = fc.array(capability);
 
-  it('are never both added and dropped', () => {
-    fc.assert(
+  it('are never both added and dropped', async () => {
+    await fc.assert(
       fc.property(some, some, some, some, (add, drop, adding, dropping) => {
         const before = mergeCapabilities({ add: [], drop: [] }, add, drop);
         const { add: adds, drop: drops } = mergeCapabilities(before, adding, dropping);
@@ -131,9 +131,9 @@ describe('a published port', () => {
     assert.throws(() => parsePublish('8000-8002:80-81'), /invalid ranges/);
   });
 
-  it('has the same meaning in short and long syntax', () => {
+  it('has the same meaning in short and long syntax', async () => {
     const port = fc.integer({ min: 1, max: 65535 });
-    fc.assert(
+    await fc.assert(
       fc.property(port, port, fc.constantFrom('tcp', 'udp', 'sctp'), (published, target, protocol) => {
         assert.deepEqual(
           parsePublish(`${published}:${target}/${protocol}`),
@@ -143,7 +143,7 @@ describe('a published port', () => {
     );
   });
 
-  it('is rejected when it is invalid', () => {
+  it('is rejected when it is invalid', async () => {
     for (const text of [
       '',
       ':',
@@ -163,7 +163,7 @@ describe('a published port', () => {
     for (const text of ['target=', 'target=-1', 'target=80,mode=', 'published=80', 'target=80,x=y', 'target=80,']) {
       assert.throws(() => parsePublish(text), Error, text);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), (text) => {
         try {
           for (const { TargetPort = 0 } of parsePublish(text)) assert.ok(TargetPort >= 0 && TargetPort <= 65535);

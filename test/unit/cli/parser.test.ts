@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseHost } from '../../../src/cli/base/client/host-address.js';
 import { booleanFlag, type Flag, listFlag, textFlag, valueFlag } from '../../../src/cli/base/command-line/flag.js';
 import { parseArguments } from '../../../src/cli/base/command-line/parser.js';
@@ -89,8 +89,8 @@ describe('command line parser', () => {
     }
   });
 
-  it('returns every operand and throws only CliError', () => {
-    fc.assert(
+  it('returns every operand and throws only CliError', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.string({ unit: 'grapheme' })), (words) => {
         assert.deepEqual(read(['--', ...words]).operands, words);
         try {
@@ -119,21 +119,21 @@ describe('words', () => {
     for (const line of [`'`, `"a`, `a\\`]) assert.throws(() => splitWords(line), Error);
   });
 
-  it('are unchanged after quoting and splitting', () => {
+  it('are unchanged after quoting and splitting', async () => {
     const quote = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.string({ unit: 'binary' })), (words) => {
         assert.deepEqual(splitWords(words.map(quote).join(' ')), words);
       }),
     );
   });
 
-  it('may contain quoted commas as comma-separated fields', () => {
+  it('may contain quoted commas as comma-separated fields', async () => {
     assert.deepEqual(splitCSV('a,b=c,"d,e","f""g",'), ['a', 'b=c', 'd,e', 'f"g', '']);
     assert.deepEqual(splitCSV(''), ['']);
     assert.throws(() => splitCSV('"a'), /missing "/);
     const quoted = (field: string) => `"${field.replaceAll('"', '""')}"`;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.string({ unit: 'binary' }), { minLength: 1 }), (fields) => {
         assert.deepEqual(splitCSV(fields.map(quoted).join(',')), fields);
       }),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ago,
   formatBytes,
@@ -36,12 +36,12 @@ describe('units', () => {
     }
   });
 
-  it('format durations that parse to the same value', () => {
+  it('format durations that parse to the same value', async () => {
     assert.equal(formatDuration(3600e9), '1h0m0s');
     assert.equal(formatDuration(90e9), '1m30s');
     assert.equal(formatDuration(1.5e6), '1.5ms');
     assert.equal(formatDuration(0), '0s');
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: -1e15, max: 1e15 }), (value_ns) => {
         assert.equal(parseDuration(formatDuration(value_ns)), value_ns);
       }),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fromJSON, toJSON } from '../../../src/model/encoding/message-json.js';
 import { ShoalError } from '../../../src/model/errors.js';
 import { withEffectiveDefaults, withStoredDefaults } from '../../../src/model/service/spec-defaults.js';
@@ -439,7 +439,7 @@ describe('validation of services', () => {
     );
   });
 
-  it('throws nothing but refusals, and is fast, for any text', () => {
+  it('throws nothing but refusals, and is fast, for any text', async () => {
     const texts = fc.oneof(
       fc.string({ maxLength: 200 }),
       fc.string({ unit: 'grapheme' }),
@@ -447,7 +447,7 @@ describe('validation of services', () => {
       fc.constant('/'.repeat(9000)),
       fc.constant('a.'.repeat(9000)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         texts,
         fc.constantFrom('Image', 'Hostname', 'Dir', 'User', 'StopSignal', 'Isolation'),

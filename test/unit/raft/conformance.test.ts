@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ProgressTracker } from '../../../src/raft/core/leader/progress-tracker.js';
 import { changeMembership, emptyMembership, type MembershipChange } from '../../../src/raft/core/membership.js';
 import { committedIndex, quorumSize, voteResult } from '../../../src/raft/core/quorum.js';
@@ -56,8 +56,8 @@ describe('quorum arithmetic', () => {
     }
   }
 
-  it('commits exactly what a majority has, and no less', () => {
-    fc.assert(
+  it('commits exactly what a majority has, and no less', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: 9 }), (indexes) => {
         const committed = committedIndex(indexes.keys(), (id) => indexes[id]);
         const having = (index: number) => indexes.filter((match) => match >= index).length;
@@ -115,9 +115,9 @@ describe('membership changes', () => {
     });
   }
 
-  it('leave two majorities that meet', () => {
+  it('leave two majorities that meet', async () => {
     const change = fc.record({ action: fc.constantFrom('v', 'l', 'r'), id: fc.integer({ min: 1, max: 6 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 12 }), (steps) => {
         let membership: Membership = changeMembership(emptyMembership, [parseChange('v1')]);
         for (const step of steps) {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { messageType } from '../../../src/model/encoding/codec.js';
 import type { Entry, Message } from '../../../src/raft/core/types.js';
 import { ByteReader, ByteWriter, WireError } from '../../../src/raft/wire/bytes.js';
@@ -71,8 +71,8 @@ function comparable(value: unknown): unknown {
 }
 
 describe('messages between members', () => {
-  it('are decoded as they were encoded', () => {
-    fc.assert(
+  it('are decoded as they were encoded', async () => {
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 5 }), (messages) => {
         const back = decodeBatch(encodeBatch(messages));
         assert.deepEqual(comparable(back), comparable(messages));
@@ -168,14 +168,14 @@ describe('invalid data from the network', () => {
   };
 
   for (const [name, decode] of Object.entries(decoders)) {
-    it(`is read as a ${name} or refused, whatever it is`, () => {
-      fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => readsOrRefuses(decode, bytes)));
+    it(`is read as a ${name} or refused, whatever it is`, async () => {
+      await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => readsOrRefuses(decode, bytes)));
     });
   }
 
-  it('is read or refused when it was a batch once', () => {
+  it('is read or refused when it was a batch once', async () => {
     const change = fc.record({ at: fc.nat(), byte: fc.nat(255) });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(message, { minLength: 1, maxLength: 3 }),
         fc.array(change, { maxLength: 4 }),
@@ -212,8 +212,8 @@ describe('invalid data from the network', () => {
 });
 
 describe('entries on the wire', () => {
-  it('come out as they went in', () => {
-    fc.assert(
+  it('come out as they went in', async () => {
+    await fc.assert(
       fc.property(id, id, data, number, number, (index, term, body, session, sequence) => {
         const entry: Entry = { index, term, type: 'membership', data: body, session, sequence };
         const writer = new ByteWriter();
@@ -223,10 +223,10 @@ describe('entries on the wire', () => {
     );
   });
 
-  it('carry memberships with everyone in them', () => {
+  it('carry memberships with everyone in them', async () => {
     const member = fc.record({ id, nodeID: fc.string({ maxLength: 30 }), address: fc.string({ maxLength: 30 }) });
     const members = fc.uniqueArray(member, { selector: (one) => one.id, minLength: 1, maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(members, fc.nat(6), (all, split) => {
         const membership = { voters: all.slice(0, split + 1), learners: all.slice(split + 1) };
         assert.deepEqual(comparable(decodeMembership(encodeMembership(membership))), comparable(membership));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../src/model/feature-level.js';
 import type { NodeAvailability, NodeInit, PlacementInit, TaskInit, TaskSpecInit } from '../../../src/model/types.js';
@@ -469,8 +469,8 @@ describe('placement of tasks, compared with every possible placement of small ca
     return best;
   }
 
-  it('places as many tasks as possible, as evenly as possible', () => {
-    fc.assert(
+  it('places as many tasks as possible, as evenly as possible', async () => {
+    await fc.assert(
       fc.property(cases, (one) => {
         const fleet = new NodePool(
           one.room.map((room, at) => node(`n${at}`, { Description: { Resources: { NanoCPUs: room * 1e9 } } })),
@@ -488,8 +488,8 @@ describe('placement of tasks, compared with every possible placement of small ca
     );
   });
 
-  it('results in the same spread with the shared heap as with a heap of its own', () => {
-    fc.assert(
+  it('results in the same spread with the shared heap as with a heap of its own', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 40 }), (sizes) => {
         const groups = sizes.map((size, at) => group(size, {}, { serviceID: `s${at}` }));
         const found = computePlacement(new NodePool(nodes(24)), groups); // three tasks are fewer than a quarter of 24
@@ -504,9 +504,9 @@ describe('placement of tasks, compared with every possible placement of small ca
     );
   });
 
-  it('leaves no branch of a spread preference more than one task behind another that has room', () => {
+  it('leaves no branch of a spread preference more than one task behind another that has room', async () => {
     const labels = fc.array(fc.constantFrom('a', 'b', 'c'), { minLength: 1, maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(labels, fc.integer({ min: 0, max: 20 }), (zones, tasks) => {
         const fleet = new NodePool(zones.map((zone, at) => node(`n${at}`, { Spec: { Labels: { zone } } })));
         const Preferences = [{ Spread: { SpreadDescriptor: 'node.labels.zone' } }];
@@ -522,7 +522,7 @@ describe('placement of tasks, compared with every possible placement of small ca
     );
   });
 
-  it('is optimal on every level of nested preferences, given running tasks and free nodes', () => {
+  it('is optimal on every level of nested preferences, given running tasks and free nodes', async () => {
     const member = fc.record({
       zone: fc.constantFrom('a', 'b', 'c'),
       rack: fc.constantFrom('r', 's'),
@@ -541,7 +541,7 @@ describe('placement of tasks, compared with every possible placement of small ca
       return least;
     };
     const sum = (numbers: readonly number[]) => numbers.reduce((all, one) => all + one, 0);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(member, { minLength: 1, maxLength: 7 }),
         fc.integer({ min: 0, max: 9 }),
@@ -583,10 +583,10 @@ describe('placement of tasks, compared with every possible placement of small ca
     );
   });
 
-  it('fills branches and nodes evenly with many small services that spread', () => {
+  it('fills branches and nodes evenly with many small services that spread', async () => {
     const zones = Array.from({ length: 24 }, (_, at) => node(`n${at}`, { Spec: { Labels: { zone: `z${at % 4}` } } }));
     const Preferences = [{ Spread: { SpreadDescriptor: 'node.labels.zone' } }];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 60 }), (sizes) => {
         const found = computePlacement(
           new NodePool(zones),
@@ -603,9 +603,9 @@ describe('placement of tasks, compared with every possible placement of small ca
     );
   });
 
-  it('allocates host ports, generic resources and constrained nodes to as many tasks as possible', () => {
+  it('allocates host ports, generic resources and constrained nodes to as many tasks as possible', async () => {
     const member = fc.record({ ssd: fc.boolean(), gpus: fc.integer({ min: 0, max: 2 }), taken: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(member, { minLength: 1, maxLength: 6 }),
         fc.integer({ min: 0, max: 8 }),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createReconcileContext } from '../../../src/manager/reconcile/create-context.js';
 import { nodePoolOf } from '../../../src/manager/reconcile/placement/placement.js';
 import { complete } from '../../../src/model/encoding/codec.js';
@@ -30,7 +30,7 @@ describe('the allocation that the store keeps for each node', () => {
       one.hasHostPorts({ nanoCPUs: 0, memory_bytes: 0, generic: [], hostPorts: ['tcp/80'] }),
     ]);
 
-  it('leaves a plan the same room as counting every task does', () => {
+  it('leaves a plan the same room as counting every task does', async () => {
     const property = fc.property(fc.array(fc.oneof(task, task, id), { size: 'medium' }), id, (changes, stoppedID) => {
       const tables = new ObjectTables();
       for (const ID of ['n1', 'n2']) tables.put('Node', complete('Node', { ID }));
@@ -45,6 +45,6 @@ describe('the allocation that the store keeps for each node', () => {
       for (const one of tables.list('Task')) counted.account(one, context.plan.willBeDesiredUp(one));
       assert.deepEqual(roomOf(nodePoolOf(context)), roomOf(counted));
     });
-    fc.assert(property, { seed: firstSeed, numRuns: scaled(100) });
+    await fc.assert(property, { seed: firstSeed, numRuns: scaled(100) });
   });
 });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encode } from '../../../src/model/encoding/codec.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
 import { taskStates } from '../../../src/model/task/task-states.js';
@@ -382,9 +382,9 @@ describe('the store', () => {
     assert.equal(other.count('Task'), 3000);
   });
 
-  it('returns a result for any bytes', () => {
+  it('returns a result for any bytes', async () => {
     const store = new Store();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         assert.equal(typeof store.apply(store.index + 1, bytes).ok, 'boolean');
       }),
@@ -428,8 +428,8 @@ const applyAll = (store: Store, list: readonly TransactionInit[]) => {
 };
 
 describe('any two stores', () => {
-  it('are equal after the same entries, and notify their watchers of every change once', () => {
-    fc.assert(
+  it('are equal after the same entries, and notify their watchers of every change once', async () => {
+    await fc.assert(
       fc.property(transactions, (list) => {
         const [one, two] = [new Store(), new Store()];
         const mirror = new Map<string, unknown>();
@@ -451,9 +451,9 @@ describe('any two stores', () => {
     );
   });
 
-  it('agree on corrupt entries', () => {
+  it('agree on corrupt entries', async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 3 });
-    fc.assert(
+    await fc.assert(
       fc.property(transactions, damage, (list, bytes) => {
         const [one, two] = [new Store(), new Store()];
         for (const transaction of list) {
@@ -468,7 +468,7 @@ describe('any two stores', () => {
 
   it('are equal after a snapshot of one is restored into the other, in chunks of any size, taken before later writes', async () => {
     await fc.assert(
-      fc.asyncProperty(transactions, transactions, fc.integer({ min: 1, max: 50 }), async (list, later, cut) => {
+      fc.property(transactions, transactions, fc.integer({ min: 1, max: 50 }), async (list, later, cut) => {
         const [one, two, untouched] = [new Store(), new Store(), new Store()];
         applyAll(one, list);
         applyAll(untouched, list);
@@ -495,7 +495,7 @@ describe('any two stores', () => {
 
   it('notify their watchers of exactly the differences when a snapshot is restored', async () => {
     await fc.assert(
-      fc.asyncProperty(transactions, transactions, async (list, more) => {
+      fc.property(transactions, transactions, async (list, more) => {
         const [ahead, behind] = [new Store(), new Store()];
         applyAll(ahead, list);
         applyAll(behind, list);
@@ -525,7 +525,7 @@ describe('any two stores', () => {
 
   it('keep their state when a snapshot is corrupt, unless all of it can be decoded', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 100 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 100 }), async (bytes) => {
         const store = new Store();
         applyAll(store, [{ Operations: [{ Action: 'create', Service: service('web') }], Time: 't' }]);
         const before = all(store);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dockerFunctions, Template, TemplateError } from '../../../src/template/index.js';
 import { scaled } from '../../helpers/seeds.js';
 
@@ -158,7 +158,7 @@ describe('a Go template', () => {
     assert.ok(run('{{.}}', nested).length < 1000);
   });
 
-  it('throws only TemplateError, for any text', () => {
+  it('throws only TemplateError, for any text', async () => {
     const piece = fc.constantFrom(
       ...[
         '{{',
@@ -204,7 +204,7 @@ describe('a Go template', () => {
       ...['slice', 'true', 'nil', '1', '-1', '1.5', '0x', '1e999', '"%d"', '"a"', 'é', '\u0000', '💥'],
     );
     const value = fc.oneof(fc.object(), fc.string(), fc.integer(), fc.constant(null), fc.array(fc.integer()));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(piece, { maxLength: 40 }), value, (pieces, data) => {
         try {
           assert.equal(typeof run(pieces.join(''), { A: data }), 'string');
@@ -216,8 +216,8 @@ describe('a Go template', () => {
     );
   });
 
-  it('leaves text without actions as it is', () => {
-    fc.assert(
+  it('leaves text without actions as it is', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'grapheme' }).filter((text) => !text.includes('{{')),
         (text) => assert.equal(run(text), text),
@@ -225,8 +225,8 @@ describe('a Go template', () => {
     );
   });
 
-  it('prints any value as JSON that parses to the same value', () => {
-    fc.assert(
+  it('prints any value as JSON that parses to the same value', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) =>
         assert.deepEqual(JSON.parse(run('{{json .v}}', { v: value })), JSON.parse(JSON.stringify(value))),
       ),

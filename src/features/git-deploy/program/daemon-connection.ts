@@ -8,6 +8,7 @@ import { StreamSocket } from '../stream-socket.js';
 /** The program's end of protocol.ts. */
 export class DaemonConnection {
   readonly #session = connect('http://daemon', {
+    // @ts-expect-error The types omit that Node.js takes a pair of its own streams.
     createConnection: () => Duplex.from({ readable: process.stdin, writable: process.stdout }),
     settings: { initialWindowSize: window_bytes },
   }).on('error', () => process.exit(1));

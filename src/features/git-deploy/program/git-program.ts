@@ -11,7 +11,7 @@ async function doJob(daemon: DaemonConnection, directory: string): Promise<Progr
   const job = await daemon.call('job');
   const git = new GitCommand(directory, job.access);
   if (job.kind === 'deploy') return (await import('./deploy-job.js')).runDeployJob(job, git, daemon);
-  for (let refs = await daemon.call('awaitPoll'); ; ) {
+  for (let refs = await daemon.call('awaitPoll'); ;) {
     const heads = (await findHeads(git, job.access.url, refs)).map(({ commit }) => commit);
     refs = await daemon.call('awaitPoll', { state: 'unchanged', error: '', heads });
   }

@@ -52,7 +52,7 @@ export class InstallerContainers {
         const { needs, error, outcome }: InstallerMessage = JSON.parse((await reader.frame()).toString());
         if (error !== undefined) throw new ShoalError('unavailable', error);
         if (needs === undefined) return outcome as Awaited<ReturnType<InstallerOrders[Name]>>;
-        for (const missing = new Set(needs); missing.size > 0 && !channel.destroyed; )
+        for (const missing = new Set(needs); missing.size > 0 && !channel.destroyed;)
           await send((await this.#read(stack, [...missing])).filter((blob) => missing.delete(blobDigest(blob))));
       }
     } catch (error) {

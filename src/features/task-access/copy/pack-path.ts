@@ -1,11 +1,10 @@
 import fs from 'node:fs';
 import { join, posix } from 'node:path';
-import { PassThrough, type Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import type { Headers, Pack } from 'tar-stream';
+import type { Readable } from 'node:stream';
 import { GitFiles } from '../../../cli/base/files/git-files.js';
 import { type LinuxFile, LinuxView } from '../../../cli/base/files/linux-view.js';
 import { tarSize } from '../../../model/encoding/tar-size.js';
+import type { AddTarEntry, TarHeader } from '../../../model/encoding/write-tar.js';
 
 /** Line endings stay as they are: a copy may be data. */
 interface LocalEntry extends Pick<LinuxFile, 'mode' | 'link'> {
@@ -46,40 +45,43 @@ export function measurePath(top: string): number {
 
 /** An archive that has `path` under `name`; with `.`, only the directory's content. A read error destroys the stream. */
 export async function packPath(path: string, name: string, warn: (text: string) => void): Promise<Readable> {
-  const archive = (await import('tar-stream')).default.pack();
-  const output = new PassThrough().on('close', () => archive.destroy());
-  addEntries(archive, walk(path, name), warn).catch((error) => output.destroy(error));
-  return archive.pipe(output);
+  const { writeTar } = await import('../../../model/encoding/write-tar.js');
+  return writeTar((add) => addEntries(add, walk(path, name), warn));
 }
 
-async function addEntries(archive: Pack, entries: Iterable<LocalEntry>, warn: (text: string) => void): Promise<void> {
+async function addEntries(
+  add: AddTarEntry,
+  entries: Iterable<LocalEntry>,
+  warn: (text: string) => void,
+): Promise<void> {
   const namesByInode = new Map<string, string>();
-  const addEmpty = (header: Headers) => new Promise((resolve) => archive.entry(header, '', resolve));
   for (const entry of entries) {
     const { path, name, stats, link } = entry;
     const inode = `${stats.dev}:${stats.ino}`;
     const header = headerOf(entry, 0);
-    if (stats.isDirectory()) await addEmpty({ ...header, type: 'directory' });
-    else if (link !== undefined) await addEmpty({ ...header, type: 'symlink', linkname: link });
+    if (stats.isDirectory()) await add({ ...header, type: 'directory' });
+    else if (link !== undefined) await add({ ...header, type: 'symlink', linkname: link });
     else if (!stats.isFile()) warn(`${path} is skipped: it is a device, socket or named pipe`);
-    else if (namesByInode.has(inode)) await addEmpty({ ...header, type: 'link', linkname: namesByInode.get(inode) });
+    else if (namesByInode.has(inode)) await add({ ...header, type: 'link', linkname: namesByInode.get(inode) });
     else {
       if (stats.nlink > 1) namesByInode.set(inode, name);
-      await (stats.size > 0 ? addContent(archive, entry) : addEmpty(header));
+      await (stats.size > 0 ? addContent(add, entry) : add(header));
     }
   }
-  archive.finalize();
 }
 
-async function addContent(archive: Pack, entry: LocalEntry): Promise<void> {
+async function addContent(add: AddTarEntry, entry: LocalEntry): Promise<void> {
   const size = Number(entry.stats.size);
   const file = fs.createReadStream(entry.path, { end: size - 1 }); // a log may grow meanwhile
-  await pipeline(file, archive.entry(headerOf(entry, size)));
-  if (file.bytesRead < size) throw new Error(`${entry.path} was truncated while it was read`);
+  await add(headerOf(entry, size), file).catch((error) => {
+    throw file.readableEnded && file.bytesRead < size
+      ? new Error(`${entry.path} was truncated while it was read`)
+      : error;
+  });
 }
 
 /** The library's plain header would garble large user IDs, and times before 1970 or after 2038. */
-function headerOf({ name, stats, mode }: LocalEntry, size: number): Headers & { pax: Record<string, string> } {
+function headerOf({ name, stats, mode }: LocalEntry, size: number): TarHeader {
   const pax = { uid: `${stats.uid}`, gid: `${stats.gid}`, mtime: `${stats.mtimeMs / 1000n}`, ...tarSize(size).pax };
   return { name, size, mode, mtime: new Date(0), pax };
 }

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { dirname, join, posix } from 'node:path';
-import type { Headers } from 'tar-stream';
+import type { Header } from 'tar-stream';
 import type { PathType } from './path-stat.js';
 
 /** Without setuid and setgid: the files belong to the local user. */
@@ -25,7 +25,7 @@ export class StagedCopy {
   readonly #staging: string;
   readonly #top: string;
   /** By path below the top entry, parents first. They get their modes last, since those may forbid writing. */
-  readonly #directories = new Map<string, Pick<Headers, 'mode' | 'mtime'>>();
+  readonly #directories = new Map<string, Pick<Header, 'mode' | 'mtime'>>();
   #topName: string[] | undefined;
   #openFile: number | undefined;
   #isDiscarded = false;
@@ -43,7 +43,7 @@ export class StagedCopy {
   }
 
   /** Throws if the entry has no place in the target. */
-  async add(header: Headers, content: NodeJS.ReadableStream): Promise<void> {
+  async add(header: Header, content: NodeJS.ReadableStream): Promise<void> {
     if (this.#isDiscarded) return;
     const { type, mode, mtime } = header;
     if (this.#topName === undefined && type !== this.type) throw new Error(`it is a ${type}, not a ${this.type}`);
@@ -85,7 +85,7 @@ export class StagedCopy {
     throw new Error(`the archive names ${entryName}, which is outside of the copied path`);
   }
 
-  async #writeFile(path: string, header: Headers, content: NodeJS.ReadableStream): Promise<void> {
+  async #writeFile(path: string, header: Header, content: NodeJS.ReadableStream): Promise<void> {
     this.#openFile = fs.openSync(path, 'wx', 0o600);
     for await (const chunk of content) {
       if (this.#isDiscarded) return;
@@ -101,7 +101,7 @@ export class StagedCopy {
     if (file !== undefined) fs.closeSync(file);
   }
 
-  #addSymbolicLink(path: string, { name, linkname }: Headers): void {
+  #addSymbolicLink(path: string, { name, linkname }: Header): void {
     try {
       fs.symlinkSync(linkname ?? '', path, 'file'); // without a type, Windows would open the target, which may name a server
     } catch (error) {
@@ -111,7 +111,7 @@ export class StagedCopy {
     }
   }
 
-  #addHardLink(path: string, { name, linkname }: Headers): void {
+  #addHardLink(path: string, { name, linkname }: Header): void {
     const original = join(this.#top, this.#nameBelowTop(linkname ?? ''));
     // Some systems would follow a symbolic link.
     if (statIfExists(original)?.isFile()) fs.linkSync(original, path);
@@ -134,7 +134,7 @@ export class StagedCopy {
   }
 }
 
-function setAttributes(path: string, { mode = 0o600, mtime = new Date() }: Pick<Headers, 'mode' | 'mtime'>): void {
+function setAttributes(path: string, { mode = 0o600, mtime = new Date() }: Pick<Header, 'mode' | 'mtime'>): void {
   fs.utimesSync(path, mtime, mtime);
   fs.chmodSync(path, mode & keptModeBits);
 }

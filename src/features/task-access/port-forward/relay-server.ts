@@ -18,7 +18,7 @@ export function serveRelay(link: RelayLink, scope: RelayScope): void {
   const options = { ...relaySessionOptions, streamResetBurst: 1e6, streamResetRate: 1e6 };
   const server = createServer(options);
   server.on('session', (session) => link.carry(session));
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     stream.on('error', () => {}); // `close` follows
     serveStream(stream, headers, scope).catch((error) => respond(stream, 502, messageOf(error)));
   });

@@ -1,13 +1,7 @@
 export const topPath = '/shoal/usage';
 
 export type TopFigure =
-  | 'CPUs'
-  | 'MemoryBytes'
-  | 'DiskBytes'
-  | 'Restarts'
-  | 'RequestsPerSecond'
-  | 'ErrorsPerSecond'
-  | 'LatencySeconds';
+  'CPUs' | 'MemoryBytes' | 'DiskBytes' | 'Restarts' | 'RequestsPerSecond' | 'ErrorsPerSecond' | 'LatencySeconds';
 
 /** A service, node or task. A figure is null if it is unknown, and left out where it does not apply. */
 export interface TopRow extends Partial<Record<TopFigure, number | null>> {

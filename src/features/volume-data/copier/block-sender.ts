@@ -49,7 +49,7 @@ export class BlockSender {
   }
 
   private read(fd: number, position: number, length: number): boolean {
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const count = readSync(fd, this.chunk, at, length - at, position + at);
       if (count === 0) return false;
       at += count;

@@ -39,7 +39,7 @@ async function main(args: string[]): Promise<void> {
     link.report(troubleOf(error, side.place()));
   }
   // If it ended first, the daemon might see a broken pipe before the last report.
-  for (const ignored = Buffer.alloc(64 * 1024); ; ) link.read(ignored, 0);
+  for (const ignored = Buffer.alloc(64 * 1024); ;) link.read(ignored, 0);
 }
 
 main(process.argv.slice(2)).catch((error) => {

@@ -73,7 +73,7 @@ export class DaemonLink {
   }
 
   write(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       try {
         at += writeSync(1, bytes, at);
       } catch (error) {

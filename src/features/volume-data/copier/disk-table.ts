@@ -10,7 +10,7 @@ const buckets = 2 ** 20;
 const longestKey = 1024;
 
 export function writeFully(fd: number, bytes: Buffer, position: number): void {
-  for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at, bytes.length - at, position + at);
+  for (let at = 0; at < bytes.length;) at += writeSync(fd, bytes, at, bytes.length - at, position + at);
 }
 
 /** Rows of numbers in a file, found by their id or key. Its memory does not grow with their number. */
@@ -83,7 +83,7 @@ export class DiskTable<Field extends string> {
 
   /** In the order in which they were added. */
   *rows(): Generator<DiskRow<Field>> {
-    for (let id = 1; id < this.end; ) {
+    for (let id = 1; id < this.end;) {
       const row = this.get(id);
       id += this.keyAt + row.key.length;
       yield row;

@@ -6,9 +6,7 @@
 //   receiver → daemon   frames: reports
 
 export type CopierCommand =
-  | { do: 'pass' | 'offer'; isLast: boolean; rate: number }
-  | ({ do: 'confirm' } & BlockMatches)
-  | { do: 'commit' };
+  { do: 'pass' | 'offer'; isLast: boolean; rate: number } | ({ do: 'confirm' } & BlockMatches) | { do: 'commit' };
 
 /** `matches` has a character for each offered block: 1 if the base had it, otherwise 0 (block-offers.ts). */
 export type BlockMatches = { matches: string; checksum: string };
@@ -58,7 +56,7 @@ export class CopierFrames {
 
   /** Throws if these are no frames. */
   push(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const piece = chunk.subarray(at, at + this.left);
       at += piece.length;
       this.left -= piece.length;

@@ -115,7 +115,7 @@ export class CopyReceiver {
   private async receivePasses(copy: Copy, records: RecordReader, destination: Destination): Promise<void> {
     const { roots, disks } = copy;
     const { journal, base } = destination;
-    for (let mayCommit = journal !== undefined; ; ) {
+    for (let mayCommit = journal !== undefined; ;) {
       const before = records.count;
       const fields = await this.receiveRoots(copy, records, destination);
       if (fields.kind === recordKinds.growth) {

@@ -148,7 +148,7 @@ export class SentTree {
   }
 
   *namesIn(folder: SentInode): Generator<SentName> {
-    for (let id = folder.firstName; id !== 0; ) {
+    for (let id = folder.firstName; id !== 0;) {
       const name = this.names.get(id);
       id = name.nextName;
       if (name.inode !== 0) yield name;
@@ -171,7 +171,7 @@ export class SentTree {
   /** The names from the root; undefined if one of them has been removed or replaced. */
   pathOf(sent: SentInode): string[] | undefined {
     const path: string[] = [];
-    for (let inode = sent; inode.name !== 0; ) {
+    for (let inode = sent; inode.name !== 0;) {
       const name = this.names.get(inode.name);
       if (name.inode !== inode.id) return undefined;
       path.push(textOfName(name));

@@ -194,7 +194,7 @@ export function setTimesOfOpen(fd: number, isPinned: boolean, accessed: FileTime
 
 /** The parts between `from` and `to` that are no holes, widened to multiples of `unit`. */
 export function* dataRanges(fd: number, from: number, to: number, unit: number): Generator<[number, number]> {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const data = Number(c.lseek(fd, at, 3));
     if (!succeeds('lseek', data, ENXIO) || data >= to) return;
     const hole = Number(c.lseek(fd, data, 4));

@@ -34,9 +34,7 @@ export interface Swap {
  * exists, once the copy has applied its `journal`, or after the `save` or the `fill` of the directories.
  */
 type Outcome =
-  | { hadData: boolean }
-  | { refusal: string; isHalfDone?: true }
-  | { needs: 'aside' | 'journal' | 'save' | 'fill' };
+  { hadData: boolean } | { refusal: string; isHalfDone?: true } | { needs: 'aside' | 'journal' | 'save' | 'fill' };
 export type SwapAnswer = Outcome & { empty: string[] };
 
 type Move = Swap['moves'][number] & { inode: string };

@@ -99,7 +99,7 @@ export class VolumeWorkExchange implements DispatcherFeature {
     this.#newest.set(WorkID, bounded(Status));
     if (isWriting) return;
     try {
-      for (let written: unknown; written !== this.#newest.get(WorkID); ) {
+      for (let written: unknown; written !== this.#newest.get(WorkID);) {
         const status = this.#newest.get(WorkID)!;
         await retryOnConflict(() => this.#write(WorkID, status));
         written = status;

@@ -20,7 +20,7 @@ export async function sendVolumes(context: WorkContext): Promise<void> {
   try {
     const passes = new Passes(context, transfer);
     let took_ms = await passes.untilSettled();
-    for (let settled_ms = clock.monotonic(); context.work.Passes !== 'last'; ) {
+    for (let settled_ms = clock.monotonic(); context.work.Passes !== 'last';) {
       signal.throwIfAborted();
       context.report({ State: 'settled' });
       const left_ms = settled_ms + Math.max(rest_ms_min, restPerPass * took_ms) - clock.monotonic();

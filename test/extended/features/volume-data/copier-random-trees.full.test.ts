@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { finishCopier } from '../../../helpers/copier.js';
 import {
   assertSameTree,
@@ -73,7 +73,7 @@ describe('the copier, with random trees', () => {
   const newFolders = useCopierFolders();
 
   it('leaves the copy like the volume after each pass, whatever has changed before it', async () => {
-    const property = fc.asyncProperty(rounds, async (changes) => {
+    const property = fc.property(rounds, async (changes) => {
       const { source, target, start } = newFolders();
       const { transfer, close } = start({ sendWith: nodeAnHourAhead });
       for (const [round, lines] of changes.entries()) {
@@ -88,7 +88,7 @@ describe('the copier, with random trees', () => {
   });
 
   it('makes an exact copy from a base that has diverged, and leaves the base as it is', async () => {
-    const property = fc.asyncProperty(rounds, async ([first, second, ofBase, ...later]) => {
+    const property = fc.property(rounds, async ([first, second, ofBase, ...later]) => {
       const { source, target, make, start } = newFolders();
       const base = make('base');
       apply(source, [...first!, ...second!]);
@@ -109,7 +109,7 @@ describe('the copier, with random trees', () => {
   });
 
   it('leaves a committed state, whichever program is killed when', async () => {
-    const property = fc.asyncProperty(rounds, death, async (changes, { of, after, finishersAfter }) => {
+    const property = fc.property(rounds, death, async (changes, { of, after, finishersAfter }) => {
       const { source, target, state, make, start } = newFolders();
       const [armed, applying] = [join(make('marks'), 'armed'), join(state, 'applying')];
       const { transfer, close } = start({

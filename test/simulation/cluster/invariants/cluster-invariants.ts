@@ -196,7 +196,7 @@ export class ClusterInvariants {
         this.links.calm_ms(engineOf(host)) > calmForStop_ms;
       for (const container of host.engine.running()) {
         const key = `${host.name} ${container.id}`;
-        const task = view.get('Task', taskOf(container));
+        const task: Task | undefined = view.get('Task', taskOf(container));
         const isWanted = task?.NodeID === host.nodeID && !isLaterState(task.DesiredState, 'complete');
         // One that has moved may finish its connections, however short its stop grace period is.
         const isFinishing =

@@ -49,7 +49,7 @@ class UpgradeAllScenario extends ScriptedScenario {
     }));
 
     const from = this.oneOf(cluster.managers);
-    for (let left = 3; (await this.command(from, left-- > 0)) !== 0; ) {
+    for (let left = 3; (await this.command(from, left-- > 0)) !== 0;) {
       assert.ok(this.commands < commands_max, 'the upgrade does not come to its end');
       await this.pass(world.between(0, this.oneOf([500, 40_000])));
     }

@@ -176,13 +176,10 @@ export class CopyRules {
       assert.ok(contents !== undefined, `the standby on ${after.NodeID} has a time, and is not complete`);
       for (const name of volumeNamesOf(after)) {
         const history = this.histories.latestOn(this.hostOf(after.SourceNodeID), name);
-        const what = `the standby of ${name} on ${after.NodeID}`;
+        const what: string = `the standby of ${name} on ${after.NodeID}`;
         this.checkState(what, history, contents.get(name), after.StateAt);
-        const isEmptied = contents.get(name) === undefined && before?.StateAt && history?.last !== undefined;
-        assert.ok(
-          !isEmptied || firstMissing(history.last, undefined)!.at_ms > this.startOf(before),
-          `${what} is emptied`,
-        );
+        if (contents.get(name) === undefined && before?.StateAt && history?.last !== undefined)
+          assert.ok(firstMissing(history.last, undefined)!.at_ms > this.startOf(before), `${what} is emptied`);
       }
     }
     const isDropped = after === undefined || after.IsDiscarded || after.Purpose === 'replaced';

@@ -29,7 +29,7 @@ export abstract class DataScenario extends ScriptedScenario {
   protected async settle(): Promise<void> {
     const deadline_ms = this.world.now_ms + 180_000;
     // Twice in a row: what a node has to tell of its absence may be under way.
-    for (let calm = 0; calm < 2; ) {
+    for (let calm = 0; calm < 2;) {
       await this.pass(400);
       const lack = unsettled(this.cluster);
       calm = lack === undefined ? calm + 1 : 0;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Caller } from '../../../../src/api/access/caller.js';
 import { authorizeRequest } from '../../../../src/api/access/permissions.js';
 import { routes } from '../../../../src/api/routes.js';
@@ -89,7 +89,7 @@ describe('with the role view, no request', function () {
       body: fc.constantFrom({}, { Name: 'other' }, smallSpec('web'), { Role: 'manager', Availability: 'drain' }),
     });
     await fc.assert(
-      fc.asyncProperty(request, async ({ route, id, query, body }) => {
+      fc.property(request, async ({ route, id, query, body }) => {
         const path = `${route.pattern.replace('{id}', id)}${query}`;
         const hasBody = route.method === 'POST' || route.method === 'PUT';
         await api.call(route.method, path, hasBody ? body : undefined, { Authorization: `Bearer ${token}` });

@@ -132,7 +132,7 @@ describe('a shell in a task, for browsers', () => {
     await page.until('/ # ');
     page.socket.send(Buffer.from('stty size\n'));
     const socket = await terminal;
-    for (let input = ''; !input.endsWith('size\n'); ) input += String((await once(socket, 'data'))[0]);
+    for (let input = ''; !input.endsWith('size\n');) input += String((await once(socket, 'data'))[0]);
     assert.ok(hasSize);
     page.socket.terminate();
   });

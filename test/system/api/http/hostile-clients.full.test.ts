@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { routes } from '../../../../src/api/routes.js';
 import type { MessageName } from '../../../../src/model/encoding/codec.js';
 import { bodyFields } from '../../../../src/model/encoding/message-json.js';
@@ -133,7 +133,7 @@ describe('against hostile clients, the API', function () {
       minLength: 1,
       maxLength: 12,
     });
-    const property = fc.asyncProperty(edits, async (chosen) => {
+    const property = fc.property(edits, async (chosen) => {
       const spec = smallSpec('web') as Record<string, unknown>;
       try {
         for (const [{ path, form }, one] of chosen) withField(path, one, form, spec);

@@ -16,7 +16,7 @@ const entry = (stream: number, second: number, text: string, details = '') =>
 /** The frames of a multiplexed stream as `stream:text`. */
 function framesOf(bytes: Buffer): string[] {
   const found: string[] = [];
-  for (let place = 0; place < bytes.length; ) {
+  for (let place = 0; place < bytes.length;) {
     const length = bytes.readUInt32BE(place + 4);
     found.push(`${bytes[place]}:${bytes.toString('utf8', place + 8, place + 8 + length).trimEnd()}`);
     place += 8 + length;
@@ -360,7 +360,7 @@ describe('the logs endpoints', () => {
     const request = http.get({ socketPath: api.socket, path: '/services/web/logs?stdout=1&follow=1', agent: false });
     const [answer] = (await once(request, 'response')) as [http.IncomingMessage];
     answer.pause();
-    for (let before = -1; before !== sent; ) {
+    for (let before = -1; before !== sent;) {
       before = sent;
       for (let turn = 0; turn < 200; turn++) await settled();
     }

@@ -37,7 +37,7 @@ class Wiretap {
       const onward = connect(target);
       let sent = 0;
       for (const socket of [client, onward]) socket.on('error', () => {});
-      client.on('data', (chunk) => {
+      client.on('data', (chunk: Buffer) => {
         tap.heard.push(chunk);
         onward.write(chunk.subarray(0, Math.max(tap.limit - sent, 0)));
         sent += chunk.length;
@@ -205,7 +205,7 @@ describe('attacks on a cluster', function () {
       const heard: Buffer[] = [];
       const impostor = createTLSServer({ key, cert, maxVersion, ALPNProtocols: ['h2'] }, (socket) => {
         socket.on('error', () => {});
-        socket.on('data', (chunk) => heard.push(chunk));
+        socket.on('data', (chunk: Buffer) => heard.push(chunk));
         socket.pipe(connectTLS({ ...target, rejectUnauthorized: false, ALPNProtocols: ['h2'] })).pipe(socket); // the true root, from the true manager
       });
       const port = await freePort();

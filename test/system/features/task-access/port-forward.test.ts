@@ -178,6 +178,7 @@ describe('shoal port-forward with a relay in this process', () => {
     const [up, down] = [new PassThrough(), new PassThrough()];
     const link = new RelayLink(up, down, clock);
     serveRelay(link, { taskName: 'db.1', ports: [], readSockets });
+    // @ts-expect-error The types omit that Node.js takes a pair of its own streams.
     const client = new RelayClient(Duplex.from({ readable: down, writable: up }), clock);
     await clock.advance(3_600_000);
     await assert.rejects(client.forward(new Socket(), task.port), /this forward is only for/);

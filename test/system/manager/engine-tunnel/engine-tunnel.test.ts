@@ -65,7 +65,7 @@ describe('the tunnel to an engine', () => {
     await serve((socket) => {
       // Answers with a digest of all that came, then with all of it: only possible once the other side has ended.
       const chunks: Buffer[] = [];
-      socket.on('data', (chunk) => chunks.push(chunk));
+      socket.on('data', (chunk: Buffer) => chunks.push(chunk));
       socket.on('end', () => {
         const bytes = Buffer.concat(chunks);
         socket.write(createHash('sha256').update(bytes).digest());

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createSocket } from 'node:dgram';
 import { connect, createServer } from 'node:net';
 import packet, { type DecodedPacket, type RecordType } from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
@@ -133,8 +133,8 @@ describe('names on networks of the cluster', () => {
     assert.equal(ask('example.com', 'A', '12.0.0.2', 'c'), noSuchName);
   });
 
-  it('are read out of anything without harm', () => {
-    fc.assert(
+  it('are read out of anything without harm', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), (bytes) => {
         answerQuery(Buffer.from(bytes), { networkID: 'a', address: '10.0.0.2' }, new DnsRecords(world), 0);
       }),
@@ -216,7 +216,7 @@ describe('names on networks of the cluster', () => {
     assert.equal(read('web', [], { flags: 5 << 11 }).code, 4, 'an update is none of ours');
   });
 
-  it('are the same whether the book was made of a state or came to it by changes', () => {
+  it('are the same whether the book was made of a state or came to it by changes', async () => {
     const name = fc.constantFrom('web', 'api', 'db');
     const net = fc.constantFrom('a', 'b');
     const endpoint = fc.record({ id: fc.nat(9), host: name, alias: name, serving: fc.boolean() });
@@ -227,7 +227,7 @@ describe('names on networks of the cluster', () => {
       tasks: fc.array(endpoint, { maxLength: 4 }),
       anonymous: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(one, { maxLength: 5 }), { maxLength: 5 }), (states) => {
         const grown = new DnsRecords(items());
         for (const state of states) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import packet, { type RecordType } from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { InternalHost } from '../../../../src/model/types.js';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
@@ -83,7 +83,7 @@ describe('the host name of an HTTP route in a container', () => {
     assert.deepEqual([lookedUp('a.test'), lookedUp('web')], [['A', 'AAAA'], []]);
   });
 
-  it('enters any hosts file once, and leaves it as it was', () => {
+  it('enters any hosts file once, and leaves it as it was', async () => {
     const unit = fc.constantFrom('10.0.0.1', '::1', '\t', ' ', '\n', '\r\n', '#', 'a.test', '\xff');
     const entries = new Map(['a.test', 'b.test'].map((name) => [name, VirtualIP]));
     const property = fc.property(fc.array(unit, { maxLength: 30 }), (parts) => {
@@ -92,7 +92,7 @@ describe('the host name of an HTTP route in a container', () => {
       assert.ok(after.endsWith(`\n${VirtualIP}\tb.test\n`));
       assert.deepEqual([withHostEntries(after, entries), withHostEntries(after, new Map())], [after, before]);
     });
-    fc.assert(property, { seed: firstSeed, numRuns: scaled(500) });
+    await fc.assert(property, { seed: firstSeed, numRuns: scaled(500) });
   });
 
   it('is reported together with the others that were looked up', async () => {

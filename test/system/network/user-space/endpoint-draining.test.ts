@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createLogger } from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { UserSpaceDataPlane } from '../../../../src/network/user-space/user-space-data-plane.js';
@@ -140,7 +140,7 @@ describe('a connection to an endpoint that left rotation', () => {
       fc.integer({ min: 9_000, max: 150_000 }).map((size) => Buffer.alloc(size, 'GET / HTTP/1.1\r')),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { minLength: 1, maxLength: 12 }), async (pieces) => {
+      fc.property(fc.array(piece, { minLength: 1, maxLength: 12 }), async (pieces) => {
         await publish(server.port);
         const one = client();
         await say(one, 'hello', 5);
@@ -188,7 +188,7 @@ describe('a connection to an endpoint that left rotation', () => {
     const server = await TestServer.start((socket) => {
       hold = socket;
       socket.write('ready');
-      socket.on('data', (bytes) => received.push(bytes));
+      socket.on('data', (bytes: Buffer) => received.push(bytes));
     });
     cleanUp.push(() => server.end());
     await publish(server.port);

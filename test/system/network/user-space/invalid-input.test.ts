@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import winston from 'winston';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
@@ -154,7 +154,7 @@ describe('the user-space data plane with invalid input or overload', () => {
       { requiredKeys: [] },
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.oneof(almost, anything), { maxLength: 5 }), async (routes) => {
+      fc.property(fc.array(fc.oneof(almost, anything), { maxLength: 5 }), async (routes) => {
         // a real port may come out by chance: one that nobody has, or else it is refused as well
         await plane.apply(routes as Route[]);
       }),

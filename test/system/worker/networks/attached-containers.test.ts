@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import winston from 'winston';
 import { NetworkAttachments } from '../../../../src/manager/dispatcher/network-attachments.js';
 import { ShoalError } from '../../../../src/model/errors.js';
@@ -328,7 +328,7 @@ describe('unmanaged containers on overlay networks', () => {
     ] as const;
     const step = fc.record({ kind: fc.constantFrom(...kinds), at: fc.nat(3), ms: fc.nat(2_000) });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 25 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 25 }), async (steps) => {
         const at = new Site('127.9.0.0/29');
         await at.clock.advance(0);
         try {

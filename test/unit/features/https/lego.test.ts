@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { AuthorityRefusal } from '../../../../src/features/https/acme/authority/client.js';
 import { formatDNSCredentials, parseDNSCredentials } from '../../../../src/features/https/acme/dns-credentials.js';
 import { legoFailure, redactorOf } from '../../../../src/features/https/acme/lego/output.js';
@@ -31,17 +31,17 @@ describe('the env file of a DNS provider', () => {
     );
   });
 
-  it('gives back any value that was written, and no refusal quotes one', () => {
+  it('gives back any value that was written, and no refusal quotes one', async () => {
     const property = fc.property(awkward, (A) => {
       assert.deepEqual(parseDNSCredentials(Buffer.from(formatDNSCredentials({ A, B: 'b' }))), { A, B: 'b' });
       assert.doesNotMatch(String(parseDNSCredentials(Buffer.from(`${A}hunter2${A}`))), /hunter2/);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 });
 
 describe("lego's output", () => {
-  it('reaches neither the log nor an error with a credential, however a provider writes it', () => {
+  it('reaches neither the log nor an error with a credential, however a provider writes it', async () => {
     const property = fc.property(awkward, fc.boolean(), (rest, isFile) => {
       const secret = `hunter2${rest}!`;
       const redact = redactorOf(
@@ -52,7 +52,7 @@ describe("lego's output", () => {
       const output = `acme: error: 400 :: urn:ietf:params:acme:error:malformed :: ${forms.join(' ')}`;
       assert.doesNotMatch(redact(output) + legoFailure(output, redact, 0).message, /hunter2/);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
   it('tells how long a rate limit lasts', () => {

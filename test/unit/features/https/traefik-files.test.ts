@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as toml from 'smol-toml';
 import * as yaml from 'yaml';
 import { certificatesInAcmeFile } from '../../../../src/features/https/traefik/acme-file.js';
@@ -17,7 +17,7 @@ const encodings = [
 ];
 
 describe("the parsers of Traefik's configuration", () => {
-  it('give the same options for YAML and TOML in any encoding, for arguments and for variables', () => {
+  it('give the same options for YAML and TOML in any encoding, for arguments and for variables', async () => {
     const values = fc.oneof(
       fc.string().filter((text) => !/^["']/.test(text)),
       fc.boolean(),
@@ -34,10 +34,10 @@ describe("the parsers of Traefik's configuration", () => {
       assert.deepEqual(commandOptionsOf({ Command: [], Args, Env: [] }), expected);
       assert.deepEqual(commandOptionsOf({ Command: [], Args: [], Env }), expected);
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
-  it('read a damaged file or refuse it, without quoting a value', () => {
+  it('read a damaged file or refuse it, without quoting a value', async () => {
     const tree = { main: { Certificates: [{ domain: { main: 'a' }, certificate: 'hidden', key: 'hidden' }] } };
     const parsers: [string, (bytes: Buffer) => unknown][] = [
       [JSON.stringify(tree), certificatesInAcmeFile],
@@ -55,7 +55,7 @@ describe("the parsers of Traefik's configuration", () => {
         }
       }
     });
-    fc.assert(property, runs);
+    await fc.assert(property, runs);
   });
 
   it('refuse anchors that never end or multiply, and names that differ only in case', () => {

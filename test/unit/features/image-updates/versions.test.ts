@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   newerVersions,
   newerWithOtherSuffix,
@@ -66,7 +66,7 @@ describe('newer versions of a tag', () => {
     }
   });
 
-  it('are those that differ only by higher numbers after the kept ones, the newest first', () => {
+  it('are those that differ only by higher numbers after the kept ones, the newest first', async () => {
     const property = fc.property(
       versions,
       steps,
@@ -80,12 +80,12 @@ describe('newer versions of a tag', () => {
         assert.deepEqual(newerVersions(tagOf(own), step, all.map(tagOf)), [...expected]);
       },
     );
-    fc.assert(property, { numRuns: scaled(150) });
+    await fc.assert(property, { numRuns: scaled(150) });
   });
 
-  it('never lead back, whatever the tags', () => {
+  it('never lead back, whatever the tags', async () => {
     const anyTag = fc.stringMatching(/^v?[01]\.[01](\.[0-2]{1,2})?(-a|b1)?$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(anyTag, { minLength: 20 }), steps, ([own = '', ...all], step) => {
         for (const newer of newerVersions(own, step, all)) {
           assert.deepEqual(newerVersions(newer, step, [own, newer]), []);
@@ -101,8 +101,8 @@ describe('newer versions of a tag', () => {
     ]);
   });
 
-  it('do not exist for a tag exactly if there is a reason that says what to write', () => {
-    fc.assert(
+  it('do not exist for a tag exactly if there is a reason that says what to write', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), versions.map(tagOf)), steps, (tag, step) => {
         assert.equal(versionSeriesOf(tag, step) === undefined, whyNoVersions(tag, step) !== undefined);
       }),

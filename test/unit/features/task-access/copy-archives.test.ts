@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { measurePath, packPath } from '../../../../src/features/task-access/copy/pack-path.js';
 import type { PathType } from '../../../../src/features/task-access/copy/path-stat.js';
 import { unpackArchive } from '../../../../src/features/task-access/copy/unpack-archive.js';
@@ -112,7 +112,7 @@ describe('archives of shoal cp', () => {
       ...[symlink, hardLink].map((make) => fc.tuple(name, link).map((pair) => make(...pair))),
     );
     const archives = fc.array(fc.array(entry, { minLength: 1, maxLength: 3 }), { minLength: 2, maxLength: 4 });
-    const property = fc.asyncProperty(archives, async (all) => {
+    const property = fc.property(archives, async (all) => {
       fs.rmSync(target, { recursive: true, force: true });
       for (const entries of all) await unpack([directory('top'), ...entries]).catch(() => {});
       assert.deepEqual(snapshot(root, target), before);

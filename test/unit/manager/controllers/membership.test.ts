@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ControllerPlan } from '../../../../src/manager/controllers/controller.js';
 import { membershipController } from '../../../../src/manager/controllers/membership.js';
 import { keepsQuorumWithout } from '../../../../src/manager/membership/quorum.js';
@@ -111,8 +111,8 @@ const shape = fc.record<Shape>({
 const worlds = fc.array(shape, { minLength: 1, maxLength: 7 });
 
 describe('the membership controller', () => {
-  it('comes to an end, and never gives up a quorum', () => {
-    fc.assert(
+  it('comes to an end, and never gives up a quorum', async () => {
+    await fc.assert(
       fc.property(worlds, (shapes) => {
         const world = build(shapes);
         fc.pre(world.leader !== 0 && world.hasQuorum());
@@ -140,8 +140,8 @@ describe('the membership controller', () => {
     });
   });
 
-  it('makes exactly the managers members when all are reachable', () => {
-    fc.assert(
+  it('makes exactly the managers members when all are reachable', async () => {
+    await fc.assert(
       fc.property(worlds, (shapes) => {
         const world = build(shapes.map((one) => ({ ...one, isUp: true })));
         fc.pre(world.leader !== 0);

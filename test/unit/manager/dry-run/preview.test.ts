@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { previewChange } from '../../../../src/manager/dry-run/preview.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { OperationInit, ServiceSpecInit } from '../../../../src/model/types.js';
@@ -168,54 +168,48 @@ describe('a dry run', () => {
         kind: fc.constantFrom('remove' as const, 'constrain' as const, 'rollback' as const, 'job' as const),
       }),
     );
-    const property = fc.asyncProperty(
-      fc.nat(),
-      fc.nat(7),
-      fc.nat(3),
-      change,
-      async (seed, replicas, reserved, what) => {
-        world = new ReconcileHarness(seed);
-        world.addNodes(4);
-        world.create('web', replicas, { TaskTemplate: { Resources: { Reservations: { NanoCPUs: reserved * 1e9 } } } });
-        world.create('agent', 0, { Mode: { Global: {} } });
+    const property = fc.property(fc.nat(), fc.nat(7), fc.nat(3), change, async (seed, replicas, reserved, what) => {
+      world = new ReconcileHarness(seed);
+      world.addNodes(4);
+      world.create('web', replicas, { TaskTemplate: { Resources: { Reservations: { NanoCPUs: reserved * 1e9 } } } });
+      world.create('agent', 0, { Mode: { Global: {} } });
+      world.settle();
+      if (what.kind === 'rollback') {
+        world.update('web', (spec) => {
+          image(spec);
+          spec.Mode = { Replicated: { Replicas: replicas + 2 } };
+        });
         world.settle();
-        if (what.kind === 'rollback') {
-          world.update('web', (spec) => {
-            image(spec);
-            spec.Mode = { Replicated: { Replicas: replicas + 2 } };
-          });
-          world.settle();
-        }
-        world.taskOutcome = (task) => (task.DesiredState === 'complete' ? 'complete' : 'running');
-        const operation = operationOf(what);
-        const seen = await ask(operation);
-        const before = new Map(world.desiredUp().map((task) => [task.ID, task]));
-        world.commit([operation]);
-        world.settle();
-        const after = world.desiredUp();
-        const kept = after.filter(
-          ({ ID, NodeID }) => before.has(ID) && before.get(ID)!.NodeID === NodeID && NodeID !== '',
-        );
-        const said = (action: string) => seen.Tasks.filter(({ Action }) => Action === action);
-        const services = new Set(seen.Tasks.map(({ ServiceID }) => ServiceID));
-        assert.equal(said('keep').length, kept.filter(({ ServiceID }) => services.has(ServiceID)).length);
-        const places = (of: readonly (string | undefined)[]) => of.map((id) => id ?? '').sort();
-        assert.deepEqual(
-          places(
-            seen.Tasks.filter(({ Action, Service }) => Action !== 'stop' && Service !== 'job').map(
-              ({ ToNodeID }) => ToNodeID,
-            ),
+      }
+      world.taskOutcome = (task) => (task.DesiredState === 'complete' ? 'complete' : 'running');
+      const operation = operationOf(what);
+      const seen = await ask(operation);
+      const before = new Map(world.desiredUp().map((task) => [task.ID, task]));
+      world.commit([operation]);
+      world.settle();
+      const after = world.desiredUp();
+      const kept = after.filter(
+        ({ ID, NodeID }) => before.has(ID) && before.get(ID)!.NodeID === NodeID && NodeID !== '',
+      );
+      const said = (action: string) => seen.Tasks.filter(({ Action }) => Action === action);
+      const services = new Set(seen.Tasks.map(({ ServiceID }) => ServiceID));
+      assert.equal(said('keep').length, kept.filter(({ ServiceID }) => services.has(ServiceID)).length);
+      const places = (of: readonly (string | undefined)[]) => of.map((id) => id ?? '').sort();
+      assert.deepEqual(
+        places(
+          seen.Tasks.filter(({ Action, Service }) => Action !== 'stop' && Service !== 'job').map(
+            ({ ToNodeID }) => ToNodeID,
           ),
-          places(after.filter(({ ServiceID }) => services.has(ServiceID)).map(({ NodeID }) => NodeID)),
-        );
-        const runs = (Name: string) => world.tasks().filter((task) => task.ServiceName === Name);
-        if (what.kind === 'job') assert.equal(said('start').length, runs('job').length);
-        const waiting = after
-          .filter(({ NodeID, ServiceID }) => NodeID === '' && services.has(ServiceID))
-          .map(({ Status }) => Status?.Err ?? '');
-        assert.deepEqual(places(said('wait').map(({ Reason }) => Reason)), places(waiting));
-      },
-    );
+        ),
+        places(after.filter(({ ServiceID }) => services.has(ServiceID)).map(({ NodeID }) => NodeID)),
+      );
+      const runs = (Name: string) => world.tasks().filter((task) => task.ServiceName === Name);
+      if (what.kind === 'job') assert.equal(said('start').length, runs('job').length);
+      const waiting = after
+        .filter(({ NodeID, ServiceID }) => NodeID === '' && services.has(ServiceID))
+        .map(({ Status }) => Status?.Err ?? '');
+      assert.deepEqual(places(said('wait').map(({ Reason }) => Reason)), places(waiting));
+    });
     const once = { kind: 'image' as const, parallelism: 0, startFirst: false }; // failed (seed -1286005531)
     const beside = { kind: 'job' as const }; // failed (seed -2137570529): another service's task waits
     await fc.assert(property, {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { ServiceModeInit } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
@@ -91,8 +91,8 @@ describe('a service that is changed constantly, with random failures', () => {
   const steps = fc.array(step, { maxLength: 50 });
   const nodesFor = ({ constraint }: Change) => (constraint === 'node.labels.zone==a' ? ['n1', 'n2'] : nodeIDs);
 
-  it('ends with one task of its last spec on every eligible node when it is global', () => {
-    fc.assert(
+  it('ends with one task of its last spec on every eligible node when it is global', async () => {
+    await fc.assert(
       fc.property(steps, change, fc.nat(), (all, last, seed) => {
         const world = settled({ Global: {} }, all, last, seed);
         const running = world.running('web');
@@ -104,7 +104,7 @@ describe('a service that is changed constantly, with random failures', () => {
     );
   });
 
-  it('ends with all replicas of its last spec, or as many as have room', () => {
+  it('ends with all replicas of its last spec, or as many as have room', async () => {
     const waitsBeside: [Step[], Change, number] = [
       // once failed: successors that a change before had begun with kept the room that those of the last one needed
       [
@@ -126,7 +126,7 @@ describe('a service that is changed constantly, with random failures', () => {
       { constraint: '', image: 0, cpus: 0, most: 2, Order: 'start-first', Parallelism: 1, FailureAction: 'pause' },
       0,
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(steps, change, fc.nat(), (all, last, seed) => {
         const world = settled({ Replicated: { Replicas: 5 } }, all, last, seed);
         const running = world.running('web');

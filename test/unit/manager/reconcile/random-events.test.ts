@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { Task, UpdateConfigInit } from '../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
@@ -280,8 +280,8 @@ const updateAfterNodeReturned: Event[] = [
 describe('reconcile with random events', () => {
   const histories = fc.array(event, { minLength: 5, maxLength: 60 });
 
-  it('converges to what was requested, and then plans nothing', () => {
-    fc.assert(
+  it('converges to what was requested, and then plans nothing', async () => {
+    await fc.assert(
       fc.property(histories, fc.nat(), (events, seed) => {
         const world = new ReconcileHarness(seed);
         for (const id of nodeIDs) world.addNode(id);
@@ -297,8 +297,8 @@ describe('reconcile with random events', () => {
     );
   });
 
-  it('converges as far as possible while nodes are down', () => {
-    fc.assert(
+  it('converges as far as possible while nodes are down', async () => {
+    await fc.assert(
       fc.property(histories, fc.nat(), (events, seed) => {
         const world = new ReconcileHarness(seed);
         for (const id of nodeIDs) world.addNode(id);
@@ -318,9 +318,9 @@ describe('reconcile with random events', () => {
     );
   });
 
-  it('spreads tasks over equal nodes with a difference of at most one', () => {
+  it('spreads tasks over equal nodes with a difference of at most one', async () => {
     const steps = fc.array(fc.record({ scale: replicas, image: fc.boolean() }), { minLength: 1, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.nat(7), fc.nat(), (all, policy, seed) => {
         const world = new ReconcileHarness(seed);
         for (const id of nodeIDs) world.addNode(id);
@@ -339,13 +339,13 @@ describe('reconcile with random events', () => {
     );
   });
 
-  it('never stops more tasks during an update than its parallelism allows', () => {
+  it('never stops more tasks during an update than its parallelism allows', async () => {
     const setup = fc.record({
       replicas: fc.integer({ min: 2, max: 8 }),
       parallelism: fc.integer({ min: 1, max: 3 }),
       startFirst: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(setup, fc.nat(), fc.array(fc.boolean(), { maxLength: 60 }), (one, seed, order) => {
         const world = new ReconcileHarness(seed);
         for (const id of nodeIDs) world.addNode(id);

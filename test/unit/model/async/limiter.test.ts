@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Limiter } from '../../../../src/model/async/limiter.js';
 import { settled } from '../../../helpers/manual-clock.js';
 import { scaled } from '../../../helpers/seeds.js';
@@ -8,7 +8,7 @@ describe('a limiter', () => {
   it('runs every job once, in order, never more than its limit, whatever the limit becomes', async () => {
     const change = fc.integer({ min: 1, max: 5 });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         change,
         fc.array(fc.oneof(fc.constant('job'), fc.constant('end'), change), { maxLength: 60 }),
         async (first, script) => {

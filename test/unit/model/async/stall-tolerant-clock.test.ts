@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { StallTolerantClock, startDeadline } from '../../../../src/model/async/stall-tolerant-clock.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 import { scaled } from '../../../helpers/seeds.js';
@@ -15,7 +15,7 @@ describe('the stall-tolerant clock', () => {
 
   it('hardly advances over a stall, never goes back, and never outruns real time', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.record({ stall_ms: fc.nat(20_000), run_ms: fc.nat(2_000) }), { maxLength: 8 }),
         async (life) => {
           const real = new ManualClock();

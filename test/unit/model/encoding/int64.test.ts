@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { complete, decode, encode } from '../../../../src/model/encoding/codec.js';
 import { parseJSON, stringifyJSON } from '../../../../src/model/encoding/exact-json.js';
 import { withExactIntegers } from '../../../../src/model/encoding/int64.js';
@@ -12,9 +12,9 @@ const specWith = (hard: bigint | string) =>
 const hardIn = (text: string) => /"Hard":(-?\d+)/.exec(text)?.[1];
 
 describe('64-bit integers', () => {
-  it('keep all digits from a request through the store to a response and an engine', () => {
+  it('keep all digits from a request through the store to a response and an engine', async () => {
     const integers = fc.oneof(fc.bigInt({ min: -(2n ** 63n), max: largest }), fc.constantFrom(2n ** 53n + 1n, largest));
-    fc.assert(
+    await fc.assert(
       fc.property(integers, (hard) => {
         const given = complete('ServiceSpec', fromJSON('ServiceSpec', parseJSON(specWith(hard))));
         const stored = decode('ServiceSpec', encode('ServiceSpec', { ...given }));

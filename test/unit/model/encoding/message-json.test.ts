@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { bodyFields, fromJSON, toJSON } from '../../../../src/model/encoding/message-json.js';
 import { ShoalError } from '../../../../src/model/errors.js';
@@ -117,7 +117,7 @@ describe('REST bodies of the model', () => {
     assert.equal(JSON.stringify(toJSON('ConfigSpec', spec)), '{"Name":"c","Labels":{"a":"2","b":"1"},"Data":"aGk="}');
   });
 
-  it('parse to the message that they were written from', () => {
+  it('parse to the message that they were written from', async () => {
     const value: Record<string, fc.Arbitrary<unknown>> = {
       string: fc.string().map((text) => text.replaceAll('\0', '')),
       bool: fc.boolean(),
@@ -141,7 +141,7 @@ describe('REST bodies of the model', () => {
         return result;
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(body, (given) => {
         const shown = toJSON('ServiceSpec', fromJSON('ServiceSpec', given));
         assert.deepEqual(toJSON('ServiceSpec', fromJSON('ServiceSpec', shown)), shown);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type protobuf from 'protobufjs';
 import { protobufRoot } from '../../../../src/model/encoding/codec.js';
 import { decodeMessage } from '../../../../src/model/encoding/protobuf-decoder.js';
@@ -70,9 +70,9 @@ function readBy(read: () => object): object | undefined {
 describe('encoded messages', () => {
   it('are of more than a hundred types', () => assert.ok(types.length > 100, `${types.length}`));
 
-  it('have the same bytes as with protobufjs, and decode to the same object with the same order of fields', () => {
+  it('have the same bytes as with protobufjs, and decode to the same object with the same order of fields', async () => {
     for (const type of types) {
-      fc.assert(
+      await fc.assert(
         fc.property(messages(type), (message) => {
           const bytes = encodeMessage(type, message);
           assert.deepEqual(bytes, Buffer.from(type.encode(message).finish()), type.name);
@@ -93,12 +93,12 @@ describe('encoded messages', () => {
     }
   });
 
-  it('are refused when they are malformed, or decoded as protobufjs would', () => {
+  it('are refused when they are malformed, or decoded as protobufjs would', async () => {
     const break_ = fc.record({ cut: fc.nat(400), at: fc.nat(400), by: fc.nat(255) });
     for (const type of types.filter(({ name }) =>
       ['Transaction', 'FromNode', 'ToNode', 'Node', 'Service'].includes(name),
     )) {
-      fc.assert(
+      await fc.assert(
         fc.property(messages(type), break_, (message, { cut, at, by }) => {
           const whole = encodeMessage(type, message);
           const bytes = Buffer.from(whole.subarray(0, cut % 3 === 0 ? cut : whole.length));

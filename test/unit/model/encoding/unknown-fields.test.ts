@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { complete, decode, encode } from '../../../../src/model/encoding/codec.js';
 import { toJSON } from '../../../../src/model/encoding/message-json.js';
@@ -30,8 +30,8 @@ const nodes = fc.record(
 );
 
 describe('fields that this build does not know', () => {
-  it('survive decoding, changing and encoding', () => {
-    fc.assert(
+  it('survive decoding, changing and encoding', async () => {
+    await fc.assert(
       fc.property(nodes, fc.string({ minLength: 1 }), (node, Name) => {
         const known = decode('Node', later.encode(later.fromObject(node)).finish());
         const changed = { ...known, Spec: { ...known.Spec!, Name } };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { isIPv6 } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   addressPart,
   contains,
@@ -45,8 +45,8 @@ describe('IPv4 and IPv6 addresses', () => {
     }
   });
 
-  it('survive formatting and parsing, and are valid addresses for Node', () => {
-    fc.assert(
+  it('survive formatting and parsing, and are valid addresses for Node', async () => {
+    await fc.assert(
       fc.property(fc.ipV6(), (text) => {
         const address = parseIP(text);
         if (address === undefined) return text.toLowerCase().includes('ffff');
@@ -57,7 +57,7 @@ describe('IPv4 and IPv6 addresses', () => {
         return true;
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.ipV4(), (text) => {
         assert.equal(formatIP(parseIP(text)!), text);
         assert.equal(familyOf(parseIP(text)!), 4);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import packet from 'dns-packet';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { addressAnswer, answerQuery, asDatagram } from '../../../../src/network/dns/query-answer.js';
 import { encodeTcpMessage, TcpMessageReader } from '../../../../src/network/dns/tcp-messages.js';
@@ -8,7 +8,7 @@ import { items, service, task } from '../../../helpers/network/name-records.js';
 import { firstSeed, scaled } from '../../../helpers/seeds.js';
 
 describe('the DNS server', () => {
-  it('ignores a damaged query, or sends a well-formed response that repeats its id and question', () => {
+  it('ignores a damaged query, or sends a well-formed response that repeats its id and question', async () => {
     const tasks = Array.from({ length: 100 }, (_, at) => task(`t${at}`, `10.0.0.${at + 2}`));
     const records = new DnsRecords(items(service('a', 'web', '10.0.0.250', ...tasks)));
     const questions = fc.record({
@@ -30,11 +30,11 @@ describe('the DNS server', () => {
       assert.deepEqual(response.questions, parsed.query.questions?.length === 1 ? parsed.query.questions : []);
       assert.ok(bytes.length <= 1232);
     });
-    fc.assert(property, { seed: firstSeed, numRuns: scaled(2000) });
+    await fc.assert(property, { seed: firstSeed, numRuns: scaled(2000) });
     assert.ok(responses > 500);
   });
 
-  it('reads the same messages from a TCP stream however it is cut', () => {
+  it('reads the same messages from a TCP stream however it is cut', async () => {
     const messages = fc.array(fc.uint8Array().map((bytes) => Buffer.from(bytes)));
     const property = fc.property(messages, fc.integer({ min: 1, max: 20 }), (sent, size) => {
       const stream = Buffer.concat(sent.map(encodeTcpMessage));
@@ -43,6 +43,6 @@ describe('the DNS server', () => {
       for (let at = 0; at < stream.length; at += size) read.push(...reader.add(stream.subarray(at, at + size)));
       assert.deepEqual(read, sent);
     });
-    fc.assert(property, { seed: firstSeed, numRuns: scaled(200) });
+    await fc.assert(property, { seed: firstSeed, numRuns: scaled(200) });
   });
 });

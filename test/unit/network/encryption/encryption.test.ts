@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createLogger } from 'winston';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
@@ -143,9 +143,9 @@ describe('IPsec states and policies of encrypted networks', () => {
     }
   });
 
-  it('are distinguishable for the receiver, for every sender and each of three keys', () => {
+  it('are distinguishable for the receiver, for every sender and each of three keys', async () => {
     const numbers = fc.uniqueArray(fc.integer({ min: 1, max: 65_000 }), { minLength: 2, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(numbers, fc.nat(1_000), fc.nat(0xffffff), ([receiver, ...senders], generation, epoch) => {
         const three = keys(generation + 1, generation + 2, generation + 3);
         const self = end(receiver!, epoch + 1);
@@ -219,7 +219,7 @@ describe('IPsec states and policies of encrypted networks', () => {
         ),
       );
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.oneof(program, fc.constant(emptyXfrmConfig)),
         fc.oneof(program, fc.constant(emptyXfrmConfig)),
         async (before, after) => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
 import type { NetworkService } from '../../../../src/model/types.js';
@@ -414,8 +414,8 @@ describe('the commands that apply the desired state', () => {
     }
   });
 
-  it('lead from any state to the desired one, and are empty once it is reached', () => {
-    fc.assert(
+  it('lead from any state to the desired one, and are empty once it is reached', async () => {
+    await fc.assert(
       fc.property(desired, actual, (wanted, found) => {
         const { ip, bridge } = diffCommands(wanted, found);
         const after = carriedOut([...ip, ...bridge], found);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RoutePublisher } from '../../../../src/manager/dispatcher/publishing/route-publisher.js';
 import { complete, encode } from '../../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../../src/model/feature-level.js';
@@ -164,11 +164,11 @@ describe('DNS names', () => {
     assert.equal(awaitsHealth(), undefined);
   });
 
-  it('lead after every log entry to the tasks that run and are to keep running, and to no others', () => {
+  it('lead after every log entry to the tasks that run and are to keep running, and to no others', async () => {
     const kind = fc.constantFrom('scale', 'image', 'fail', 'run', 'drain', 'plan', 'remove');
     const told = fc.array(fc.boolean(), { minLength: 1 });
     const byID = (a: NetworkService, b: NetworkService) => (a.ID < b.ID ? -1 : 1);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.record({ kind, size: fc.nat(5) }), { maxLength: 40 }), told, (steps, isTold) => {
         const world = new ReconcileHarness();
         world.addNodes(3);

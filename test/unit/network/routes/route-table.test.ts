@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { Service, Task } from '../../../../src/model/types.js';
 import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js';
@@ -179,7 +179,7 @@ describe('routes', () => {
     );
   });
 
-  it('kept up to date by commits are the routes of the whole state, and the changes lead from one to the other', () => {
+  it('kept up to date by commits are the routes of the whole state, and the changes lead from one to the other', async () => {
     const id = (prefix: string, count: number) => fc.integer({ min: 1, max: count }).map((n) => `${prefix}${n}`);
     const anyPort = fc.record({
       Protocol: fc.constantFrom('tcp', 'udp', ''),
@@ -218,7 +218,7 @@ describe('routes', () => {
     const anyCommit = fc.uniqueArray(anyChange, { maxLength: 5, selector: (change) => change.id });
     const flags = { isTold: fc.boolean(), somebodyComes: fc.boolean() };
     const commits = fc.array(fc.record({ step: anyCommit, ...flags }), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(commits, (steps) => {
         const objects = new Objects();
         const table = new RouteTable(objects);

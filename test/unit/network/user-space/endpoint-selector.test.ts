@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seededRandom } from '../../../../src/model/random.js';
 import { type BalancedEndpoint, EndpointSelector } from '../../../../src/network/user-space/endpoint-selector.js';
 import type { EndpointAddress } from '../../../../src/network/user-space/validated-route.js';
@@ -24,9 +24,9 @@ const rotationRest = (...taken: BalancedEndpoint[]) =>
   ['a', 'b', 'c'].find((task) => !taken.some((one) => one.address.taskID === task));
 
 describe('the endpoint selector', () => {
-  it('gives every endpoint the same share, whatever comes and goes', () => {
+  it('gives every endpoint the same share, whatever comes and goes', async () => {
     const tasks = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(tasks, { minLength: 1, maxLength: 10 }), fc.integer(), (rounds, seed) => {
         const rotation = new EndpointSelector(seededRandom(seed), () => {});
         for (const round of rounds) {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HttpConnectionClose } from '../../../../src/network/user-space/http-connection-close.js';
 
 const answer = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok';
@@ -153,7 +153,7 @@ describe('the last request to an endpoint out of rotation', () => {
     untouched(`GET /${'y'.repeat(9000)} HTTP/1.1\r\n\r\n`, answer);
   });
 
-  it('is nothing of other protocols, however like HTTP', () => {
+  it('is nothing of other protocols, however like HTTP', async () => {
     for (const chunk of [
       'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n',
       'GET / HTTP/1.1\n\n',
@@ -170,7 +170,7 @@ describe('the last request to an endpoint out of rotation', () => {
       untouched(chunk, answer);
     }
     const chunks = fc.array(fc.tuple(fc.boolean(), fc.uint8Array({ minLength: 1, maxLength: 200 })), { maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(chunks, (said) => {
         const last = new HttpConnectionClose();
         for (const [byServer, bytes] of said) {
@@ -181,7 +181,7 @@ describe('the last request to an endpoint out of rotation', () => {
     );
   });
 
-  it('loses and adds nothing but what it is to, whatever else the request says', () => {
+  it('loses and adds nothing but what it is to, whatever else the request says', async () => {
     const token = fc.stringMatching(/^[xX]-[a-zA-Z0-9]{1,10}$/);
     const value = fc.stringMatching(/^[!-~\u0080-\u00ff]([ -~\u0080-\u00ff]{0,40}[!-~\u0080-\u00ff])?$/);
     const kept = fc.array(
@@ -190,7 +190,7 @@ describe('the last request to an endpoint out of rotation', () => {
     );
     const dropped = fc.constantFrom('', 'Connection: keep-alive\r\n', 'Keep-Alive: max=3\r\n');
     const body = fc.uint8Array({ maxLength: 3000 }).map((bytes) => Buffer.from(bytes).toString('latin1'));
-    fc.assert(
+    await fc.assert(
       fc.property(kept, dropped, kept, body, (before, drop, after, sent) => {
         const length = `Content-Length: ${sent.length}\r\n`;
         assert.equal(

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ShoalError } from '../../../../src/model/errors.js';
 import type { Entry } from '../../../../src/raft/core/types.js';
 import type { OpenOptions } from '../../../../src/raft/log/disk.js';
@@ -107,7 +107,7 @@ describe('the files of a log', () => {
     const names = device.fileNames();
     const change = fc.tuple(fc.nat(names.length - 1), fc.nat(5000), fc.integer({ min: 1, max: 255 }));
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { minLength: 1, maxLength: 3 }), async (changes) => {
+      fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), async (changes) => {
         const copy = copyOf(device);
         for (const [file, at, mask] of changes) {
           const content = copy.content(names[file] as string);
@@ -127,7 +127,7 @@ describe('the files of a log', () => {
       fc.record({ how: fc.constant('random'), file: fc.nat(names.length - 1), at: fc.nat(700) }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(act, { minLength: 1, maxLength: 3 }), fc.uint8Array(), async (acts, noise) => {
+      fc.property(fc.array(act, { minLength: 1, maxLength: 3 }), fc.uint8Array(), async (acts, noise) => {
         const copy = copyOf(device);
         for (const { how, file, at } of acts) {
           const name = names[file] as string;
@@ -144,20 +144,16 @@ describe('the files of a log', () => {
 
   it('are accepted or refused when the checksums are right and the content is not', async () => {
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(anyRecord, { maxLength: 8 }),
-        fc.array(anyRecord, { maxLength: 5 }),
-        async (one, two) => {
-          const copy = new SimulatedDisk();
-          copy.put(
-            'wal-000000000001',
-            forged(1, [{ type: 1, payload: Uint8Array.of(8, 1), synced: 0, batch: 0 }, ...one]),
-          );
-          copy.put('wal-000000000002', forged(2, two));
-          copy.put('snapshot-00000000000003-00000000000001', forged(3, two));
-          await inspectedAsStarted(copy);
-        },
-      ),
+      fc.property(fc.array(anyRecord, { maxLength: 8 }), fc.array(anyRecord, { maxLength: 5 }), async (one, two) => {
+        const copy = new SimulatedDisk();
+        copy.put(
+          'wal-000000000001',
+          forged(1, [{ type: 1, payload: Uint8Array.of(8, 1), synced: 0, batch: 0 }, ...one]),
+        );
+        copy.put('wal-000000000002', forged(2, two));
+        copy.put('snapshot-00000000000003-00000000000001', forged(3, two));
+        await inspectedAsStarted(copy);
+      }),
       { numRuns: scaled(400) },
     );
   });

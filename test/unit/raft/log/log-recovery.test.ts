@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { Entry, HardState, SnapshotMeta } from '../../../../src/raft/core/types.js';
 import { snapshotName } from '../../../../src/raft/log/snapshot-file.js';
@@ -136,7 +136,7 @@ describe('the log on disk', () => {
 
   it('keeps everything that was acknowledged over power cuts at any time', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.integer(), async (seed) => {
+      fc.property(fc.integer(), async (seed) => {
         const random = seededRandom(seed);
         const device = new SimulatedDisk();
         let acknowledged: string[] = [];

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { backdate_ms } from '../../../../src/security/certificates/authority.js';
 import { renewalTime } from '../../../../src/security/join/renewal.js';
 
 const hour_ms = 3600_000;
 
 describe('the renewal of a certificate', () => {
-  it('happens between 50 and 80 % of its lifetime', () => {
+  it('happens between 50 and 80 % of its lifetime', async () => {
     const life = fc.integer({ min: hour_ms, max: 10 * 365 * 24 * hour_ms });
     const fraction = fc.double({ min: 0, max: 0.999, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 42 }), life, fraction, (made_ms, life_ms, chance) => {
         const validity = { from_ms: made_ms - backdate_ms, to_ms: made_ms + life_ms };
         const at = (renewalTime(validity, chance) - made_ms) / life_ms;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Limiter } from '../../../../src/model/async/limiter.js';
 import { StallTolerantClock } from '../../../../src/model/async/stall-tolerant-clock.js';
 import {
@@ -10,8 +10,8 @@ import {
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
 describe('adaptive concurrency of engine changes', () => {
-  it('stays within its limits and returns to the maximum once the process gets enough CPU time', () => {
-    fc.assert(
+  it('stays within its limits and returns to the maximum once the process gets enough CPU time', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 256 }),
         fc.array(fc.double({ min: 0, max: 1.1, noNaN: true })),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ShoalError } from '../../../../src/model/errors.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { TaskState } from '../../../../src/model/types.js';
@@ -234,7 +234,7 @@ describe('agent under random faults', () => {
   it('keeps one container per task, moves states forward only, and reaches the desired state', async function () {
     this.timeout(300_000);
     await fc.assert(
-      fc.asyncProperty(fc.array(acts, { maxLength: 40 }), async (script) => {
+      fc.property(fc.array(acts, { maxLength: 40 }), async (script) => {
         const world = new World();
         await world.begin();
         try {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isFinal, stateOrder, taskStates } from '../../../../src/model/task/task-states.js';
 import type { TaskState } from '../../../../src/model/types.js';
 import type { Container } from '../../../../src/worker/engine/container.js';
@@ -82,9 +82,9 @@ describe('the next step of a task', () => {
     });
   }
 
-  it('creates and starts only tasks that must run, and stops or removes none of them while they are healthy', () => {
+  it('creates and starts only tasks that must run, and stops or removes none of them while they are healthy', async () => {
     const seens = fc.constantFrom<KnownContainer>(undefined, 'unknown', created, running, exited);
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...taskStates),
         fc.constantFrom(...taskGoals),

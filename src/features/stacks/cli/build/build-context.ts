@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import { lstat, readdir, readFile } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { PassThrough, type Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
+import type { Readable } from 'node:stream';
 import { CliError } from '../../../../cli/base/errors.js';
 import { GitFiles } from '../../../../cli/base/files/git-files.js';
 import { describeAsOnLinux, LinuxView, withLF } from '../../../../cli/base/files/linux-view.js';
 import { tarSize } from '../../../../model/encoding/tar-size.js';
+import type { AddTarEntry } from '../../../../model/encoding/write-tar.js';
 import { fileErrorMessage } from '../../../../model/text-files.js';
 
 /** What the context is sent with when its Dockerfile is not one of its files. */
@@ -115,31 +115,28 @@ async function pack(
   names: readonly string[],
   added: Readonly<Record<string, string>>,
 ): Promise<Readable> {
-  const { default: tar } = await import('tar-stream');
-  const archive = tar.pack();
-  const write = async () => {
-    for (const [name, content] of Object.entries(added))
-      archive.entry({ name, mode: 0o644, mtime: new Date(0) }, content);
+  const { writeTar } = await import('../../../../model/encoding/write-tar.js');
+  const addFiles = async (add: AddTarEntry) => {
+    for (const [name, content] of Object.entries(added)) await add({ name, mode: 0o644, mtime: new Date(0) }, content);
     for (const name of names) {
       if (Object.hasOwn(added, name)) continue;
       const path = join(directory, name);
       const stats = await lstat(path);
       const { mode, link, needsLF } = view.describe(name, stats);
       const header = { name, mode, mtime: stats.mtime };
-      if (stats.isDirectory()) archive.entry({ ...header, type: 'directory' });
-      else if (link !== undefined) archive.entry({ ...header, type: 'symlink', linkname: link });
-      else if (needsLF) {
-        const content = withLF(await readFile(path));
-        await new Promise((resolve) => archive.entry(header, content, resolve));
-      } else if (stats.isFile() && stats.size === 0) archive.entry(header, '');
+      if (stats.isDirectory()) await add({ ...header, type: 'directory' });
+      else if (link !== undefined) await add({ ...header, type: 'symlink', linkname: link });
+      else if (needsLF) await add(header, withLF(await readFile(path)));
+      else if (stats.isFile() && stats.size === 0) await add(header);
       else if (stats.isFile()) {
         const end = stats.size - 1; // a log that grows meanwhile
-        await pipeline(createReadStream(path, { end }), archive.entry({ ...header, ...tarSize(stats.size) }));
+        await add({ ...header, ...tarSize(stats.size) }, createReadStream(path, { end }));
       }
     }
-    archive.finalize();
   };
-  const output = new PassThrough();
-  write().catch((error: Error) => output.destroy(new CliError(`build context: ${error.message}`, { cause: error })));
-  return archive.pipe(output);
+  return writeTar((add) =>
+    addFiles(add).catch((error: Error) => {
+      throw new CliError(`build context: ${error.message}`, { cause: error });
+    }),
+  );
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { AcmeAccess } from '../../../../../src/features/https/acme/authority/access.js';
 import { acmeStepsWith } from '../../../../../src/features/https/acme/authority/authority-steps.js';
 import { renewalID } from '../../../../../src/features/https/acme/authority/renewal.js';
@@ -77,7 +77,7 @@ describe('the response of a CA', () => {
         challenges: orJunk(fc.array(challenge)),
       }),
     );
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.constantFrom(200, 200, 200, 403, 429, 500),
       body,
       fc.constantFrom('', 'placed', 'prepared'),
@@ -103,7 +103,7 @@ describe('a certificate with damaged DER or PEM', () => {
     assert.deepEqual(readKeyPair(Buffer.from(KeyPEM + new X509Certificate(der).toString())).names, []);
   });
 
-  it('is refused with a reason, or belongs to its key and can be renewed', () => {
+  it('is refused with a reason, or belongs to its key and can be renewed', async () => {
     const damage = fc.array(fc.tuple(fc.noBias(fc.nat()), fc.nat(255)), { maxLength: 2 });
     const damaged = (bytes: Buffer, changes: [number, number][]) => {
       // The signature's length varies between runs, and a seed must hit the same bytes in each.
@@ -122,6 +122,6 @@ describe('a certificate with damaged DER or PEM', () => {
         if (!(error instanceof ShoalError)) throw error;
       }
     });
-    fc.assert(property, { seed: firstSeed, numRuns: scaled(100) });
+    await fc.assert(property, { seed: firstSeed, numRuns: scaled(100) });
   });
 });

@@ -74,7 +74,7 @@ describe('connections to the entrance', () => {
     const socket = connect({ host: '127.0.0.1', port, localAddress });
     sockets.push(socket);
     const chunks: Buffer[] = [];
-    socket.on('data', (chunk) => chunks.push(chunk)).on('error', () => {});
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', () => {});
     const all = new Promise<string>((resolve) =>
       socket.on('close', () => resolve(Buffer.concat(chunks).toString('latin1'))),
     );

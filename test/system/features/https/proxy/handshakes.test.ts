@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type ConnectionOptions, connect } from 'node:tls';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseClientHello } from '../../../../../src/features/https/proxy/clients/client-hello.js';
 import { buyCertificate } from '../../../../helpers/https/bought-certificates.js';
 import { certificateFor, ProxyFixture } from '../../../../helpers/https/proxy-fixture.js';
@@ -70,7 +70,7 @@ describe('the parser of a ClientHello', () => {
 
   it("reads OpenSSL's in records of any size, and asks for no more than is missing", () =>
     fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.option(fc.domain(), { nil: '' }),
         fc.shuffledSubarray(['h2', 'acme-tls/1']),
         fc.constantFrom('TLSv1.2', 'TLSv1.3'),
@@ -106,6 +106,6 @@ describe('the parser of a ClientHello', () => {
       const result = parseClientHello(bytes);
       return typeof result !== 'number' || (bytes.length < result && result < 33 * 1024);
     });
-    fc.assert(property, { seed: firstSeed, numRuns: scaled(2_000) });
+    await fc.assert(property, { seed: firstSeed, numRuns: scaled(2_000) });
   });
 });

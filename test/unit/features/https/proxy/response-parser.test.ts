@@ -9,7 +9,7 @@ const newParser = () => new AnswerParser(8192);
 function parse(sent: string, readSize = () => sent.length, parser = newParser()) {
   let body = '';
   parser.expect('GET');
-  for (let at = 0; at < sent.length; ) {
+  for (let at = 0; at < sent.length;) {
     const bytes = readBuffer.write(sent.slice(at, at + readSize()), 'latin1');
     if (!parser.parse(bytes)) return undefined;
     body += readBuffer.toString('latin1', parser.bodyStart, parser.bodyEnd);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { gunzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { acceptsGzip } from '../../../../../src/features/https/proxy/middlewares/compression.js';
 import { GzipWriter } from '../../../../../src/features/https/proxy/middlewares/gzip-writer.js';
 import { TokenBuckets } from '../../../../../src/features/https/proxy/middlewares/token-buckets.js';
@@ -20,11 +20,11 @@ const runs = { seed: firstSeed, numRuns: scaled(300) };
 const textOf = (...parts: string[]) => fc.string({ unit: fc.constantFrom(...parts), maxLength: 6 });
 
 describe('HTTP middlewares, with generated input,', () => {
-  it('write gzip that zlib reads back, however the body is split', () => {
+  it('write gzip that zlib reads back, however the body is split', async () => {
     const chunk = fc
       .tuple(fc.uint8Array(), fc.nat(5000))
       .map(([bytes, times]) => Buffer.alloc(bytes.length * times, bytes));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(chunk, { minLength: 1, maxLength: 4 }), (chunks) => {
         const writer = new GzipWriter();
         return gunzipSync(Buffer.concat(chunks.map((one, at) => writer.write(one, at === chunks.length - 1)))).equals(
@@ -35,9 +35,9 @@ describe('HTTP middlewares, with generated input,', () => {
     );
   });
 
-  it("go by gzip's own weight in Accept-Encoding, whatever surrounds it", () => {
+  it("go by gzip's own weight in Accept-Encoding, whatever surrounds it", async () => {
     const noise = textOf('*', 'br', ';', 'q=', '0', '1', ',', ' ', '\xff', 'x-gzip');
-    fc.assert(
+    await fc.assert(
       fc.property(
         noise,
         noise,
@@ -48,8 +48,8 @@ describe('HTTP middlewares, with generated input,', () => {
     );
   });
 
-  it('admit no more than the burst and the rate allow', () => {
-    fc.assert(
+  it('admit no more than the burst and the rate allow', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(150), { size: 'medium' }), fc.integer({ min: 1, max: 5 }), (pauses, burst) => {
         const buckets = new TokenBuckets();
         let [now_ms, admitted] = [0, 0];
@@ -76,7 +76,7 @@ describe('HTTP middlewares, with generated input,', () => {
   it('rewrite no path out of its directory', () => {
     const steps = stepsOf(rewriteSteps({ 'shoal.http.rewrite-path': '^/old(.*) /new/$1' }));
     return fc.assert(
-      fc.asyncProperty(textOf('.', '..', '/a', '%2e', '%2F', '%5C', ';', '%0A', '%3F'), async (rest) => {
+      fc.property(textOf('.', '..', '/a', '%2e', '%2F', '%5C', ';', '%0A', '%3F'), async (rest) => {
         const request = routedRequest(`http://shop.test/old${rest}`);
         fc.pre(request.path?.startsWith('/old') ?? false);
         const { answer, path } = await steps.run(request);
@@ -88,7 +88,7 @@ describe('HTTP middlewares, with generated input,', () => {
     );
   });
 
-  it('accept no label that a proxy would refuse', () => {
+  it('accept no label that a proxy would refuse', async () => {
     const context = { isSecure: true, scope: '', definedBy: '', backendOf: () => 'none' };
     const options = [
       'forwardauth.address',
@@ -96,7 +96,7 @@ describe('HTTP middlewares, with generated input,', () => {
       'replacepathregex.regex',
       'headers.accesscontrolalloworiginlistregex',
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom('', 'http://', 'https://*.', '5/'),
         textOf(...'as1.*()[+$:@/ü\\', ' /'),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ReconcileQueue } from '../../../../../src/manager/controllers/services/reconcile-queue.js';
 import { reconcile } from '../../../../../src/manager/reconcile/reconcile.js';
 import type { GenericResourceInit } from '../../../../../src/model/types.js';
@@ -116,8 +116,8 @@ describe('the queue of services to plan', () => {
     assert.ok(plan() > 0, 'the update goes on');
   });
 
-  it('has every service for which a plan of all services would change something', () => {
-    fc.assert(
+  it('has every service for which a plan of all services would change something', async () => {
+    await fc.assert(
       fc.property(fc.array(act, { minLength: 5, maxLength: 60 }), (acts) => {
         const world = new ReconcileHarness();
         world.addNodes(3);

@@ -15,7 +15,7 @@ describe('planning in slices', () => {
     for (let at = 0; at < 5; at++) world.create(`web${at}`, 600);
     const controller = new ServiceController();
     const sizes: (number | undefined)[] = [];
-    for (let isDue = true; isDue; ) {
+    for (let isDue = true; isDue;) {
       const { transactions, services, wakeAt } = controller.plan(world.store, world.now, world.random);
       for (const transaction of transactions) world.apply(transaction);
       sizes.push(services?.size);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AssignmentLedger, isEmptyAssignment } from '../../../../../src/manager/dispatcher/publishing/assignments.js';
 import { stateOrder } from '../../../../../src/model/task/task-states.js';
 import type {
@@ -112,8 +112,8 @@ describe('the assignments of a node', () => {
     assert.deepEqual(generations(here.changes(local.store, ['a'])), []);
   });
 
-  it('add up to exactly the tasks in the store and their secrets, after random changes', () => {
-    fc.assert(
+  it('add up to exactly the tasks in the store and their secrets, after random changes', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const local = new LocalProposer();
         local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'cluster', ...newClusterFields() } }] });

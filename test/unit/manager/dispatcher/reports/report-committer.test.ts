@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ConflatingStream } from '../../../../../src/manager/dispatcher/draining/conflating-stream.js';
 import { ReportBuffer } from '../../../../../src/manager/dispatcher/reports/report-buffer.js';
 import { ReportCommitter } from '../../../../../src/manager/dispatcher/reports/report-committer.js';
@@ -15,9 +15,9 @@ import { silentLog } from '../../../../helpers/worker/worker-node.js';
 const seen = (State: TaskState, Message = '') => complete('TaskStatus', { State, Message });
 
 describe('reports of nodes', () => {
-  it('are buffered with every state that a task went through once, in order', () => {
+  it('are buffered with every state that a task went through once, in order', async () => {
     const report = fc.record({ id: fc.constantFrom('a', 'b'), State: fc.constantFrom(...taskStates) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(report), fc.integer({ min: 1, max: 40 }), (reports, bytes_max) => {
         const gathered = new ReportBuffer();
         for (const [at, { id, State }] of reports.entries()) gathered.addTask(id, seen(State, String(at)), 10);

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allocateSubnets, uniqueLocalPool } from '../../../../../src/manager/ipam/subnet-allocator.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { formatBlock, overlap } from '../../../../../src/model/network/ip.js';
@@ -211,10 +211,9 @@ describe('addresses on overlay networks', () => {
     assert.equal(new Set(all).size, 9);
   });
 
-  it('are never shared under random events, and are all released in the end', () => {
+  it('are never shared under random events, and are all released in the end', async () => {
     type Step =
-      | { kind: 'create' | 'scale' | 'remove' | 'image'; name: string; size: number }
-      | { kind: 'fail' | 'pass' };
+      { kind: 'create' | 'scale' | 'remove' | 'image'; name: string; size: number } | { kind: 'fail' | 'pass' };
     const name = fc.constantFrom('web', 'api', 'db');
     const step: fc.Arbitrary<Step> = fc.oneof(
       fc.record({
@@ -245,7 +244,7 @@ describe('addresses on overlay networks', () => {
       }
       for (const key of holders.keys()) assert.match(key, /^(a 10\.0\.1\.|b 10\.0\.[23]\.|b fd00:[23]::)/);
     };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), (steps, seed) => {
         const at = new ReconcileHarness(seed + 1);
         at.addNodes(3);
@@ -300,7 +299,7 @@ describe('overlay networks in the store', () => {
     );
   });
 
-  it('come out of the pools without overlap, whichever managers are asked at once and whoever leads', () => {
+  it('come out of the pools without overlap, whichever managers are asked at once and whoever leads', async () => {
     type Step = { kind: 'create' | 'remove' | 'look'; by: number; subnet: string };
     const subnet = fc.constantFrom('', '', '', '10.0.0.64/27', '10.0.0.0/25', '192.168.7.0/28');
     const step: fc.Arbitrary<Step> = fc.record({
@@ -310,7 +309,7 @@ describe('overlay networks in the store', () => {
     });
     const allocatedSubnets = (world: ReconcileHarness) =>
       [...world.store.list('Network')].flatMap((network) => subnetsOf(network).map(({ block: subnet }) => subnet));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const world = new ReconcileHarness();
         const cluster = world.store.cluster()!;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ReplicatedJobInit, RestartPolicyInit } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 import { scaled } from '../../../../helpers/seeds.js';
@@ -135,12 +135,12 @@ describe('a job', () => {
     assert.equal(completed().length, 4);
   });
 
-  it('completes exactly as often as requested, with random failures', () => {
+  it('completes exactly as often as requested, with random failures', async () => {
     const step = fc.record({
       kind: fc.constantFrom('plan', 'work', 'run', 'complete', 'fail', 'down', 'up', 'pass', 'drain', 'active'),
       at: fc.nat(9),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 60 }),
         fc.integer({ min: 1, max: 4 }),

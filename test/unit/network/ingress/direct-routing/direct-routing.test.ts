@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createLogger } from 'winston';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { parseCIDR } from '../../../../../src/model/network/ip.js';
@@ -75,8 +75,8 @@ const items: NetworkTopology = { peers, networks: new Map(), services: new Map()
 describe('the address of a pair of nodes', () => {
   const number = fc.integer({ min: 1, max: 65_535 });
 
-  it('is the same for both, and says to each who the other one is', () => {
-    fc.assert(
+  it('is the same for both, and says to each who the other one is', async () => {
+    await fc.assert(
       fc.property(number, number, number, (self, one, other) => {
         assert.equal(pairAddress(self, one), pairAddress(one, self));
         assert.equal(pairAddress(self, one) === pairAddress(self, other), one === other);
