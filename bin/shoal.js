@@ -3,7 +3,7 @@
 // Without `--`, Node.js would read the file of Shoal's --env-file, and obey the NODE_OPTIONS in it.
 const launcher = __filename.slice(0, -'.js'.length);
 
-/** Replaces this process with bin/shoal, which has the daemon's memory settings. Node.js 20 has no execve, and later ones close systemd's sockets. */
+/** Replaces this process with bin/shoal, which has the daemon's memory settings. `process.execve` would close systemd's sockets. */
 function execLauncher() {
   const bundled = `${__dirname}/../dist/bundle/koffi-${process.arch}.node`;
   const koffi = require('node:fs').existsSync(bundled) ? bundled : `@koromix/koffi-linux-${process.arch}`;

@@ -2,12 +2,12 @@
 #
 #   docker build -f deploy/Dockerfile -t shoal dist/package
 #
-# BASE is any image with glibc 2.28 or newer; no registry is needed when it is made locally (docs/reference/installation.md).
+# BASE is any image with glibc 2.28 or newer, and with libatomic or apt; no registry is needed when it is made locally (docs/reference/installation.md).
 ARG BASE=debian:bookworm-slim
 FROM ${BASE}
-# Networks between nodes are made with these; a base that has them already (deploy/make-base-image) is left as it is.
-RUN if command -v apt-get >/dev/null && { ! command -v nft || ! command -v conntrack || ! command -v wg; } >/dev/null; then \
-      apt-get update && apt-get install -y --no-install-recommends iproute2 nftables iptables conntrack wireguard-tools git openssh-client ca-certificates && rm -rf /var/lib/apt/lists/*; fi
+# Node.js needs libatomic, and networks between nodes are made with the tools; a base that has them already (deploy/make-base-image) is left as it is.
+RUN if command -v apt-get >/dev/null && { ! command -v nft || ! command -v conntrack || ! command -v wg || ! ldconfig -p | grep libatomic; } >/dev/null; then \
+      apt-get update && apt-get install -y --no-install-recommends libatomic1 iproute2 nftables iptables conntrack wireguard-tools git openssh-client ca-certificates && rm -rf /var/lib/apt/lists/*; fi
 # The daemon flushes images with sync, which a base from deploy/make-base-image has only as part of BusyBox.
 RUN [ -e /bin/sync ] || [ ! -e /bin/busybox ] || busybox ln -s busybox /bin/sync
 ARG TARGETARCH

@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: npm audit
       - run: npm run release -- --tag "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v6

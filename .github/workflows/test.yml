@@ -23,7 +23,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: npm run check
       - if: ${{ !cancelled() && github.event_name == 'schedule' }} # also after a failed check
         run: npm audit
@@ -42,7 +42,7 @@ jobs:
           fetch-depth: 0 # npm clones this checkout
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: git switch -c under-test
       - run: npm install -g "git+$(node -p 'url.pathToFileURL(process.cwd()).href')#under-test"
       - run: shoal --version
@@ -62,7 +62,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: bash scripts/setup
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
         run: node dist/test/runner/main.js test --gate --matrix >>dist/shards.json
@@ -83,7 +83,7 @@ jobs:
     env:
       SHARD: ${{ matrix.shard }}
     container:
-      image: node:20-bookworm # the tests install Debian 12's packages
+      image: node:26-bookworm # the tests install Debian 12's packages
       # Labs create namespaces and cgroups, and their engines cannot keep images on the container's own overlay file system.
       options: --privileged --init --cgroupns=host --volume /tmp --volume /var/cache/shoal --volume /lib/modules:/lib/modules:ro --shm-size=1g
     steps:
@@ -108,7 +108,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - run: bash scripts/setup
       - run: npm run simulate -- all --minutes 60
 
@@ -117,7 +117,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 150
     container: # as for the shards
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init --cgroupns=host --volume /tmp --volume /lib/modules:/lib/modules:ro
     steps:
       - uses: actions/checkout@v6

@@ -1,4 +1,4 @@
-/** Items by their key, each group in the order of `items`. `Map.groupBy` needs Node.js 21. */
+/** Items by their key, each group in the order of `items`. Some browsers that the dashboard supports lack `Map.groupBy`. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
   for (const item of items) {

@@ -15,6 +15,7 @@ const libraries = '/usr/aarch64-linux-gnu';
 const needs = {
   '/usr/bin/qemu-aarch64-static': 'qemu-user-static',
   [`${libraries}/lib/libc.so.6`]: 'libc6-arm64-cross',
+  [`${libraries}/lib/libatomic.so.1`]: 'libatomic1-arm64-cross',
   [`${libraries}/lib/libstdc++.so.6`]: 'libstdc++6-arm64-cross',
 };
 

@@ -87,6 +87,18 @@ describe('the Debian package on a machine with systemd', function () {
       return (await getFromClient(outside, machine.address, 8080)) === undefined ? 'it does not answer' : undefined;
     });
 
+  it('replaces no file without libatomic, and its program says how to install that', async () => {
+    copyFileSync(present, machine.path('/root/shoal.deb'));
+    const refused = await machine.tryRun('dpkg', '--install', '/root/shoal.deb');
+    assert.match(refused.stderr, /pre-depends on libatomic1/);
+    await machine.shell('test ! -e /usr/lib/shoal && dpkg-deb --extract /root/shoal.deb /root/tree');
+    const { code, stderr } = await machine.tryRun('/root/tree/usr/bin/shoal', '--version');
+    assert.equal(code, 1);
+    await machine.shell(`${/"(apt-get .*?)"/.exec(stderr)![1]} -y`);
+    assert.match(await machine.run('/root/tree/usr/bin/shoal', '--version'), /^Shoal version/);
+    await machine.shell('rm -r /root/tree /root/shoal.deb');
+  });
+
   it('installs a daemon that serves a cluster, without Node.js on the machine', async () => {
     await succeeds(install(present));
     assert.notEqual((await machine.tryRun('which', 'node')).code, 0);

@@ -6,10 +6,9 @@ import type { TestResult } from './results.js';
 import { needsOf, type Shard } from './shards.js';
 
 /** Runs mocha from the root of a built clone. A run that fails has at least one failed result. */
-export function runShard({ name, files, env, usesShippedNode, usesNewestNode }: Shard): TestResult[] {
-  const script = ['scripts/shipped-node.js', ...(usesNewestNode ? ['newest'] : [])];
-  const downloaded = () => execFileSync(process.execPath, script, { encoding: 'utf8' }).trim();
-  const PATH = usesShippedNode || usesNewestNode ? `${downloaded()}:${process.env.PATH}` : process.env.PATH;
+export function runShard({ name, files, env, usesShippedNode }: Shard): TestResult[] {
+  const shipped = () => execFileSync(process.execPath, ['scripts/shipped-node.js'], { encoding: 'utf8' }).trim();
+  const PATH = usesShippedNode ? `${shipped()}:${process.env.PATH}` : process.env.PATH;
   const directory = mkdtempSync(join(tmpdir(), 'shoal-results-'));
   const resultsFile = join(directory, 'results');
   try {

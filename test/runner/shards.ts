@@ -11,8 +11,6 @@ export interface Shard {
   env?: Readonly<Record<string, string>>;
   /** On the Node.js that the packages ship. Otherwise on the machine's. */
   usesShippedNode?: boolean;
-  /** On the newest Node.js that package.json admits. */
-  usesNewestNode?: boolean;
 }
 
 export const testFiles = (): string[] =>
@@ -89,15 +87,12 @@ function engineShards(): Shard[] {
 
 const core = [shortShard('unit', 'system', 'simulation'), shortShard('integration')];
 const features = [shortShard('extended', 'real-programs', 'package'), shortShard('failure-detection', 'heavy-load')];
-const newestNodeShards = [shortShard('unit', 'system'), shortShard('integration')].map(
-  ({ files }, index): Shard => ({ name: `newest-node-${index + 1}`, files, usesNewestNode: true }),
-);
 
 export const suites = {
   check: [withoutSlowFiles(shortShard('unit', 'system'), 'unit', 'system')],
   test: core.map((shard) => withoutSlowFiles(shard, 'simulation', 'integration')),
   gate: [...core, ...features].map((shard) => ({ ...shard, usesShippedNode: true })),
-  full: [...(Object.keys(directories) as Directory[]).flatMap(fullShards), ...engineShards(), ...newestNodeShards],
+  full: [...(Object.keys(directories) as Directory[]).flatMap(fullShards), ...engineShards()],
 } satisfies Record<string, Shard[]>;
 
 /** The shards of a suite with these names; `extended` stands for `extended-1`, `extended-2` and so on. */

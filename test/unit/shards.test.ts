@@ -22,10 +22,7 @@ const filesWith = (text: RegExp, files: readonly string[]) =>
 
 describe('the test commands', () => {
   it('run every file once in test:full, and some again on other engines', () => {
-    assert.deepEqual(
-      filesOf(suites.full.filter(({ env, usesNewestNode }) => !env?.SHOAL_LAB_ENGINE && !usesNewestNode)),
-      testFiles(),
-    );
+    assert.deepEqual(filesOf(suites.full.filter(({ env }) => !env?.SHOAL_LAB_ENGINE)), testFiles());
     assert.deepEqual([...new Set(filesOf(suites.full))], testFiles());
   });
 

@@ -64,11 +64,13 @@ function controlFile({ architecture, version }: PackageIdentity, changelog: stri
   // docs/reference/networking.md#requirements. The engine is only recommended: it may also come from elsewhere, and be exchanged.
   // So is wireguard-tools: a new dependency would fail upgrades with `dpkg -i`, or without a mirror. It recommends wireguard-modules, for
   // which apt would install a real-time kernel on a machine without one of Debian's kernel metapackages.
+  // Node.js does not start without libatomic1, so dpkg must refuse the package before it replaces the files of an earlier release.
   return `Package: shoal
 Version: ${debianVersion(version)}
 Architecture: ${architecture}
 Maintainer: ${maintainerOf(changelog)}
 Installed-Size: ${size_KiB}
+Pre-Depends: libatomic1
 Depends: libc6 (>= 2.28), libgcc-s1 | libgcc1, libstdc++6 (>= 8), init-system-helpers (>= 1.54), iproute2, nftables, iptables, conntrack
 Recommends: docker.io (>= 20.10) | docker-ce (>= 5:20.10) | moby-engine, wireguard-tools, git
 Suggests: bash-completion, wireguard-go

@@ -51,8 +51,5 @@ async function* hashing(chunks: AsyncIterable<Buffer>, hash: Hash, bytes_max: nu
 function decompressorFor(start: Buffer): Transform {
   const [magic, options] = [start.toString('hex', 0, magic_bytes), { chunkSize: 2 ** 18 }];
   if (magic.startsWith('1f8b08')) return zlib.createGunzip(options);
-  if (magic !== '28b52ffd') return new PassThrough();
-  const { createZstdDecompress } = zlib as { createZstdDecompress?: typeof zlib.createGunzip };
-  if (createZstdDecompress) return createZstdDecompress(options);
-  throw new Error('it is compressed with zstd: push it with gzip, or run Shoal with Node.js 22.15 or later');
+  return magic === '28b52ffd' ? zlib.createZstdDecompress(options) : new PassThrough();
 }

@@ -106,7 +106,7 @@ function namesOf(certificate: X509Certificate): string[] {
     .flatMap((entry) => /^(?:DNS|IP Address):([^"]+)$/.exec(entry)?.[1]?.toLowerCase() ?? []);
 }
 
-/** '' if the extension is damaged, for which Node 20 returns null and Node 24 throws. */
+/** '' if the extension is damaged, for which Node.js throws. */
 function alternativeNamesOf(certificate: X509Certificate): string {
   try {
     return certificate.subjectAltName ?? '';

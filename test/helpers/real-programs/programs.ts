@@ -13,6 +13,7 @@ const packages = {
   etcd: 'etcd=3',
   'docker-compose': 'docker-compose=5',
   'docker-buildx': 'docker-buildx=0.34',
+  nodejs: 'nodejs=26',
   openssh: 'openssh',
   restic: 'restic=0.18.1',
   sqlite: 'sqlite=3',

@@ -12,6 +12,7 @@ const downloaded = [
   'nftables',
   'iptables',
   'conntrack',
+  'libatomic1',
   'libstdc++6',
   ...(suite === 'bookworm' ? [] : ['docker-cli']),
 ];
@@ -29,7 +30,7 @@ export function hideUnavailablePackages(root: string): void {
 }
 
 /** Trees are made once for all tests of the machine. A changed recipe needs another name. */
-const tree = `/var/cache/shoal/debian/${suite}-4`;
+const tree = `/var/cache/shoal/debian/${suite}-5`;
 
 /** A fresh Debian without Docker Engine and Node.js. Returns its folder, which must stay as it is. Throws with what is missing. */
 export async function installDebian(): Promise<string> {

@@ -45,6 +45,7 @@ export class EmptyServers {
     this.#tree = tree;
     this.laptop = await this.#boot(hostsMax);
     copyTo(this.laptop, tarball);
+    await this.laptop.shell('apt-get update -qq && apt-get install -qq libatomic1'); // for its Node.js; the servers lack it
     await installNode(this.laptop, this.folder);
     await this.laptop.shell(`hostname laptop && rm "$(which dpkg-deb)" "$(which tar)" &&
       ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519`);

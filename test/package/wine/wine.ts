@@ -8,8 +8,8 @@ import { run, tryRun } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 
 const windowsNode = {
-  version: '20.20.2',
-  integrity: 'sha512-JCwLL25UBIyiXLXUN6dfb/AMZTBtV5LUugV+DpurEn3uAM/GKm7Z/rgR4aV5Z76UHSbzK4n43ox6GTvsOAoNxA==',
+  version: '26.15.0',
+  integrity: 'sha512-XeXugBYBWhPL0sp1CVGZC69td/Lx6y+XFA2Z/YNA1WqFuTNSwS5097YkK0TavOG62xp4T4uZSg/2GS9nnVU2ZA==',
 };
 
 /** Windows' Node.js and npm under Wine, on a drive C: of their own. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { tryRun } from '../../../src/lab/run.js';
@@ -44,6 +44,19 @@ describe('bin/shoal', function () {
       '--help',
     );
     assert.equal(stdout + stderr, `0 1 --max-semi-space-size=16 --no-sparkplug -- ${program} daemon --help\n`);
+  });
+
+  it('refuses a Node.js that package.json does not admit, as its install script does', async () => {
+    const required = Number(
+      JSON.parse(readFileSync(join(packageRoot(), 'package.json'), 'utf8')).engines.node.slice(2),
+    );
+    const older = join(folder, 'older.cjs');
+    writeFileSync(older, `Object.defineProperty(process.versions, 'node', { value: '${required - 1}.9.0' });`);
+    for (const file of ['shoal', 'shoal.js', 'postinstall.js']) {
+      const { code, stderr } = await run(process.execPath, '--require', older, join(packageRoot(), 'bin', file));
+      assert.equal(code, 1, file);
+      assert.match(stderr, new RegExp(`^shoal: Node.js ${required} or newer is required, but `));
+    }
   });
 
   it("keeps --env-file from Node.js when npm's command starts it", async () => {

@@ -42,7 +42,7 @@ async function install(session: SetupSession, planned: PlannedServer): Promise<v
   if (packed.Package.SHA256 !== facts.uploadedSHA256) await upload(session, server, packed);
 
   onProgress('checking the server');
-  const diagnosis = JSON.parse(String(await server.run('run the package', unpackedDoctorScript)));
+  const diagnosis = JSON.parse(String(await server.run('run the package', unpackedDoctorScript, { onProgress })));
   const fixedByEngine = plan.installsEngine ? ['engine-unavailable'] : [];
   requireFitServer(server, diagnosis, [...ignoredFindings, ...fixedByPackage, ...fixedByEngine]);
 

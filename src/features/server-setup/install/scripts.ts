@@ -17,27 +17,7 @@ cat >part.$$
 echo "${sha256}  part.$$" | sha256sum --check --status || { echo 'the upload is incomplete or damaged' >&2; exit 1; }
 mv part.$$ ${uploadedPackage}`;
 
-/** Prints the diagnosis of the package's own doctor, without installing it. */
-export const unpackedDoctorScript = `set -e
-exec 9>${setupLock} && flock 9
-cd ${directory}
-trap 'rm -rf tree' EXIT
-dpkg-deb --extract ${uploadedPackage} tree
-cp tree/etc/default/shoal defaults
-diagnosis=$("$PWD/tree/usr/bin/shoal" --host "unix://$PWD/no-daemon.sock" doctor --format json) || [ -n "$diagnosis" ]
-printf %s "$diagnosis"`;
-
-/**
- * apt writes to a file, and without a terminal nothing sends it SIGHUP, so it survives the end of the connection. The script then ends at its next
- * line of progress.
- */
-export const aptScript = (needsEngine: boolean) => `set -e
-exec </dev/null 9>${setupLock} && flock 9
-cd ${directory}
-# needrestart would restart other services unasked.
-export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
-
-# apt's own DPkg::Lock::Timeout covers only one of its three locks.
+const aptFunctions = `# apt's own DPkg::Lock::Timeout covers only one of its three locks.
 when_unlocked() {
   attempts=0 announcer=
   until "$@" >output 2>&1 9>&-; do
@@ -53,13 +33,48 @@ when_unlocked() {
   [ -z "$announcer" ] || { kill $announcer 2>/dev/null; (begin "$step"); } || true
 }
 begin() { step=$1; echo "progress: $step" >&2; }
+update_lists() {
+  begin 'updating the package lists'
+  # One broken repository need not matter.
+  when_unlocked apt-get update -q || true
+  update_errors=$(grep '^[EW]:' output || true)
+}
+fail() { { echo "$update_errors"; tail -n 15 output; } >&2; exit 1; }`;
+
+/** Prints the diagnosis of the package's own doctor, without installing it. */
+export const unpackedDoctorScript = `set -e
+exec 9>${setupLock} && flock 9
+cd ${directory}
+trap 'rm -rf tree' EXIT
+dpkg-deb --extract ${uploadedPackage} tree
+cp tree/etc/default/shoal defaults
+# The package's Node.js needs this library, which is not installed either until the server has passed.
+if ! PATH=$PATH:/sbin ldconfig -p | grep -q libatomic.so.1; then
+  ${aptFunctions}
+  update_lists </dev/null
+  rm -f libatomic1_*.deb
+  when_unlocked apt-get download -q -o APT::Sandbox::User=root libatomic1 </dev/null || fail
+  dpkg-deb --extract libatomic1_*.deb tree
+  export LD_LIBRARY_PATH=$(echo "$PWD"/tree/usr/lib/*-linux-gnu)
+fi
+diagnosis=$("$PWD/tree/usr/bin/shoal" --host "unix://$PWD/no-daemon.sock" doctor --format json) || [ -n "$diagnosis" ]
+printf %s "$diagnosis"`;
+
+/**
+ * apt writes to a file, and without a terminal nothing sends it SIGHUP, so it survives the end of the connection. The script then ends at its next
+ * line of progress.
+ */
+export const aptScript = (needsEngine: boolean) => `set -e
+exec </dev/null 9>${setupLock} && flock 9
+cd ${directory}
+# needrestart would restart other services unasked.
+export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
+
+${aptFunctions}
 status_of() { dpkg-query --show --showformat='\${db:Status-Status}' "$1" 2>/dev/null || true; }
 if_available() { if apt-cache policy "$1" | grep -q 'Candidate: [0-9]'; then echo "$1"; fi; }
 
-begin 'updating the package lists'
-# One broken repository need not matter.
-when_unlocked apt-get update -q || true
-update_errors=$(grep '^[EW]:' output || true)
+update_lists
 
 # The daemon gives its socket to this group, and may start before the engine is configured.
 groupadd --system --force docker
@@ -69,7 +84,6 @@ grep -q '^ *SHOAL_ACCEPT_UPGRADES=' /etc/default/shoal || printf '\\nSHOAL_ACCEP
 apt_install() {
   when_unlocked apt-get install -qy --no-remove --allow-downgrades -o Dpkg::Use-Pty=0 -o Dpkg::Options::=--force-confold "$@"
 }
-fail() { { echo "$update_errors"; tail -n 15 output; } >&2; exit 1; }
 
 begin 'installing with apt'
 # Continues after a dpkg that was killed. apt repairs dependencies only when it is given no package.

@@ -14,7 +14,7 @@ export interface RelayScope {
 
 /** Serves a forward's client: `CONNECT task:PORT` opens a connection in this network namespace, and GET lists the listening ports. */
 export function serveRelay(link: RelayLink, scope: RelayScope): void {
-  // Aborted connections are no attack here. Node.js 20 ignores this, and ends a session after a burst of 1,000.
+  // Aborted connections are no attack here. By default, a burst of 1,000 ends the session.
   const options = { ...relaySessionOptions, streamResetBurst: 1e6, streamResetRate: 1e6 };
   const server = createServer(options);
   server.on('session', (session) => link.carry(session));

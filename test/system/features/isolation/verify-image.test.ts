@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import zlib, { gzipSync } from 'node:zlib';
+import { gzipSync } from 'node:zlib';
 import { createLogger } from 'winston';
 import { type PullSettings, pullVerifier } from '../../../../src/features/isolation/pull-verifier.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
@@ -86,11 +86,9 @@ describe("the check of an image in a team's registry", () => {
     assert.ok(await verify(imageOf([large], large.digest)));
   });
 
-  it('accepts zstd where Node.js has it, and names it otherwise', async () => {
+  it('accepts zstd', async () => {
     const frame = Buffer.from('28b52ffd2003190000746172', 'hex'); // one raw block
-    const verified = verify(imageOf([store(frame)], digestOf(Buffer.from('tar'))));
-    if ('createZstdDecompress' in zlib) assert.ok(await verified);
-    else await assert.rejects(verified, /compressed with zstd: push it with gzip/);
+    assert.ok(await verify(imageOf([store(frame)], digestOf(Buffer.from('tar')))));
   });
 
   it('downloads a layer once for each stack, and remembers it only with its diff ID', async () => {

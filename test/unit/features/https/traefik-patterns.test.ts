@@ -27,7 +27,6 @@ describe("a regular expression of Go's", () => {
     const taken = ['a'.repeat(2048), '(ab){16}', '[a-z]{2,300}', '((a{4})+)+', '(?:a{16}b){16}'];
     const refused = ['a'.repeat(2049), '(ab){17}', '[a-z]{1000}', '((a+)+){5}'];
     for (const go of [...taken, ...refused]) assert.equal(patternOf(go) !== undefined, taken.includes(go), go);
-    // The engine of Node 24 takes some more than that of 20.
     for (const go of [...patterns, ...taken].filter(patternOf)) assert.ok(linearPattern(go), go);
   });
 
