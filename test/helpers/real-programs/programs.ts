@@ -60,13 +60,18 @@ export async function installProgram(program: Program): Promise<string> {
 
 /** Returns the path of the program in the package of the same name. */
 export async function installFromDebianTesting(name: 'pebble' | 'lego' | 'miniflux'): Promise<string> {
-  const folder = join(cacheDirectory, `${name}-testing`);
+  return join(await unpackFromDebian('testing', [name]), 'usr/bin', name);
+}
+
+/** Unpacks the packages unless they are in the cache, under the name of the first. Returns their root directory. */
+export async function unpackFromDebian(suite: 'testing' | 'trixie', names: readonly string[]): Promise<string> {
+  const folder = join(cacheDirectory, `${names[0]}-${suite}`);
   const work = `${folder}.${process.pid}`; // another process may install it too
   try {
-    if (!existsSync(folder)) await unpackDebianPackages('testing', [name], work);
+    if (!existsSync(folder)) await unpackDebianPackages(suite, names, work);
     if (!existsSync(folder)) renameSync(work, folder);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }
-  return join(folder, 'tree/usr/bin', name);
+  return join(folder, 'tree');
 }
