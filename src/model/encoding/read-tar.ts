@@ -16,12 +16,15 @@ export async function readTar(
     extract.destroy(error);
     archive.destroy();
   };
+  let reading = Promise.resolve();
   extract.on('entry', (header, source, next) => {
-    // The library's streams are not those of Node.js. Their errors are also the archive's.
-    const content = Readable.from(source, { objectMode: false }).on('error', () => {});
-    read(header, content).then(() => next(), fail);
+    // The library's streams are not those of Node.js. That of a directory never ends if its header has a size.
+    const content = Readable.from(header.type === 'directory' ? [] : source, { objectMode: false });
+    content.on('error', () => {}); // also the archive's
+    reading = read(header, content).then(() => next(), fail);
   });
-  extract.on('error', fail).on('finish', resolve);
+  // An archive without an end marker finishes while its last file is still being read.
+  extract.on('error', fail).on('finish', () => void reading.then(resolve));
   archive.on('error', fail);
   archive.on('close', () => {
     if (!archive.readableEnded) fail(new Error('the archive is truncated'));

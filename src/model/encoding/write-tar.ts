@@ -10,7 +10,9 @@ export type AddTarEntry = (header: TarHeader, content?: string | Buffer | Readab
 /** An archive of what `addEntries` adds, one entry after the other. It ends with the error that `addEntries` throws. Destroy it if it is not read to its end. */
 export function writeTar(addEntries: (add: AddTarEntry) => Promise<void>): Readable {
   const archive = tar.pack();
+  let onRoom = () => {};
   const output = new PassThrough().on('drain', () => archive.resume()).on('close', () => archive.destroy());
+  output.on('drain', () => onRoom()).on('close', () => onRoom());
   // Not by `pipe`, which would end the output with the library's error before `addEntries` can explain it.
   archive.on('data', (chunk) => output.write(chunk) || archive.pause());
   archive.on('end', () => output.end()).on('error', () => {});
@@ -23,6 +25,8 @@ export function writeTar(addEntries: (add: AddTarEntry) => Promise<void>): Reada
     await new Promise<void>((resolve, reject) => {
       archive.entry(header, content, (error) => (error ? reject(error) : resolve())).on('error', reject);
     });
+    // The library holds back only entries that have content.
+    if (output.writableNeedDrain) await new Promise<void>((resolve) => (onRoom = resolve));
   };
   addEntries(add).then(
     () => archive.finalize(),
