@@ -3,6 +3,7 @@
 import 'reflect-metadata';
 import { createPublicKey, randomBytes, type webcrypto, type X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
+import { domainToASCII } from 'node:url';
 import * as x509 from '@peculiar/x509';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { certificateRole, type Identity, indexAltName } from '../identity.js';
@@ -174,13 +175,18 @@ export async function createServerCertificate(
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
     new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
-    new x509.SubjectAlternativeNameExtension(
-      hosts.map((value) => ({ type: isIP(value) === 0 ? ('dns' as const) : ('ip' as const), value })),
-    ),
+    new x509.SubjectAlternativeNameExtension(hosts.flatMap(alternativeName)),
   ];
   const content = { subject: [{ CN: [hosts[0] ?? ''] }], publicKey, extensions };
   const certificatePEM = await sign(authority, content, validity.now_ms, validity.now_ms + validity.expiry_ms);
   return { certificatePEM, keyPEM: await exportKey(privateKey) };
+}
+
+/** As clients compare it: an address without its zone, and a name in ASCII. None if the name has no such form. */
+function alternativeName(host: string): x509.JsonGeneralName[] {
+  if (isIP(host) !== 0) return [{ type: 'ip', value: host.split('%', 1)[0]! }];
+  const value = /\P{ASCII}/u.test(host) ? domainToASCII(host) : host;
+  return value === '' ? [] : [{ type: 'dns', value }];
 }
 
 /**

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Backend } from '../../../src/api/backend.js';
 import { clusterCertificate } from '../../../src/daemon/dashboard-certificate.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { createAuthority } from '../../../src/security/certificates/authority.js';
+import { createAuthority, createServerCertificate } from '../../../src/security/certificates/authority.js';
 import { eventually } from '../../helpers/eventually.js';
 import { logLines } from '../../helpers/log-lines.js';
 import { ManualClock } from '../../helpers/manual-clock.js';
@@ -32,6 +32,17 @@ describe("the dashboard's certificate from the cluster's CA", () => {
     assert.deepEqual(
       ends_ms.map((end_ms) => end_ms > now_ms),
       [false, true],
+    );
+  });
+
+  it('names a host outside ASCII and a link-local address as clients compare them', async () => {
+    const validity = { now_ms: Date.now(), expiry_ms: 60_000 };
+    const authority = await createAuthority(validity.now_ms);
+    const { certificatePEM } = await createServerCertificate(authority, ['büro', 'fe80::1%eth0'], validity);
+    const certificate = new X509Certificate(certificatePEM);
+    assert.deepEqual(
+      [certificate.checkHost('xn--bro-hoa'), certificate.checkIP('fe80::1')],
+      ['xn--bro-hoa', 'fe80::1'],
     );
   });
 });
