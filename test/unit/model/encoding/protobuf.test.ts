@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
 import * as fc from 'fast-check';
-import type protobuf from 'protobufjs';
+import protobuf from 'protobufjs';
 import { protobufRoot } from '../../../../src/model/encoding/codec.js';
 import { decodeMessage } from '../../../../src/model/encoding/protobuf-decoder.js';
 import { encodeMessage } from '../../../../src/model/encoding/protobuf-encoder.js';
+import { schemaJSON } from '../../../../src/model/generated/schema.js';
 import { scaled } from '../../../helpers/seeds.js';
 
 const options: protobuf.IConversionOptions = {
@@ -17,6 +19,13 @@ const options: protobuf.IConversionOptions = {
 const types = protobufRoot()
   .nestedArray.flatMap((space) => (space as protobuf.Namespace).nestedArray)
   .filter((one): one is protobuf.Type => 'fieldsArray' in one);
+
+// Earlier releases have the bytes of protobufjs 7, which @grpc/proto-loader still uses. Version 8 omits default values, and skips a field with a wrong wire type.
+const protobuf7: typeof protobuf = createRequire(import.meta.resolve('@grpc/proto-loader'))('protobufjs');
+const root7 = protobuf7.Root.fromJSON({ nested: { shoal: { nested: JSON.parse(schemaJSON) } } });
+/** Version 8's reader of single values, which the decoder uses too, in a form that version 7 takes. */
+const readerFor7 = (bytes: Buffer) =>
+  new Proxy(protobuf.Reader.create(bytes), { getPrototypeOf: () => protobuf7.Reader.prototype });
 
 const text = fc.oneof(
   fc.string({ unit: 'grapheme', maxLength: 80 }),
@@ -75,10 +84,12 @@ describe('encoded messages', () => {
       await fc.assert(
         fc.property(messages(type), (message) => {
           const bytes = encodeMessage(type, message);
-          assert.deepEqual(bytes, Buffer.from(type.encode(message).finish()), type.name);
+          const type7 = root7.lookupType(type.fullName);
+          assert.deepEqual(bytes, Buffer.from(type7.encode(message).finish()), type.name);
           const plain = decodeMessage(type, bytes);
-          const expected = type.toObject(type.decode(bytes), options);
+          const expected = type7.toObject(type7.decode(bytes), options);
           assert.deepEqual(plain, expected, type.name);
+          assert.deepEqual(decodeMessage(type, type.encode(message).finish()), expected, type.name);
           assert.equal(JSON.stringify(plain), JSON.stringify(expected), type.name);
         }),
         { numRuns: scaled(6) },
@@ -103,7 +114,8 @@ describe('encoded messages', () => {
           const whole = encodeMessage(type, message);
           const bytes = Buffer.from(whole.subarray(0, cut % 3 === 0 ? cut : whole.length));
           if (bytes.length > 0) bytes[at % bytes.length] = by;
-          const expected = readBy(() => type.toObject(type.decode(bytes), options));
+          const type7 = root7.lookupType(type.fullName);
+          const expected = readBy(() => type7.toObject(type7.decode(readerFor7(bytes)), options));
           const read = readBy(() => decodeMessage(type, bytes));
           assert.deepEqual(read && withoutExact(read), expected && withoutExact(expected));
         }),
