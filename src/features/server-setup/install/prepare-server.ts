@@ -8,7 +8,7 @@ import type { ServerFacts } from '../plan/server-facts.js';
 import type { SetupSession } from '../setup-session.js';
 import type { RemoteServer } from '../ssh/remote-server.js';
 import { requestDiagnosis, requireFitServer } from './doctor-checks.js';
-import { aptScript, unpackedDoctorScript, uploadScript } from './scripts.js';
+import { aptScript, libatomicScript, unpackedDoctorScript, uploadScript } from './scripts.js';
 
 export interface PlannedServer {
   server: RemoteServer;
@@ -41,8 +41,9 @@ async function install(session: SetupSession, planned: PlannedServer): Promise<v
   const packed = await session.packages.get(facts.architecture, makePackage);
   if (packed.Package.SHA256 !== facts.uploadedSHA256) await upload(session, server, packed);
 
+  await server.run('install the package', libatomicScript, { onProgress });
   onProgress('checking the server');
-  const diagnosis = JSON.parse(String(await server.run('run the package', unpackedDoctorScript, { onProgress })));
+  const diagnosis = JSON.parse(String(await server.run('run the package', unpackedDoctorScript)));
   const fixedByEngine = plan.installsEngine ? ['engine-unavailable'] : [];
   requireFitServer(server, diagnosis, [...ignoredFindings, ...fixedByPackage, ...fixedByEngine]);
 

@@ -41,6 +41,17 @@ update_lists() {
 }
 fail() { { echo "$update_errors"; tail -n 15 output; } >&2; exit 1; }`;
 
+/** The package's Node.js needs libatomic. If that is missing, unpacks it for `unpackedDoctorScript`: nothing is installed until the server has passed. */
+export const libatomicScript = `set -e
+if PATH=$PATH:/sbin ldconfig -p | grep -q libatomic.so.1; then exit; fi
+exec </dev/null 9>${setupLock} && flock 9
+cd ${directory}
+${aptFunctions}
+update_lists
+rm -rf libatomic libatomic1_*.deb
+when_unlocked apt-get download -q -o APT::Sandbox::User=root libatomic1 || fail
+dpkg-deb --extract libatomic1_*.deb libatomic`;
+
 /** Prints the diagnosis of the package's own doctor, without installing it. */
 export const unpackedDoctorScript = `set -e
 exec 9>${setupLock} && flock 9
@@ -48,15 +59,7 @@ cd ${directory}
 trap 'rm -rf tree' EXIT
 dpkg-deb --extract ${uploadedPackage} tree
 cp tree/etc/default/shoal defaults
-# The package's Node.js needs this library, which is not installed either until the server has passed.
-if ! PATH=$PATH:/sbin ldconfig -p | grep -q libatomic.so.1; then
-  ${aptFunctions}
-  update_lists </dev/null
-  rm -f libatomic1_*.deb
-  when_unlocked apt-get download -q -o APT::Sandbox::User=root libatomic1 </dev/null || fail
-  dpkg-deb --extract libatomic1_*.deb tree
-  export LD_LIBRARY_PATH=$(echo "$PWD"/tree/usr/lib/*-linux-gnu)
-fi
+[ ! -d libatomic ] || export LD_LIBRARY_PATH="$(echo "$PWD"/libatomic/usr/lib/*-linux-gnu)"
 diagnosis=$("$PWD/tree/usr/bin/shoal" --host "unix://$PWD/no-daemon.sock" doctor --format json) || [ -n "$diagnosis" ]
 printf %s "$diagnosis"`;
 
