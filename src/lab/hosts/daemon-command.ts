@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../model/package-root.js';
 
@@ -7,9 +7,10 @@ export function shoalCommand(...args: string[]): string[] {
   return installedCommand(packageRoot(), packageRoot(), args);
 }
 
-/** The command line of the installation in `folder`, where it is found at `path`. */
+/** The command line of the installation in `folder`, where it is found at `path`. It may have a Node.js of its own, where npm would put that. */
 function installedCommand(folder: string, path: string, args: readonly string[]): string[] {
-  return [process.execPath, ...nodeFlags(folder), join(path, 'bin', 'shoal'), ...args];
+  const own = join(folder, 'node_modules/.bin/node');
+  return [existsSync(own) ? own : process.execPath, ...nodeFlags(folder), join(path, 'bin', 'shoal'), ...args];
 }
 
 /** The Node.js flags with which `bin/shoal` starts a daemon: where it first starts Node.js, or in the first line of released ones. */

@@ -1,5 +1,6 @@
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fetchNpmFiles } from '../../../src/cli/packaging/runtime.js';
 import { tryRun } from '../../../src/lab/run.js';
 import { messageOf } from '../../../src/model/errors.js';
 import { packageRoot } from '../../../src/model/package-root.js';
@@ -19,10 +20,18 @@ export const releases: readonly [Release, ...Release[]] = [
   { version: '0.4.0', commit: '75ab884e0f5eef81d37b75d31a2c99dfcf2bd731', featureLevel: 5 },
 ];
 
+/** The Node.js in the packages of these releases, on which labs run their daemons. Before 0.4.0, `docker exec` hangs on Node.js 26. */
+const releasedNode = {
+  version: '24.23.0',
+  x64: 'sha512-BNunewhA+DHFQc/rmP+ZPwut5kK7Pqq+z7j/TOA9jaWQSC6IKsI0UTlHQ7IQd6pPPaV0yM7GktjlU+SQ2R3dLg==',
+  arm64: 'sha512-euCt+PpVaiZapyRTTZ7ehk/ZXW87OXFwa+Of9vUYGZd2gln5Pk2mm71ZSAi3kSEvXcHS2LA7GlwVhe4Z8k4VPA==',
+};
+
 /** Releases are built once for all tests of the machine. */
 const cacheDirectory = '/var/cache/shoal/releases';
 
-const folderOf = ({ version, commit }: Release) => join(cacheDirectory, `${version}-${commit.slice(0, 12)}`);
+const folderOf = ({ version, commit }: Release) =>
+  join(cacheDirectory, `${version}-${commit.slice(0, 12)}-node${releasedNode.version}`);
 
 /** Builds the release before the tests of a `describe`. Returns its folder. */
 export function useRelease(release: Release): string {
@@ -51,6 +60,9 @@ export async function installRelease(release: Release): Promise<string> {
       '--no-fund',
       '--no-audit',
     );
+    const pinned = { version: releasedNode.version, integrity: releasedNode[process.arch as 'x64' | 'arm64'] };
+    const [node] = await fetchNpmFiles(`node-linux-${process.arch}`, pinned, ['bin/node']);
+    writeFileSync(join(work, 'node_modules/.bin/node'), node!, { mode: 0o755 });
     await step(work, 'it cannot be built', 'npm', 'run', 'build');
     try {
       renameSync(work, target);
