@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, normalize } from 'node:path';
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { installedBuild } from '../../model/build.js';
@@ -89,7 +89,8 @@ function cannotPack(cause: unknown): never {
 export async function librariesOf(program: string, harmlessArgument: string): Promise<string[]> {
   const env = { ...process.env, LD_TRACE_LOADED_OBJECTS: '1' };
   const { stdout } = await promisify(execFile)(program, [harmlessArgument], { env });
-  return [...stdout.matchAll(/(\/\S+) \(0x[0-9a-f]+\)/g)].map(([, path]) => path!);
+  // A path such as bin/../lib would lead through a directory that an image lacks.
+  return [...stdout.matchAll(/(\/\S+) \(0x[0-9a-f]+\)/g)].map(([, path]) => normalize(path!));
 }
 
 export async function runtimeLibraries(): Promise<string[]> {
