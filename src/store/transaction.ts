@@ -47,8 +47,10 @@ function applyOperation(staged: StagedChanges, index: number, time: string, oper
   else if (operation.Action === 'update') update(staged, index, time, withObject(subject), operation.ExpectedVersion);
   else if (operation.Action === 'remove') remove(staged, subject, operation.ExpectedVersion);
   else if (operation.Action === 'observe') observe(staged, index, time, withObject(subject));
-  else if (operation.Action === 'check') checkVersion(staged, subject, operation.ExpectedVersion);
-  else {
+  else if (operation.Action === 'check') {
+    checkVersion(staged, subject, operation.ExpectedVersion);
+    checkNodeState(staged, subject, operation.ExpectedNodeState);
+  } else {
     reject(
       'invalid-argument',
       `Action: ${JSON.stringify(operation.Action)} is none of create, update, remove, observe, check`,
@@ -247,6 +249,11 @@ function checkVersion(staged: StagedChanges, { kind, id }: Subject, expected: nu
   }
   const version = staged.get(kind, id)?.Version?.Index ?? 0;
   if (version !== expected) reject('out-of-sequence', `${kind.toLowerCase()} ${id} changed meanwhile`);
+}
+
+function checkNodeState(staged: StagedChanges, { id }: Subject, expected: string): void {
+  if (expected !== '' && staged.get('Node', id)?.Status?.State !== expected)
+    reject('out-of-sequence', `the state of node ${id} changed meanwhile`);
 }
 
 function existing(staged: StagedChanges, kind: ObjectKind, id: string): ObjectTypes[ObjectKind] {

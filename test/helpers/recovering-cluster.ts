@@ -55,8 +55,8 @@ class WorkingNodes extends VolumeHarness {
     for (const controller of [new MountController(), ...controllers])
       for (const transaction of controller.plan(store, this.now, this.random).transactions) this.apply(transaction);
     for (const copy of [...store.list('VolumeCopy')]) {
-      const operation = copy.Purpose === 'standby' && followOrigin(store, copy, groupsOn(store, copy.SourceNodeID));
-      if (operation) this.commit([operation]);
+      const operations = copy.Purpose === 'standby' && followOrigin(store, copy, groupsOn(store, copy.SourceNodeID));
+      if (operations) this.commit(operations);
     }
     for (const work of [...store.list('VolumeWork')]) {
       const isLastPass = work.Status?.State === 'settled' && work.Passes === 'last';

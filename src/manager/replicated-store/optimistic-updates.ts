@@ -9,6 +9,7 @@ import type {
   HttpCertificateInit,
   HttpKeysInit,
   NetworkInit,
+  Node,
   NodeInit,
   NodePathsInit,
   OperationInit,
@@ -55,6 +56,11 @@ interface Updatable {
 /** Writes the object, unless it has changed since it was read: then the transaction is rejected with `out-of-sequence`. */
 export function updateIfUnchanged<K extends keyof Updatable>(kind: K, object: Updatable[K]): OperationInit {
   return { Action: 'update', ID: object.ID ?? '', ExpectedVersion: object.Version?.Index ?? 0, [kind]: object };
+}
+
+/** Rejects the transaction with `out-of-sequence` if the node has gone down or come back since it was read. Its version does not show that. */
+export function checkNodeState({ ID, Status }: Node): OperationInit {
+  return { Action: 'check', Kind: 'Node', ID, ExpectedNodeState: Status?.State };
 }
 
 /** Whether a write was rejected because what it had read has changed. */

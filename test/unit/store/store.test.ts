@@ -138,6 +138,16 @@ describe('the store', () => {
     );
   });
 
+  it('checks the state of a node that a plan relied on, which changes without its version', () => {
+    const { store } = new LocalProposer();
+    const check: OperationInit = { Action: 'check', Kind: 'Node', ID: 'n', ExpectedNodeState: 'ready' };
+    refusal(store, [{ Action: 'create', Node: { ID: 'n', Status: { State: 'ready' } } }]);
+    assert.equal(refusal(store, [check]), 'accepted');
+    refusal(store, [{ Action: 'observe', Node: { ID: 'n', Status: { State: 'down' } } }]);
+    assert.equal(refusal(store, [{ Action: 'check', Kind: 'Node', ID: 'n', ExpectedVersion: 1 }]), 'accepted');
+    assert.equal(refusal(store, [check]), 'out-of-sequence: the state of node n changed meanwhile');
+  });
+
   it('merges task reports forward only, without touching the version', () => {
     const { store } = new LocalProposer();
     refusal(store, [{ Action: 'create', Task: task('t') }]);

@@ -1,4 +1,4 @@
-import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
+import { checkNodeState, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
@@ -28,7 +28,7 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
   if (copy.Retired?.IsHeld) return !IsDiscarded && isDue(Date.parse(ExpiresAt)) ? [update({ IsDiscarded: true })] : [];
   if (!IsInPlace && !IsDiscarded) {
     const hasExpired = ExpiresAt !== '' && isDue(Date.parse(ExpiresAt));
-    return hasExpired && !mayBeNeeded(view, copy) ? [update({ IsDiscarded: true })] : [];
+    return hasExpired && !mayBeNeeded(view, copy) ? discardUnneededCopy(view, copy) : [];
   }
   if (work === undefined)
     return [
@@ -49,6 +49,12 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
     ExpiresAt: new Date(Date.parse(work.UpdatedAt) + kept_ms).toISOString(),
   };
   return [update({ ...expiry, IsInPlace: false, IsDiscarded: IsDiscarded || !HadData, Error: '' }), removeWork(work)];
+}
+
+/** A copy is unneeded only while the nodes with its data are as the plan saw them, and a report may be committed before the plan. */
+export function discardUnneededCopy(view: View, copy: VolumeCopy): OperationInit[] {
+  const nodes = [copy.NodeID, copy.SourceNodeID, copy.HeirNodeID].flatMap((id) => view.get('Node', id) ?? []);
+  return [updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }), ...nodes.map(checkNodeState)];
 }
 
 /** Any other node would remove a discarded copy only on its return, when that may be the last one. */

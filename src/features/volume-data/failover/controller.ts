@@ -1,4 +1,5 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
+import { checkNodeState } from '../../../manager/replicated-store/optimistic-updates.js';
 import type { Random } from '../../../model/random.js';
 import type { Node } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
@@ -28,7 +29,7 @@ function plan(view: View, now: number, random: Random): ControllerPlan {
       maxLoss_ms === undefined ? undefined : automaticPromotion(view, { ...lost, maxLoss_ms }, now, random);
     if (typeof change !== 'object') continue;
     const Operations = [
-      { Action: 'check', Kind: 'Node', ID: lost.node.ID, ExpectedVersion: lost.node.Version?.Index ?? 0 },
+      { ...checkNodeState(lost.node), ExpectedVersion: lost.node.Version?.Index ?? 0 },
       ...creationOfChange(view, change),
     ];
     const details = {

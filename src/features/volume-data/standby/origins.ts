@@ -6,23 +6,27 @@ import type { OperationInit, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
-import { isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
+import { discardUnneededCopy, isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
 import { isDisposable } from '../mounts/writable-mounts.js';
-import { discardStandby, isComplete, updateCopy } from './standby-objects.js';
+import { isComplete, updateCopy } from './standby-objects.js';
 
 // What becomes of a standby when something happens to the volumes that it was made of, or to its own.
 
 /** Follows its volumes to the node as which their machine has joined again, and ends it as a standby once they are no current data any more. */
-export function followOrigin(view: View, copy: VolumeCopy, groups: readonly MovingGroup[]): OperationInit | undefined {
+export function followOrigin(
+  view: View,
+  copy: VolumeCopy,
+  groups: readonly MovingGroup[],
+): OperationInit[] | undefined {
   const { SourceNodeID, Origin } = copy;
   const knownIDs = Origin?.NodeID === SourceNodeID ? Origin.VolumeIDs : undefined;
   const [NodeID, ...others] = new Set(knownIDs?.map((id) => view.get('Volume', id)?.NodeID));
   const end = () =>
-    lastStateOf(copy) !== '' || mayHaveLastData(view, copy) ? outdateStandby(copy) : discardStandby(copy);
+    lastStateOf(copy) !== '' || mayHaveLastData(view, copy) ? [outdateStandby(copy)] : discardUnneededCopy(view, copy);
   if (NodeID !== undefined && NodeID !== SourceNodeID && others.length === 0) {
     // A machine without proof of its former node may be reinstalled, with a new, empty volume of that name.
     if (waitsOnLoss(view) && !view.get('Node', SourceNodeID)?.SuccessorID) return end();
-    return updateCopy(copy, { SourceNodeID: NodeID, Origin: { NodeID, VolumeIDs: knownIDs } });
+    return [updateCopy(copy, { SourceNodeID: NodeID, Origin: { NodeID, VolumeIDs: knownIDs } })];
   }
   const lasting = volumeNamesOf(copy).filter((name) => !isDisposable(view, name));
   const names = lasting.length > 0 ? lasting : volumeNamesOf(copy);
@@ -34,7 +38,7 @@ export function followOrigin(view: View, copy: VolumeCopy, groups: readonly Movi
     const VolumeIDs = volumes.map(({ ID }) => ID);
     return volumes.length < names.length
       ? undefined
-      : updateCopy(copy, { Origin: { NodeID: SourceNodeID, VolumeIDs } });
+      : [updateCopy(copy, { Origin: { NodeID: SourceNodeID, VolumeIDs } })];
   }
   const areSame = volumes.length === names.length && volumes.every(({ ID }) => knownIDs.includes(ID));
   const areCurrent = groups.some((group) => names.every((name) => group.names.includes(name)));

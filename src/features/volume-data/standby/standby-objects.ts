@@ -18,5 +18,3 @@ export const hasOneOf = (names: readonly string[], object: Pick<VolumeCopy, 'Vol
 
 export const updateCopy = (copy: VolumeCopy, fields: VolumeCopyInit): OperationInit =>
   updateIfUnchanged('VolumeCopy', { ...copy, ...fields });
-
-export const discardStandby = (copy: VolumeCopy): OperationInit => updateCopy(copy, { IsDiscarded: true });

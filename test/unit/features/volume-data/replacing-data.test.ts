@@ -5,7 +5,7 @@ import { createFailoverController } from '../../../../src/features/volume-data/f
 import { lostVolumesStatus } from '../../../../src/features/volume-data/lost/status.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
-import type { ServiceSpecInit, VolumeWorkStatusInit } from '../../../../src/model/types.js';
+import type { OperationInit, ServiceSpecInit, VolumeWorkStatusInit } from '../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
 const Volumes = [complete('VolumeDescription', { Name: 'data', Driver: 'local' })];
@@ -214,6 +214,15 @@ describe('automatic failover', () => {
     cluster.settleNow();
     cluster.finish('install');
     assert.deepEqual([cluster.nodesOf('db'), cluster.change!.LossMilliseconds], [['node2'], 79_000]);
+  });
+
+  it('does not begin if the node is reported back before the plan is committed', () => {
+    const Lease = { ID: 'db.1', ServiceName: 'db', Slot: 1, NodeID: 'node1' };
+    const cluster = lost(60, (one) => one.commit([{ Action: 'create', Lease }]));
+    cluster.commit([{ Action: 'remove', Kind: 'Lease', ID: 'db.1' }]);
+    const { transactions } = createFailoverController(inputs)!.plan(cluster.store, cluster.now, cluster.random);
+    cluster.commit([{ Action: 'observe', Node: { ID: 'node1', Status: { State: 'ready' } } }]);
+    assert.throws(() => cluster.commit(transactions[0]!.Operations as OperationInit[]), /state of node node1 changed/);
   });
 
   it('goes on with another copy if one is refused', () => {

@@ -317,6 +317,16 @@ describe('a complete standby copy', () => {
     assert.deepEqual(cluster.shown, []);
   });
 
+  it('is kept after its expiry if a node is reported down before the plan is committed', () => {
+    for (const failing of ['a', 'b']) {
+      const cluster = clusterWithReplacedCopy();
+      cluster.setState('b', 'ready');
+      const discard = tendCopy(cluster.store, cluster.copies.find(({ NodeID }) => NodeID === 'b')!, () => true);
+      cluster.setState(failing, 'down');
+      assert.throws(() => cluster.commit(...discard), new RegExp(`state of node ${failing} changed`));
+    }
+  });
+
   it('is discarded only once its own node is up, and so is still there if its volume is lost meanwhile', () => {
     const [intact, lost] = [protectedCluster(), protectedCluster()];
     for (const cluster of [intact, lost]) {
