@@ -1,6 +1,7 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import type { Clock } from '../../../model/async/clock.js';
 import { joinedNames } from '../../../model/text.js';
 import { type ListeningPorts, RelayLink, relaySessionOptions, resetSocket, spliceConnection } from './relay-link.js';
@@ -61,12 +62,5 @@ export class RelayClient {
   }
 }
 
-/** By events: Node.js 24 cannot iterate over an HTTP/2 stream that has arrived in full. */
-function readText(stream: ClientHttp2Stream): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
-    stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-    stream.on('end', () => resolve(Buffer.concat(chunks).toString()));
-    stream.on('close', () => reject(new Error('the connection was lost')));
-  });
-}
+const readText = (stream: ClientHttp2Stream): Promise<string> =>
+  text(stream).catch((cause) => Promise.reject(new Error('the connection was lost', { cause })));
