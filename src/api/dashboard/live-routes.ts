@@ -1,9 +1,9 @@
 import type { UsageRound } from '../../manager/usage/usage-monitor.js';
+import { waitForDrain } from '../../model/async/wait-for-drain.js';
 import { getOrAdd } from '../../model/collections.js';
 import type { Task } from '../../model/types.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
-import { waitForDrain } from '../http/response.js';
 import type { Route } from '../http/router.js';
 import type { EventLog } from '../system/event-log.js';
 import { ClusterFeed } from './cluster-feed.js';

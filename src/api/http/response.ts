@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+import { waitForDrain } from '../../model/async/wait-for-drain.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import { toJSON } from '../../model/encoding/message-json.js';
@@ -83,18 +84,6 @@ export async function streamBody(response: ServerResponse, body: AsyncIterable<U
     if (response.destroyed) return;
   }
   response.end();
-}
-
-/** Resolves once the client has read what is buffered, or has disconnected. */
-export function waitForDrain(response: RequestContext['response']): Promise<void> {
-  if (response.destroyed) return Promise.resolve();
-  return new Promise((resolve) => {
-    const done = () => {
-      response.off('drain', done).off('close', done);
-      resolve();
-    };
-    response.once('drain', done).once('close', done);
-  });
 }
 
 /** Makes every exception of a handler an API error: `{"message": …, "code": …}` with the status of its code, 500 for what is no ShoalError. */

@@ -2,13 +2,13 @@ import { setMaxListeners } from 'node:events';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { pause } from '../../model/async/pause.js';
+import { waitForDrain } from '../../model/async/wait-for-drain.js';
 import { encodeLogFrame, errorStream, logSearchHeader, noticeStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { codeOf, messageOf } from '../../model/errors.js';
 import type { LogSelection } from '../../model/types.js';
 import { needsSearch } from '../../worker/logs/container-log.js';
 import type { RequestContext } from '../http/request-context.js';
-import { waitForDrain } from '../http/response.js';
 import { LogMerge } from './log-merge.js';
 
 /** How long a message waits for older ones of other logs: while following hardly noticed, else until an engine hangs. A search is silent for longer. */

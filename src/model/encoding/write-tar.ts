@@ -1,6 +1,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import tar, { type Header } from 'tar-stream';
+import tar, { type Header } from 'tar-stream'; // not lazily: an upgrade may replace the files of a running daemon
+import { waitForDrain } from '../async/wait-for-drain.js';
 
 export type TarHeader = Partial<Header> & Pick<Header, 'name'>;
 
@@ -10,9 +11,7 @@ export type AddTarEntry = (header: TarHeader, content?: string | Buffer | Readab
 /** An archive of what `addEntries` adds, one entry after the other. It ends with the error that `addEntries` throws. Destroy it if it is not read to its end. */
 export function writeTar(addEntries: (add: AddTarEntry) => Promise<void>): Readable {
   const archive = tar.pack();
-  let onRoom = () => {};
   const output = new PassThrough().on('drain', () => archive.resume()).on('close', () => archive.destroy());
-  output.on('drain', () => onRoom()).on('close', () => onRoom());
   // Not by `pipe`, which would end the output with the library's error before `addEntries` can explain it.
   archive.on('data', (chunk) => output.write(chunk) || archive.pause());
   archive.on('end', () => output.end()).on('error', () => {});
@@ -26,7 +25,7 @@ export function writeTar(addEntries: (add: AddTarEntry) => Promise<void>): Reada
       archive.entry(header, content, (error) => (error ? reject(error) : resolve())).on('error', reject);
     });
     // The library holds back only entries that have content.
-    if (output.writableNeedDrain) await new Promise<void>((resolve) => (onRoom = resolve));
+    if (output.writableNeedDrain) await waitForDrain(output);
   };
   addEntries(add).then(
     () => archive.finalize(),

@@ -74,7 +74,9 @@ export function importHostFiles(
     const query = { fromSrc: '-', repo: draft, changes };
     const send = (upload: Readable) =>
       engine.request('an import', 'POST', '/images/create', { query, upload, timeout_ms: importTimeout_ms });
-    const answer = await uploadFiles(files, send, cannotPack);
+    const answer = await uploadFiles(files, send).catch((error) =>
+      error instanceof ShoalError ? Promise.reject(error) : cannotPack(error),
+    );
     if (await engine.images.find(draft)) return;
     const text = Buffer.isBuffer(answer) ? answer.toString() : JSON.stringify(answer);
     throw new ShoalError('unavailable', `the engine did not import the image ${name}: ${text.trim()}`);
@@ -134,13 +136,9 @@ function koffiBinary(): string {
 }
 
 /** The files get the present time, so the layer is a new one: the engine would reuse an equal layer that a power cut has damaged. */
-export async function uploadFiles<T>(
-  files: ImageFiles,
-  send: (upload: Readable) => Promise<T>,
-  onPackError?: (cause: unknown) => never,
-): Promise<T> {
+export async function uploadFiles<T>(files: ImageFiles, send: (upload: Readable) => Promise<T>): Promise<T> {
   const failure = Promise.withResolvers<never>();
-  const upload = writeTar((add) => addFiles(files, add).catch(onPackError)).on('error', failure.reject);
+  const upload = writeTar((add) => addFiles(files, add)).on('error', failure.reject);
   try {
     return await Promise.race([failure.promise, send(upload)]);
   } finally {

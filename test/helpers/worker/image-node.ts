@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import tar from 'tar-stream';
 import winston from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
 import { groupBy } from '../../../src/model/collections.js';
@@ -22,6 +21,7 @@ import type { EngineDisk } from '../../../src/worker/images/engine-disk.js';
 import type { ImageStore, ListedImage, StoredImage } from '../../../src/worker/images/image-store.js';
 import { NodeImages } from '../../../src/worker/images/node-images.js';
 import { issueKeyPair, nodeID } from '../security/certificates.js';
+import { archiveOf } from '../tar-archives.js';
 
 const sha256 = (data: string | Uint8Array) => `sha256:${createHash('sha256').update(data).digest('hex')}`;
 
@@ -102,12 +102,12 @@ export class MemoryImageStore implements ImageStore {
   async export(id: string, _signal: AbortSignal, read: (archive: Readable) => Promise<void>): Promise<void> {
     this.exports += 1;
     const { config, layers } = this.get(id)!;
-    const archive = tar.pack();
     const Layers = layers.map((layer) => `blobs/${sha256(layer)}`);
-    archive.entry({ name: 'config.json' }, config);
-    for (const [at, layer] of layers.entries()) archive.entry({ name: Layers[at]! }, layer);
-    archive.entry({ name: 'manifest.json' }, JSON.stringify([{ Config: 'config.json', RepoTags: null, Layers }]));
-    archive.finalize();
+    const archive = await archiveOf(
+      { name: 'config.json', content: config },
+      ...layers.map((content, at) => ({ name: Layers[at]!, content })),
+      { name: 'manifest.json', content: JSON.stringify([{ Config: 'config.json', RepoTags: null, Layers }]) },
+    );
     await read(Readable.from(archive, { objectMode: false }));
   }
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
-import tar from 'tar-stream';
 import { parseDNSCredentials } from '../../../../src/features/https/acme/dns-credentials.js';
 import { labelsOfResolver } from '../../../../src/features/https/acme/labels.js';
 import { servedCertificates } from '../../../../src/features/https/certificates/served.js';
@@ -18,6 +17,7 @@ import {
   traefikService,
 } from '../../../helpers/https/traefik/labelled-cluster.js';
 import { argumentsIn } from '../../../helpers/suggested-commands.js';
+import { archiveOf } from '../../../helpers/tar-archives.js';
 
 const staticFile = `
 [entryPoints.web]
@@ -110,14 +110,12 @@ describe("the migration of Traefik's configuration", () => {
         DesiredState: 'running',
         Status: { State: 'running', ContainerStatus: { ContainerID: 'container' } },
       });
-    (await cluster.api.addEngine('edge')).handle = ({ url }, response) => {
+    (await cluster.api.addEngine('edge')).handle = async ({ url }, response) => {
       const path = new URL(url!, 'http://engine').searchParams.get('path')?.replace('/etc/traefik/', '');
       if (path === undefined) return void response.end(JSON.stringify({ Path: 'traefik', Config: { Env } }));
       const found = Object.entries(files).filter(([name]) => `${name}/`.startsWith(`${path}/`));
-      const archive = tar.pack();
-      for (const [name, content] of found) archive.entry({ name: basename(path) + name.slice(path.length) }, content);
-      archive.finalize();
-      archive.pipe(response.writeHead(found.length > 0 ? 200 : 404));
+      const entries = found.map(([name, content]) => ({ name: basename(path) + name.slice(path.length), content }));
+      response.writeHead(found.length > 0 ? 200 : 404).end(await archiveOf(...entries));
     };
   }
   const withTraefik = (files: Record<string, string>, test: () => Promise<void>) =>
