@@ -52,8 +52,10 @@ export function tendCopy(view: View, copy: VolumeCopy, isDue: (at_ms: number) =>
 }
 
 /** A copy is unneeded only while the nodes with its data are as the plan saw them, and a report may be committed before the plan. */
-export function discardUnneededCopy(view: View, copy: VolumeCopy): OperationInit[] {
-  const nodes = [copy.NodeID, copy.SourceNodeID, copy.HeirNodeID].flatMap((id) => view.get('Node', id) ?? []);
+export function discardUnneededCopy(view: View, copy: VolumeCopy, newer: readonly VolumeCopy[] = []): OperationInit[] {
+  const volumes = volumeNamesOf(copy).flatMap((name) => volumeAtHand(view, copy, name) ?? []);
+  const nodeIDs = new Set([copy.SourceNodeID, ...[copy, ...newer, ...volumes].map(({ NodeID }) => NodeID)]);
+  const nodes = [...nodeIDs].flatMap((id) => view.get('Node', id) ?? []);
   return [updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }), ...nodes.map(checkNodeState)];
 }
 
@@ -66,16 +68,19 @@ function mayBeNeeded(view: View, copy: VolumeCopy): boolean {
   return (!copy.Retired && !isOnReadyNode(view, copy)) || mayBeTheLast(view, copy) || isPromoted(view, copy);
 }
 
-/** Whether no node that is up has one of its volumes. While their heir has one, others of its name are those of other replicas. */
+/** Whether no node that is up has one of its volumes. */
 export function mayBeTheLast(view: View, copy: VolumeCopy): boolean {
   if (copy.Retired) return false; // it is, and is meant to be deleted
+  if (copy.HeirNodeID !== '' && view.get('Node', copy.HeirNodeID) === undefined) return true;
+  return volumeNamesOf(copy).some((name) => volumeAtHand(view, copy, name) === undefined);
+}
+
+/** A volume of the copy on a node that is up. While the heir has one, others of its name are those of other replicas. */
+function volumeAtHand(view: View, copy: VolumeCopy, name: string): Volume | undefined {
   const isAtHand = ({ NodeID, IsMissing, IsGivenUp, IsUnwritten }: Volume) =>
     !IsMissing && !IsGivenUp && !IsUnwritten && view.get('Node', NodeID)?.Status?.State === 'ready';
-  if (copy.HeirNodeID !== '' && view.get('Node', copy.HeirNodeID) === undefined) return true;
-  return volumeNamesOf(copy).some((name) => {
-    const inherited = view.volumeOn(copy.HeirNodeID, name);
-    return !(inherited?.IsGivenUp === false ? [inherited] : [...view.volumesNamed(name)]).some(isAtHand);
-  });
+  const inherited = view.volumeOn(copy.HeirNodeID, name);
+  return (inherited?.IsGivenUp === false ? [inherited] : [...view.volumesNamed(name)]).find(isAtHand);
 }
 
 function isPromoted(view: View, { ID }: VolumeCopy): boolean {

@@ -67,7 +67,7 @@ function retire(
   const emptySize = volumeNamesOf(copy).some(isDirectoryName) ? copy.Size / 2 : 0;
   const isEmptied = isComplete(copy) && copy.Size > 0 && newer.every(({ Size }) => Size <= emptySize);
   if (isEmptied) return [outdateStandby(copy)];
-  if (!isComplete(copy) || isOnReadyNode(view, copy)) return discardUnneededCopy(view, copy);
+  if (!isComplete(copy) || isOnReadyNode(view, copy)) return discardUnneededCopy(view, copy, newer);
   // As an expired old copy it is neither waited for nor promoted automatically, and goes on its node's return unless it is the last one.
   const ExpiresAt = new Date(now).toISOString();
   return [updateCopy(copy, { Purpose: 'replaced', SourceNodeID: '', HeirNodeID: copy.SourceNodeID, ExpiresAt })];

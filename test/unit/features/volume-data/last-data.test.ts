@@ -39,6 +39,7 @@ function clusterWith(...objects: OperationInit[]) {
   commit(all.map((object) => ({ Action: 'create', ...object })));
   return {
     store,
+    commit,
     advance(after_ms = 0) {
       commit(advanceChange(store, store.get('VolumeChange', 'move')!, now + after_ms));
       return store.get('VolumeChange', 'move')!;
@@ -100,6 +101,13 @@ describe('the old copy of a volume', () => {
     const isDiscardedOn = (state: NodeState) =>
       clusterWith(node('a', state), oldCopy(), node('b', 'ready'), volume('b')).tend().IsDiscarded;
     assert.deepEqual((['ready', 'down', 'unknown'] as const).map(isDiscardedOn), [true, false, false]);
+  });
+
+  it('is kept if the node that has the volume is reported down before the plan is committed', () => {
+    const { store, commit } = clusterWith(node('a', 'ready'), oldCopy(), node('b', 'ready'), volume('b'));
+    const discard = tendCopy(store, store.get('VolumeCopy', 'old')!, () => true);
+    commit([{ Action: 'observe', ...node('b', 'down') }]);
+    assert.throws(() => commit(discard), /state of node b changed/);
   });
 
   it('does not take the volume of another replica for that of its heir', () => {
