@@ -2,7 +2,13 @@ import { watch } from 'node:fs';
 import type Docker from 'dockerode';
 import type { VolumeContents, VolumeDescription } from '../../model/types.js';
 import type { EngineVolumes, EventStream, MountedVolume, MountingContainer, VolumeEvent } from './engine.js';
-import { type EngineEvent, type EngineRequests, ignoreStatuses, labelFilter } from './engine-requests.js';
+import {
+  type EngineEvent,
+  type EngineRequests,
+  ignoreStatuses,
+  isWritableMount,
+  labelFilter,
+} from './engine-requests.js';
 import { VolumeFiles } from './volume-files.js';
 
 // The engine asks every plugin for its volumes, and waits for one that does not answer.
@@ -96,7 +102,7 @@ export class DockerVolumes implements EngineVolumes {
   events(call: (event: VolumeEvent) => void): Promise<EventStream> {
     const onEvent = (event: Partial<EngineEvent> | null) => {
       const kind = eventKinds.find((one) => one === event?.Action);
-      if (kind !== undefined) call({ kind, name: event?.Actor?.ID ?? '' });
+      if (event && kind) call({ kind, name: event.Actor?.ID ?? '', isWritableMount: isWritableMount(event) });
     };
     const filters = { type: ['volume'], event: eventKinds };
     return this.requests.events(filters, onEvent, { what: 'a request for volume events', timeout_ms });

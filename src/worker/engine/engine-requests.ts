@@ -23,6 +23,9 @@ export interface EngineEvent {
   Actor: { ID: string; Attributes: Record<string, string | undefined> };
 }
 
+export const isWritableMount = ({ Action, Actor }: Partial<EngineEvent>): boolean =>
+  Action === 'mount' && Actor?.Attributes?.['read/write'] !== 'false';
+
 const timeout_ms_default = 120_000;
 /** Their events have arrived long before so many more reads have followed. */
 const reads_max = 256;

@@ -112,6 +112,8 @@ export interface VolumeEvent {
   /** `prune` names no volume, and is all that older engines say of those that it removed. */
   kind: 'create' | 'mount' | 'destroy' | 'prune';
   name: string;
+  /** A mount through which a container can change the volume. */
+  isWritableMount: boolean;
 }
 
 export interface EventStream {

@@ -276,6 +276,26 @@ export function engineContract(under: () => EngineUnderTest): void {
     stream.close();
   });
 
+  it('tells writable mounts of a volume from read-only ones', async () => {
+    const { engine } = under();
+    const events: VolumeEvent[] = [];
+    const stream = await engine.volumes.events((event) => events.push(event));
+    try {
+      const mount = { Type: 'volume', Target: '/data' };
+      await started({ HostConfig: { Mounts: [mount] } });
+      const [{ name = '' } = {}] = await engine.volumes.mounts({ [label]: 'mine' });
+      await engine.remove(await started({ HostConfig: { Mounts: [{ ...mount, Source: name, ReadOnly: true }] } }));
+      const mounts = () => events.filter((event) => event.name === name && event.kind === 'mount');
+      await eventually(() => mounts().length === 2);
+      assert.deepEqual(
+        events.filter(({ isWritableMount }) => isWritableMount),
+        [mounts()[0]],
+      );
+    } finally {
+      stream.close();
+    }
+  });
+
   it('aborts all calls on reset and keeps working', async () => {
     const id = await started({ Cmd: ['sleep', '1000'] });
     const stream = await under().engine.events({ [label]: 'mine' }, () => {});

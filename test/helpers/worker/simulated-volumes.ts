@@ -73,7 +73,8 @@ export class SimulatedVolumes implements EngineVolumes {
 
   containerStarted(container: SimulatedContainer): void {
     this.onStart(container);
-    for (const { name } of this.mounted.get(container.id) ?? []) this.send({ kind: 'mount', name });
+    for (const { name, isReadOnly } of this.mounted.get(container.id) ?? [])
+      this.send({ kind: 'mount', name }, !isReadOnly);
   }
 
   containerRemoved({ id }: SimulatedContainer): void {
@@ -130,7 +131,8 @@ export class SimulatedVolumes implements EngineVolumes {
     });
   }
 
-  private send(event: VolumeEvent): void {
+  private send(subject: Pick<VolumeEvent, 'kind' | 'name'>, isWritableMount = false): void {
+    const event = { ...subject, isWritableMount };
     for (const call of [...this.listeners.keys()]) call(event);
   }
 }

@@ -38,12 +38,15 @@ export async function sendVolumes(context: WorkContext): Promise<void> {
   }
 }
 
-/** Throws if a container has had one of the volumes during `read`, also one that has come and gone. */
+/**
+ * Throws if a container could write to one of the volumes during `read`, also one that has come and gone. Read-only mounts do not count: the prune
+ * protection mounts all volumes of the node again whenever one is added.
+ */
 async function whileUnused(context: WorkContext, read: () => Promise<unknown>): Promise<void> {
   const names = context.work.Volumes.map(({ Name, Alias }) => Alias?.Volume || Name);
   let trouble: string | undefined;
-  const events = await context.volumes.events(({ name }) => {
-    if (names.includes(name)) trouble ??= `a container has mounted ${name} during the last pass`;
+  const events = await context.volumes.events(({ name, isWritableMount }) => {
+    if (isWritableMount && names.includes(name)) trouble ??= `a container has mounted ${name} during the last pass`;
   });
   try {
     await refuseUsers(context, true);

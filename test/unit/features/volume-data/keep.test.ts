@@ -3,6 +3,7 @@ import type { VolumeMachine } from '../../../../src/features/volume-data/machine
 import { VolumeWorker } from '../../../../src/features/volume-data/node.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { VolumeWorkInit, VolumeWorkReport, VolumeWorkStatus } from '../../../../src/model/types.js';
+import type { VolumeEvent } from '../../../../src/worker/engine/engine.js';
 import type { NodeContext } from '../../../../src/worker/tasks/node-feature.js';
 import { ManualClock } from '../../../helpers/manual-clock.js';
 
@@ -19,6 +20,8 @@ class NotingNode {
   readonly progress = { done_bytes: 9, total_bytes: 9, sent_bytes: 1 };
   /** The call that throws. */
   failing = '';
+  /** What the engine reports during the last pass of a move. */
+  volumeEvents: VolumeEvent[] = [];
   #works: VolumeWorkInit[] = [];
   readonly #worker: VolumeWorker;
 
@@ -46,7 +49,11 @@ class NotingNode {
       this.reports.push(message.VolumeWorkReport);
       queueMicrotask(() => this.order(...this.#works));
     };
-    const engine = { volumes: { events: async () => ({ close() {} }) } };
+    const events = async (call: (event: VolumeEvent) => void) => {
+      for (const event of this.volumeEvents) call(event);
+      return { close() {} };
+    };
+    const engine = { volumes: { events } };
     const node = { nodeID: 'a', engine, clock: this.clock, send };
     this.#worker = new VolumeWorker(node as unknown as NodeContext, machine as VolumeMachine);
   }
@@ -146,5 +153,26 @@ describe('the work that keeps a standby copy', () => {
     assert.deepEqual(await node.follow(keep(1), move('more')), ['move pass', 'move pass']);
     node.isRunning = false;
     assert.deepEqual(await node.follow(move('last')), ['keep close', 'move last', 'move commit', 'move close']);
+  });
+});
+
+describe('the last pass of a move', () => {
+  async function statusAfter(...events: VolumeEvent[]) {
+    const node = new NotingNode();
+    await node.follow(move('more'));
+    node.isRunning = false;
+    node.volumeEvents = events;
+    await node.follow(move('last'));
+    return node.statusOf('move')!;
+  }
+
+  it('fails if a container has mounted the volume for writing', async () => {
+    const { State, Err } = await statusAfter({ kind: 'mount', name: 'data', isWritableMount: true });
+    assert.deepEqual([State, Err], ['failed', 'a container has mounted data during the last pass']);
+  });
+
+  it('succeeds while the prune protection replaces its container, which Docker 20.10 also reports as a creation', async () => {
+    const events = (['create', 'mount'] as const).map((kind) => ({ kind, name: 'data', isWritableMount: false }));
+    assert.equal((await statusAfter(...events)).State, 'done');
   });
 });

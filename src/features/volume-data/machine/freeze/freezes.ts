@@ -2,7 +2,7 @@ import { waitAtMost } from '../../../../model/async/pause.js';
 import { SerialQueue } from '../../../../model/async/serial-queue.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { EventStream } from '../../../../worker/engine/engine.js';
-import type { EngineAccess, EngineEvent } from '../../../../worker/engine/engine-requests.js';
+import { type EngineAccess, type EngineEvent, isWritableMount } from '../../../../worker/engine/engine-requests.js';
 import type { CopyVolumes } from '../copy-volumes.js';
 import type { Freeze } from '../volume-machine.js';
 import { ContainerPause } from './container-pause.js';
@@ -67,13 +67,10 @@ export class Freezes {
 
   /** For what comes and goes between two lists. */
   async #watch(hold: Hold): Promise<void> {
-    const onEvent = ({ Action, Actor: { ID, Attributes } }: EngineEvent) => {
+    const onEvent = (event: EngineEvent) => {
+      const [Action, ID] = [event.Action, event.Actor.ID];
       const user = hold.users.get(ID);
-      if (
-        Action === 'mount' &&
-        this.volumes.engineNames(hold.names).includes(ID) &&
-        Attributes['read/write'] !== 'false'
-      )
+      if (isWritableMount(event) && this.volumes.engineNames(hold.names).includes(ID))
         this.#spoil(hold, `a container has mounted ${ID}`);
       if (Action === 'start' && user !== undefined) this.#spoil(hold, `the container ${user} has started`);
       if (Action === 'unpause' && user !== undefined && hold.isFrozen)
