@@ -16,6 +16,13 @@ const windowsNode = {
 /** From Debian 13. Under Debian 12's Wine 8, Node.js 26 cannot reserve its address space. */
 const winePackages = ['wine64', 'wine', 'libwine', 'libz-mingw-w64', 'libc6', 'libgcc-s1', 'libunwind8', 'liblzma5'];
 
+/** Debian's libwine has no zlib1.dll until it is configured, which unpacking skips. Wine loads the file only with its signature after the DOS header. */
+function addZlib(tree: string): void {
+  const library = fs.readFileSync(join(tree, 'usr/x86_64-w64-mingw32/lib/zlib1.dll'));
+  library.write('Wine builtin DLL'.padEnd(32, '\0'), 64);
+  fs.writeFileSync(join(tree, 'usr/lib/x86_64-linux-gnu/wine/x86_64-windows/zlib1.dll'), library);
+}
+
 /** Windows' Node.js and npm under Wine, on a drive C: of their own. */
 export class Wine {
   readonly #prefix = fs.mkdtempSync(join(tmpdir(), 'shoal-wine-'));
@@ -39,6 +46,7 @@ export class Wine {
 
   async start(): Promise<void> {
     this.#tree = await unpackFromDebian('trixie', winePackages);
+    addZlib(this.#tree);
     const { code, stderr } = await this.#withWine('exec >/dev/null 2>&1; wineserver -p60; wine64 winecfg -v win10');
     assert.equal(code, 0, stderr);
     const npm = join(fs.realpathSync((await run('which', ['npm'])).trim()), '../..');
