@@ -50,6 +50,9 @@ describe('a simulated cluster', function () {
       '0.3,shoal.lb.default-hold=2m,shoal.mass-silence.period=10m,shoal.image-lookup=indexed,shoal.image-expiry=all,shoal.adaptive-heartbeat=on,shoal.http.breaking-changes=refuse,shoal.volume.backup.default-timeout=12h,shoal.volume.backup.keep-within=48h,shoal.volume.anonymous=keep,shoal.backup.check=0 5 * * 0',
     ));
 
+  it('promotes good canaries of a service that usually fails some requests, while another task serves', () =>
+    simulateEach('canaries', [42305065], '0.5'));
+
   it('moves tasks with the parallelism of updates once a rollback has completed', () =>
     simulateEach('canaries', [74010116], '0.5'));
 

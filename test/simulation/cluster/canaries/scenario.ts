@@ -4,7 +4,7 @@ import { updateIfUnchanged } from '../../../../src/manager/replicated-store/opti
 import { rollbackTarget } from '../../../../src/manager/services/write-service.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
-import type { Service, ServiceSpec } from '../../../../src/model/types.js';
+import type { Service, ServiceSpec, Task } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 import type { World } from '../../world.js';
 import { taskOf } from '../hosts/engine.js';
@@ -103,17 +103,20 @@ class CanaryScenario extends ScriptedScenario {
       )
       .filter(({ task }) => versionOf(task?.Spec) === this.invariants.approved.at(-1));
     const { engine, container } = this.oneOf(stable);
-    // Without another task to compare with, the usual failures rightly count against the canaries.
-    const serving = [...view.list('Task')].filter(
-      ({ ID, DesiredState, Status }) =>
-        ID !== taskOf(container) && DesiredState === 'running' && Status?.State === 'running',
+    if (this.canCompareWithout(({ ID }) => ID === taskOf(container))) engine.exit(container.id, 1);
+  }
+
+  /** Without another task to compare with, the usual failures rightly count against the canaries. */
+  private canCompareWithout(isLost: (task: Task) => boolean): boolean {
+    const serving = [...this.cluster.leader!.view!.list('Task')].filter(
+      (task) => !isLost(task) && task.DesiredState === 'running' && task.Status?.State === 'running',
     );
-    if (this.usualFailures > 0 && new Set(serving.map(({ Slot }) => Slot)).size <= this.canaries) return;
-    engine.exit(container.id, 1);
+    return this.usualFailures === 0 || new Set(serving.map(({ Slot }) => Slot)).size > this.canaries;
   }
 
   private async drain(): Promise<void> {
     const { nodeID } = this.oneOf(this.cluster.hosts);
+    if (!this.canCompareWithout(({ NodeID }) => NodeID === nodeID)) return;
     for (const Availability of ['drain', 'active'] as const) {
       await this.propose(() => {
         const node = this.cluster.leader!.view!.get('Node', nodeID)!;

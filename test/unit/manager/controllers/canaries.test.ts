@@ -339,6 +339,12 @@ describe('canaries', () => {
     assert.ok(failedOf200(10, 0) >= 195);
   });
 
+  it('are compared with an error rate of zero if no other task has served a request', () => {
+    const alone = { Requests: 1_000, OtherRequests: 0, OtherFailedRequests: 0 };
+    assert.equal(failMoreOften({ ...alone, FailedRequests: 200 }, 0.01, 'final'), true);
+    assert.equal(failMoreOften({ ...alone, FailedRequests: 5 }, 0.01, 'final'), false);
+  });
+
   it('refuse wrong labels by name, with what is allowed', () => {
     const check =
       (labels: object, Mode: object = { Replicated: {} }) =>
