@@ -32,7 +32,7 @@ describe('copies and backups of volumes in a simulated cluster', function () {
   it('are fresh again when a try fails just after the last fault', () =>
     simulateEach('volume-copies', [35040023], '0.5'));
 
-  it('are kept when their source is reported down just before they are discarded', () =>
+  it('stay whole with a seed that once discarded the standby of a lost node', () =>
     simulateEach('volume-copies', [41719015], '0.5'));
 
   it('fail over with seeds that once failed', () => simulateEach('volume-failover', [20, 125], '0.1'));

@@ -205,9 +205,12 @@ describe('automatic failover', () => {
     return cluster;
   }
 
+  function addLease(cluster: DataCluster): void {
+    cluster.commit([{ Action: 'create', Lease: { ID: 'db.1', ServiceName: 'db', Slot: 1, NodeID: 'node1' } }]);
+  }
+
   it('waits for the end of the lease, and counts that time as lost', () => {
-    const Lease = { ID: 'db.1', ServiceName: 'db', Slot: 1, NodeID: 'node1' };
-    const cluster = lost(60, (one) => one.commit([{ Action: 'create', Lease }]));
+    const cluster = lost(60, addLease);
     assert.equal(cluster.store.count('VolumeChange'), 0);
     cluster.now += 19_000;
     cluster.commit([{ Action: 'remove', Kind: 'Lease', ID: 'db.1' }]);
@@ -217,8 +220,7 @@ describe('automatic failover', () => {
   });
 
   it('does not begin if the node is reported back before the plan is committed', () => {
-    const Lease = { ID: 'db.1', ServiceName: 'db', Slot: 1, NodeID: 'node1' };
-    const cluster = lost(60, (one) => one.commit([{ Action: 'create', Lease }]));
+    const cluster = lost(60, addLease);
     cluster.commit([{ Action: 'remove', Kind: 'Lease', ID: 'db.1' }]);
     const { transactions } = createFailoverController(inputs)!.plan(cluster.store, cluster.now, cluster.random);
     cluster.commit([{ Action: 'observe', Node: { ID: 'node1', Status: { State: 'ready' } } }]);
