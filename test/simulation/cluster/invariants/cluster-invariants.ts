@@ -32,6 +32,8 @@ export class ClusterInvariants {
   private readonly unwantedSince = new Map<string, number>();
   /** For how much of that time each had requests in progress. */
   private readonly drained_ms = new Map<string, number>();
+  /** Containers of tasks that restored managers know as not yet placed. */
+  private readonly forgotten = new WeakSet<object>();
   readonly rollouts = new RollingUpdateInvariants();
   readonly displacements = new DisplacementInvariants();
   readonly volumes = new VolumeInvariants();
@@ -61,7 +63,7 @@ export class ClusterInvariants {
       }
     };
     return {
-      created: (taskID) => guarded(() => this.checkOnlyContainer(taskID)),
+      created: (taskID) => guarded(() => this.checkOnlyContainer(host, taskID)),
       started: (taskID) =>
         guarded(() => {
           this.checkOneASlot(taskID);
@@ -71,10 +73,19 @@ export class ClusterInvariants {
     };
   }
 
-  private checkOnlyContainer(taskID: string): void {
+  /** A task that was pending in the backup is placed again, perhaps while its former node is off. That node must stop it on its return, like any unwanted one. */
+  restoreFrom(backup: View): void {
+    for (const { engine } of this.hosts)
+      for (const container of engine.containers.values())
+        if (backup.get('Task', taskOf(container))?.NodeID === '') this.forgotten.add(container);
+  }
+
+  private checkOnlyContainer(creator: Host, taskID: string): void {
     this.counts.containers++;
-    const holders = this.hosts.flatMap(({ name, engine }) =>
-      [...engine.containers.values()].filter((container) => taskOf(container) === taskID).map(() => name),
+    const holders = this.hosts.flatMap((host) =>
+      [...host.engine.containers.values()]
+        .filter((container) => taskOf(container) === taskID && (host === creator || !this.forgotten.has(container)))
+        .map(() => host.name),
     );
     assert.ok(holders.length <= 1, `task ${taskID} has ${holders.length} containers, on ${holders}`);
   }

@@ -84,6 +84,7 @@ export abstract class MachinesScenario extends DataScenario {
       clock,
     );
     cluster.replaceManagers(manager);
+    cluster.checks.restoreFrom(backup);
     await this.complete(
       initialiseFromState(manager.disk.mount(), { id: raftID, nodeID, address }, index, store.snapshot()),
     );

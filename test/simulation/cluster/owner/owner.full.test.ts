@@ -47,6 +47,9 @@ describe('an owner who does ordinary things in random order', function () {
   it('keeps a standby that was filled only after the backup from which the managers are restored', () =>
     simulateEach('owner', [33422029], '0.5'));
 
+  it('places a task again that was pending in the backup of the managers, while its former node is off', () =>
+    simulateEach('owner', [42522004], '0.5'));
+
   it('keeps the backups of lost data when the managers are restored to a time before an empty start', () =>
     simulateEach('owner', [33500018], '0.5'));
 
