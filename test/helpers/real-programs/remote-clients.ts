@@ -10,7 +10,7 @@ import { shoalOutput } from '../lab.js';
 import { freePort } from '../net.js';
 import { useSSHServer } from './ssh-server.js';
 
-const tokenPort = 8443;
+export const tokenPort = 8443;
 /** The `daemonFlags` of a lab whose managers accept access tokens. */
 export const tokenListenerFlags = ['--dashboard-addr', `0.0.0.0:${tokenPort}`];
 

@@ -7,6 +7,7 @@ import { composeLabels } from '../../../src/model/service/compose-labels.js';
 import type { Service } from '../../../src/model/types.js';
 import { shoalVersion } from '../../../src/model/version.js';
 import { api, docker, dockerOutput } from '../lab.js';
+import { tokenPort } from '../real-programs/remote-clients.js';
 import type { useRegistry } from '../registry.js';
 import { converged, nodesOf } from '../service.js';
 import { changeNode } from './change-node.js';
@@ -195,10 +196,10 @@ async function useLevel6({ manager, shoal, file }: Recording): Promise<void> {
   await shoal('stack stop --retry-after 30m --page', file('maintenance.html', '<p>Back soon</p>'), 'forum');
 }
 
-/** Changes by a stack's token, a SQLite file, partial backups, a moved project directory, and the anonymous volume of a removed service. */
+/** Changes by a stack's token, a SQLite file, a direct backup, a moved project directory, and the anonymous volume of a removed service. */
 async function useLevel6Data({ lab, manager, installation, shoal, file }: Recording): Promise<void> {
   const SHOAL_TOKEN = (await shoal('token create --role operate --stack diary writer')).trim();
-  const remote = `--tlsverify --tlscacert ${file('ca.pem', await shoal('swarm ca'))} -H tcp://${manager.address}:8443`;
+  const remote = `--tlsverify --tlscacert ${file('ca.pem', await shoal('swarm ca'))} -H tcp://${manager.address}:${tokenPort}`;
   const [program, ...prefix] = [...lab.clientPrefix(), join(installation, 'bin/shoal'), ...remote.split(' ')];
   const asToken = (line: string) => run(program!, [...prefix, ...line.split(' ')], { env: { SHOAL_TOKEN } });
   await shoal('stack deploy -c', file('diary.yaml', diary()), 'diary');
@@ -208,6 +209,7 @@ async function useLevel6Data({ lab, manager, installation, shoal, file }: Record
   await asToken(`stack deploy -c ${file('diary.yaml', withWeb)} diary`);
   await asToken('service update --env-add A=1 diary_app');
   await shoal('volume move /srv/shoal/diary/project/photos');
+  await asToken('volume backup /srv/shoal/diary/project/photos');
   await asToken('volume backup --command date /srv/shoal/diary/project/photos');
 
   await shoal('service create --name draft --mount target=/drafts shoal/web:1');
