@@ -49,7 +49,7 @@ function applyOperation(staged: StagedChanges, index: number, time: string, oper
   else if (operation.Action === 'observe') observe(staged, index, time, withObject(subject));
   else if (operation.Action === 'check') {
     checkVersion(staged, subject, operation.ExpectedVersion);
-    checkNodeState(staged, subject, operation.ExpectedNodeState);
+    matchNodeState(staged, subject, operation.ExpectedNodeState);
   } else {
     reject(
       'invalid-argument',
@@ -251,7 +251,7 @@ function checkVersion(staged: StagedChanges, { kind, id }: Subject, expected: nu
   if (version !== expected) reject('out-of-sequence', `${kind.toLowerCase()} ${id} changed meanwhile`);
 }
 
-function checkNodeState(staged: StagedChanges, { id }: Subject, expected: string): void {
+function matchNodeState(staged: StagedChanges, { id }: Subject, expected: string): void {
   if (expected !== '' && staged.get('Node', id)?.Status?.State !== expected)
     reject('out-of-sequence', `the state of node ${id} changed meanwhile`);
 }
