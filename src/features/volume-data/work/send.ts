@@ -48,6 +48,9 @@ async function whileUnused(context: WorkContext, read: () => Promise<unknown>): 
   const events = await context.volumes.events(({ name, isWritableMount }) => {
     if (isWritableMount && names.includes(name)) trouble ??= `a container has mounted ${name} during the last pass`;
   });
+  void events.ended.then((why) => {
+    trouble ??= `cannot watch ${names.join(', ')} during the last pass: ${why}`;
+  });
   try {
     await refuseUsers(context, true);
     await read();

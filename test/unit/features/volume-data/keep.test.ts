@@ -22,6 +22,7 @@ class NotingNode {
   failing = '';
   /** What the engine reports during the last pass of a move. */
   volumeEvents: VolumeEvent[] = [];
+  eventsEnded = new Promise<string>(() => {});
   #works: VolumeWorkInit[] = [];
   readonly #worker: VolumeWorker;
 
@@ -51,7 +52,7 @@ class NotingNode {
     };
     const events = async (call: (event: VolumeEvent) => void) => {
       for (const event of this.volumeEvents) call(event);
-      return { close() {} };
+      return { ended: this.eventsEnded, close() {} };
     };
     const engine = { volumes: { events } };
     const node = { nodeID: 'a', engine, clock: this.clock, send };
@@ -157,8 +158,7 @@ describe('the work that keeps a standby copy', () => {
 });
 
 describe('the last pass of a move', () => {
-  async function statusAfter(...events: VolumeEvent[]) {
-    const node = new NotingNode();
+  async function statusAfter(events: VolumeEvent[], node = new NotingNode()) {
     await node.follow(move('more'));
     node.isRunning = false;
     node.volumeEvents = events;
@@ -167,12 +167,19 @@ describe('the last pass of a move', () => {
   }
 
   it('fails if a container has mounted the volume for writing', async () => {
-    const { State, Err } = await statusAfter({ kind: 'mount', name: 'data', isWritableMount: true });
+    const { State, Err } = await statusAfter([{ kind: 'mount', name: 'data', isWritableMount: true }]);
     assert.deepEqual([State, Err], ['failed', 'a container has mounted data during the last pass']);
+  });
+
+  it('fails if the engine stops reporting events, as a writer could come and go unseen', async () => {
+    const node = new NotingNode();
+    node.eventsEnded = Promise.resolve('the event stream ended');
+    const { State, Err } = await statusAfter([], node);
+    assert.deepEqual([State, Err], ['failed', 'cannot watch data during the last pass: the event stream ended']);
   });
 
   it('succeeds while the prune protection replaces its container, which Docker 20.10 also reports as a creation', async () => {
     const events = (['create', 'mount'] as const).map((kind) => ({ kind, name: 'data', isWritableMount: false }));
-    assert.equal((await statusAfter(...events)).State, 'done');
+    assert.equal((await statusAfter(events)).State, 'done');
   });
 });
