@@ -190,6 +190,12 @@ export function constraintAdvice(
   return `to run where the data is: ${update('--detach', ...flags)}; to start with an empty volume elsewhere: ${empty}`;
 }
 
+/** Starts the waiting tasks on that node, with whatever it has at the paths of their host directories. */
+export function startOnCommand(service: Service, target: Node): string {
+  const pin = ['--constraint-add', `node.hostname==${target.Description?.Hostname}`];
+  return shoal('service update', ...constraintFlags(service, target), ...pin, '--start-empty', service.Spec!.Name);
+}
+
 function constraintFlags({ Spec }: Service, target: Node | undefined): string[] {
   return (Spec?.TaskTemplate?.Placement?.Constraints ?? [])
     .filter((constraint) => target !== undefined && !satisfies(target, parseConstraints([constraint])))

@@ -15,7 +15,7 @@ import { tasksOfUse } from '../api/describe-move.js';
 import { blockedFailovers } from '../failover/host-paths.js';
 import { automaticPromotion, type LostVolumes, lostVolumes } from '../failover/lost-volumes.js';
 import { type LostGroup, lostGroups } from './lost-groups.js';
-import { RecoveryOptions } from './recovery-options.js';
+import { RecoveryOptions, startOnCommand } from './recovery-options.js';
 
 export const lostVolumesStatus: FeatureStatus = {
   problems(view, now_ms) {
@@ -97,8 +97,9 @@ function lostProblem(
 
 /** Nodes report no host directories, and without a volume nothing shows whether a machine has kept its disk. */
 function directoryAdvice(view: View, { node, names }: LostGroup, waiting: Service | undefined): string {
-  const hostname = rejoinedNodes(view).get(node.ID)?.Description?.Hostname;
+  const successor = rejoinedNodes(view).get(node.ID);
+  const hostname = successor?.Description?.Hostname;
   if (!hostname || !waiting || !names.every(isDirectoryName)) return '';
-  const command = `shoal service update --constraint-add node.hostname==${hostname} --start-empty ${waiting.Spec?.Name}`;
+  const command = startOnCommand(waiting, successor);
   return `Shoal cannot see whether ${hostname} has kept its directories. If it has, "${command}" uses them as they are.`;
 }

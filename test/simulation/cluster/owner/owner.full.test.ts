@@ -50,6 +50,9 @@ describe('an owner who does ordinary things in random order', function () {
   it('places a task again that was pending in the backup of the managers, while its former node is off', () =>
     simulateEach('owner', [42522004], '0.5'));
 
+  it("uses a rejoined machine's directory, although a constraint names another node", () =>
+    simulateEach('owner', [42622059], '0.5'));
+
   it('keeps the backups of lost data when the managers are restored to a time before an empty start', () =>
     simulateEach('owner', [33500018], '0.5'));
 

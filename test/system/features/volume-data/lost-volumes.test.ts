@@ -105,15 +105,15 @@ describe('a lost volume', () => {
     });
   }
 
-  itInFull(
-    'that is a host directory is used as it is once the owner confirms that its machine has kept it',
-    async () => {
+  for (const constraint of ['node.platform.os!=windows', "'node.id == node1'"]) {
+    it(`that is a host directory is used as it is once the owner confirms that its machine has kept it, with ${constraint}`, async () => {
       await deployWithDirectory();
+      await cluster.run(`shoal service update -d --constraint-add ${constraint} db`);
       cluster.reinstall();
       await cluster.run((await cluster.problems('volume-lost'))[0]!.Details.split('"')[1]!);
       assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [['new'], []]);
-    },
-  );
+    });
+  }
 
   itInFull('is waited for after the former node of a reinstalled machine is removed', async () => {
     await deployWithBackup();
