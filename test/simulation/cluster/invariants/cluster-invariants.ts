@@ -82,9 +82,12 @@ export class ClusterInvariants {
 
   private checkOnlyContainer(creator: Host, taskID: string): void {
     this.counts.containers++;
+    const placedOn = this.latest()?.get('Task', taskID)?.NodeID;
+    const isExcused = (host: Host, container: object) =>
+      this.forgotten.has(container) && host !== creator && host.nodeID !== placedOn;
     const holders = this.hosts.flatMap((host) =>
       [...host.engine.containers.values()]
-        .filter((container) => taskOf(container) === taskID && (host === creator || !this.forgotten.has(container)))
+        .filter((container) => taskOf(container) === taskID && !isExcused(host, container))
         .map(() => host.name),
     );
     assert.ok(holders.length <= 1, `task ${taskID} has ${holders.length} containers, on ${holders}`);

@@ -53,6 +53,9 @@ describe('an owner who does ordinary things in random order', function () {
   it("uses a rejoined machine's directory, although a constraint names another node", () =>
     simulateEach('owner', [42622059], '0.5'));
 
+  it('learns which constraint ties a task without data to a node that is down', () =>
+    simulateEach('owner', [42700462], '0.5'));
+
   it('keeps the backups of lost data when the managers are restored to a time before an empty start', () =>
     simulateEach('owner', [33500018], '0.5'));
 

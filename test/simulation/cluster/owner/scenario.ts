@@ -298,8 +298,9 @@ class OwnerScenario extends Owner {
       if (database.isServing) return this.data.check();
       const { commands, output } = await this.readAdvice();
       const left = this.backupsAndCopies().filter(({ host }) => host === undefined || this.isOn(host));
-      // Data must come with a command. Without any, the owner may have to drop a constraint that names a removed node.
-      const [, unmet] = /^ *(\S+) fails on .* change the constraints\./m.exec(output) ?? [];
+      // Data must come with a command. Without any, the owner may have to drop a constraint that names a node that is removed or down.
+      const [, unmet] =
+        /^ *(\S+) fails on .* (?:change the constraints|restart one that is down)\./m.exec(output) ?? [];
       if (unmet && left.length === 0) commands.push(`shoal service update --detach --constraint-rm ${unmet} db`);
       const [command] = commands.filter((one) => left.length === 0 || !one.includes('--start-empty'));
       assert.ok(command && round < 6, `the status shows no way to ${left.map(describeState).at(-1)}\n${output}`);
