@@ -72,9 +72,29 @@ export class RecoveryOptions {
   }
 
   startEmpty(service: Service): RecoveryOption {
-    const flags = [...constraintFlags(service, this.#targets[0]), '--start-empty'];
     const action = `start with an empty volume${this.lost.cause === 'missing' ? '' : ' elsewhere'}`;
-    return { action, command: shoal('service update', ...flags, service.Spec!.Name) };
+    return { action, command: this.#giveUp(service, this.#targets[0]) };
+  }
+
+  /** Pins the service to that node, where it uses whatever is at the paths of its host directories. */
+  startOn(service: Service, target: Node): string {
+    return this.#giveUp(service, target, '--constraint-add', `node.hostname==${target.Description?.Hostname}`);
+  }
+
+  /** The services that share the volumes follow this one. */
+  #giveUp(service: Service, target: Node | undefined, ...more: string[]): string {
+    const others = this.#services.filter(({ ID }) => ID !== service.ID);
+    const flags = [...constraintFlags(service, target), ...more, '--start-empty'];
+    return [...this.#constraintUpdates(others, target), shoal('service update', ...flags, service.Spec!.Name)].join(
+      ' && ',
+    );
+  }
+
+  #constraintUpdates(services: readonly Service[], target: Node | undefined): string[] {
+    return services.flatMap((service) => {
+      const flags = this.isVisible(stackOf(service)) ? constraintFlags(service, target) : [];
+      return flags.length === 0 ? [] : shoal('service update --detach', ...flags, service.Spec!.Name);
+    });
   }
 
   #promote(copy: VolumeCopy): RecoveryOption {
@@ -148,10 +168,7 @@ export class RecoveryOptions {
   }
 
   #onto(target: Node | undefined, action: string, command: string): RecoveryOption {
-    const updates = this.#services.flatMap((service) => {
-      const flags = this.isVisible(stackOf(service)) ? constraintFlags(service, target) : [];
-      return flags.length === 0 ? [] : shoal('service update --detach', ...flags, service.Spec!.Name);
-    });
+    const updates = this.#constraintUpdates(this.#services, target);
     const stranded = this.lost.group.uses
       .filter(({ ServiceName }) =>
         this.#services.some((one) => one.Spec?.Name === ServiceName && this.isVisible(stackOf(one))),
@@ -188,12 +205,6 @@ export function constraintAdvice(
   const update = (...words: string[]) => shoal('service update', ...words, service.Spec!.Name);
   const empty = isOthersData ? update('--volume-placement', 'ignore') : update('--start-empty');
   return `to run where the data is: ${update('--detach', ...flags)}; to start with an empty volume elsewhere: ${empty}`;
-}
-
-/** Starts the waiting tasks on that node, with whatever it has at the paths of their host directories. */
-export function startOnCommand(service: Service, target: Node): string {
-  const pin = ['--constraint-add', `node.hostname==${target.Description?.Hostname}`];
-  return shoal('service update', ...constraintFlags(service, target), ...pin, '--start-empty', service.Spec!.Name);
 }
 
 function constraintFlags({ Spec }: Service, target: Node | undefined): string[] {

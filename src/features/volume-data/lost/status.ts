@@ -15,7 +15,7 @@ import { tasksOfUse } from '../api/describe-move.js';
 import { blockedFailovers } from '../failover/host-paths.js';
 import { automaticPromotion, type LostVolumes, lostVolumes } from '../failover/lost-volumes.js';
 import { type LostGroup, lostGroups } from './lost-groups.js';
-import { RecoveryOptions, startOnCommand } from './recovery-options.js';
+import { RecoveryOptions } from './recovery-options.js';
 
 export const lostVolumesStatus: FeatureStatus = {
   problems(view, now_ms) {
@@ -77,18 +77,21 @@ function lostProblem(
   const [first, ...others] = options
     .withData()
     .map(({ action, command }) => ({ Remedy: `Or ${action}; later writes are lost:`, Command: command }));
-  // Services that share the volumes follow the first.
   const waiting = view.get(
     'Service',
     tasks.find(({ NodeID, Status }) => NodeID === '' || hasReason(Status, 'volume-empty'))?.ServiceID ?? '',
   );
+  // A constraint would also pin the replicas whose data is elsewhere.
+  const canPin =
+    waiting && [...view.tasksOfService(waiting.ID)].every((task) => !isDesiredUp(task) || tasks.includes(task));
+  const advice = canPin ? directoryAdvice(view, lost, options, waiting) : '';
   if (waiting !== undefined) {
     const Remedy = `As a last resort, give up the data, and start all waiting tasks of ${waiting.Spec?.Name} empty:`;
     others.push({ Remedy, Command: options.startEmpty(waiting).command });
   }
   return {
     ...problem,
-    Details: refusal ? `Automatic failover is blocked: ${refusal}.` : directoryAdvice(view, lost, waiting),
+    Details: refusal ? `Automatic failover is blocked: ${refusal}.` : advice,
     Remedy: `${wait}: no data is lost that way. ${first?.Remedy ?? 'No usable copy or backup is known.'}`,
     Command: first?.Command ?? '',
     Alternatives: others,
@@ -96,10 +99,10 @@ function lostProblem(
 }
 
 /** Nodes report no host directories, and without a volume nothing shows whether a machine has kept its disk. */
-function directoryAdvice(view: View, { node, names }: LostGroup, waiting: Service | undefined): string {
+function directoryAdvice(view: View, { node, names }: LostGroup, options: RecoveryOptions, waiting: Service): string {
   const successor = rejoinedNodes(view).get(node.ID);
   const hostname = successor?.Description?.Hostname;
-  if (!hostname || !waiting || !names.every(isDirectoryName)) return '';
-  const command = startOnCommand(waiting, successor);
+  if (!hostname || !names.every(isDirectoryName)) return '';
+  const command = options.startOn(waiting, successor);
   return `Shoal cannot see whether ${hostname} has kept its directories. If it has, "${command}" uses them as they are.`;
 }

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import type { Problem } from '../../../../src/model/status/report.js';
 import { directoryVolumeName } from '../../../../src/model/volume/aliases.js';
 import { bucket } from '../../../helpers/backup-cluster.js';
 import { RecoveringCluster } from '../../../helpers/recovering-cluster.js';
 import { hasAllCases, itInFull } from '../../../helpers/seeds.js';
+import { commandIn } from '../../../helpers/suggested-commands.js';
 
 const backups = (repository = bucket) =>
   `--volume-backup manual --volume-backup-repository ${repository} --volume-backup-password key`;
@@ -110,10 +112,36 @@ describe('a lost volume', () => {
       await deployWithDirectory();
       await cluster.run(`shoal service update -d --constraint-add ${constraint} db`);
       cluster.reinstall();
-      await cluster.run((await cluster.problems('volume-lost'))[0]!.Details.split('"')[1]!);
+      await cluster.run(commandIn((await cluster.problems('volume-lost'))[0]!.Details));
       assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [['new'], []]);
     });
   }
+
+  for (const [choice, commandOf] of Object.entries({
+    'as it is': ({ Details }: Problem) => commandIn(Details),
+    empty: ({ Alternatives }: Problem) => Alternatives!.at(-1)!.Command,
+  })) {
+    it(`that is a shared host directory is used ${choice} by all services, although their constraints name the former node`, async () => {
+      const flags =
+        '--mount type=bind,source=/srv/app,target=/data --volume-directories /srv/app --constraint node.id==node1';
+      for (const name of ['db', 'worker'])
+        await cluster.run(`shoal service create -d --no-resolve-image --name ${name} ${flags} ${backups()} db:1`);
+      cluster.reinstall();
+      await cluster.run(commandOf((await cluster.problems('volume-lost'))[0]!));
+      assert.deepEqual([cluster.nodes.nodesOf('db'), cluster.nodes.nodesOf('worker')], [['new'], ['new']]);
+    });
+  }
+
+  it('that is a host directory gets no advice that would pin the other replicas to its machine', async () => {
+    await deployWithDirectory();
+    await cluster.run('shoal service update -d --replicas 2 --replicas-max-per-node 1 db');
+    assert.deepEqual(cluster.nodes.nodesOf('db'), ['node1', 'node2']);
+    cluster.reinstall();
+    assert.deepEqual(
+      (await cluster.problems('volume-lost')).map(({ Details }) => Details),
+      [''],
+    );
+  });
 
   itInFull('is waited for after the former node of a reinstalled machine is removed', async () => {
     await deployWithBackup();
