@@ -16,6 +16,8 @@ describe('services with random combinations of all features', function () {
 
   it('complete the update of a global service during which a node joins', () => simulateEach('features', [2], '0.5'));
 
+  it('update a service just after its last hostname was removed', () => simulateEach('features', [42810012], '0.5'));
+
   it('cancel a start-first move when the drain ends first', () => simulateEach('features', [231765754], '0.1'));
 
   it("do not blame a server's release for the errors of a site that was changed later", () =>
