@@ -371,7 +371,7 @@ export class Dispatcher {
     for (const { kind, id, before, after } of commit.changes) {
       if (kind === 'Task') {
         this.assignments.recordTaskChange(before as Task | undefined, after as Task | undefined);
-        const beginsToDrain = this.drains.taskChanged(id, after as Task | undefined);
+        const beginsToDrain = this.drains.taskChanged(id, before as Task | undefined, after as Task | undefined);
         ends ||= beginsToDrain || isBeingStopped(before as Task | undefined, after as Task | undefined);
       } else if (kind === 'Cluster') {
         this.trust.publishRoots();

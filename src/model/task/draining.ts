@@ -12,9 +12,11 @@ export const drainLimits = {
 export const hasDrainLimits = (cluster: Cluster | undefined): boolean =>
   settingOf('drain-timeout', cluster) === 'separate';
 
-/** Whether the task runs, has an address that clients connect to, and is to stop. */
-export function mustDrain(task: Task): boolean {
-  return isStopRequested(task.DesiredState) && task.Status?.State === 'running' && task.Status.Addresses.length > 0;
+export const hasAddress = ({ Status }: Task): boolean => Boolean(Status?.Addresses.length);
+
+/** Whether the task runs, may have clients, and is to stop. */
+export function mustDrain(task: Task, hadAddress = false): boolean {
+  return isStopRequested(task.DesiredState) && task.Status?.State === 'running' && (hadAddress || hasAddress(task));
 }
 
 const streamsSuffix = '/streams';

@@ -13,6 +13,6 @@ export function connectedTasks(store: View, session: Session, reported: readonly
   const entryOf = (id: string, reportedAs = id) => (entries.has(streamsOf(reportedAs)) ? streamsOf(id) : id);
   const known = reported.filter((id) => store.get('Task', id) !== undefined).map((id) => entryOf(id));
   if (!reported.includes(formerTasks)) return known;
-  session.possibleFormerTasks ??= [...store.list('Task')].filter(mustDrain).map(({ ID }) => ID);
+  session.possibleFormerTasks ??= [...store.list('Task')].filter((task) => mustDrain(task)).map(({ ID }) => ID);
   return [...known, ...session.possibleFormerTasks.map((id) => entryOf(id, formerTasks))];
 }

@@ -1,4 +1,3 @@
-import { mustDrain } from '../../../model/task/draining.js';
 import type { Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ManagerAddress } from '../publishing/managers.js';
@@ -40,7 +39,7 @@ export class DrainCoordinator {
   constructor(private readonly options: DrainCoordinatorOptions) {
     this.gate = new DrainGate(options.store, () => Math.max(options.lost_ms(), options.heartbeatPeriod.moveWindow_ms));
     this.idleness = new Idleness(options.clock);
-    for (const task of options.store.list('Task')) this.taskChanged(task.ID, task);
+    for (const task of options.store.list('Task')) this.taskChanged(task.ID, undefined, task);
     this.peers = new ManagerPeers({
       ...options,
       onProgress: (nodeID, progress) => {
@@ -106,9 +105,10 @@ export class DrainCoordinator {
   }
 
   /** To be called for every change of a task. Whether managers may hold it back from now on. */
-  taskChanged(id: string, task: Task | undefined): boolean {
+  taskChanged(id: string, before: Task | undefined, after: Task | undefined): boolean {
+    this.gate.recordTaskChange(id, before, after);
     const drained = this.draining.size > 0 && this.draining.delete(id);
-    if (task === undefined || !mustDrain(task)) return false;
+    if (after === undefined || !this.gate.appliesTo(after)) return false;
     this.draining.add(id);
     return !drained;
   }

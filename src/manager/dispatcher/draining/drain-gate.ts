@@ -1,4 +1,4 @@
-import { drainLimits, hasDrainLimits, mustDrain, streamsOf } from '../../../model/task/draining.js';
+import { drainLimits, hasAddress, hasDrainLimits, mustDrain, streamsOf } from '../../../model/task/draining.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import { drainTime_ms_max, stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import type { Task } from '../../../model/types.js';
@@ -36,6 +36,8 @@ export class DrainGate {
   private readonly silentSince = new Map<string, number>();
   /** Since when each task has been held back, and the `discoveryTime_ms` of its service then. */
   private readonly waiting = new Map<string, { since: number; discovery_ms: number }>();
+  /** Running tasks that have lost their last address. Nodes may still have routes or connections to them. */
+  readonly #formerlyReachable = new Set<string>();
 
   constructor(
     private readonly store: View,
@@ -62,9 +64,18 @@ export class DrainGate {
     if (this.progress.delete(nodeID)) this.silentSince.set(nodeID, now_ms);
   }
 
+  recordTaskChange(id: string, before: Task | undefined, after: Task | undefined): void {
+    if (after?.Status?.State !== 'running' || hasAddress(after)) this.#formerlyReachable.delete(id);
+    else if (before !== undefined && hasAddress(before)) this.#formerlyReachable.add(id);
+  }
+
+  appliesTo(task: Task): boolean {
+    return mustDrain(task, this.#formerlyReachable.has(task.ID));
+  }
+
   /** Whether a task that is to stop must still be sent to its node as running. Such tasks are remembered, see `waitingTasks`. */
   mustKeepRunning(task: Task, now_ms: number): boolean {
-    const wait = mustDrain(task) ? (this.waiting.get(task.ID) ?? this.beginWait(task, now_ms)) : undefined;
+    const wait = this.appliesTo(task) ? (this.waiting.get(task.ID) ?? this.beginWait(task, now_ms)) : undefined;
     if (wait !== undefined) {
       const waited_ms = now_ms - wait.since;
       const awaitsProxies = waited_ms < wait.discovery_ms && hasTaskInRotation(this.store, task);
@@ -134,9 +145,9 @@ export class DrainGate {
   }
 }
 
-/** Another task waits for the resources of a preempted task, and for a lease, as held clients do for the last task. */
+/** Another task waits for the resources of a preempted task, and for a lease, as held clients do for the last task. The successor of a task without an address waits only briefly. */
 function limitsOf(view: View, task: Task) {
-  if (isPreempted(task) || task.Spec?.LeaseMilliseconds !== undefined) return drainLimits.held;
+  if (isPreempted(task) || task.Spec?.LeaseMilliseconds !== undefined || !hasAddress(task)) return drainLimits.held;
   for (const other of view.tasksOfService(task.ServiceID))
     if (other.DesiredState === 'running' && isTaskReady(other)) return drainLimits.served;
   return drainLimits.held;

@@ -1,5 +1,6 @@
 import { silencePeriod_ms } from '../../../model/node/mass-silence.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
+import { hasAddress } from '../../../model/task/draining.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import type { Task } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
@@ -72,7 +73,6 @@ function hasLastingData({ context, now }: ServiceReconciler, task: Task): boolea
 /** Whether a stand-in takes traffic that the task would not. Otherwise one change of the routes exchanges them, and the stand-in stops after that. */
 function servesLess({ nodes }: ServiceReconciler, slot: Slot, task: Task): boolean {
   const isSeenReady = isTaskReady(task) && !nodes.get(task.NodeID)?.Status?.HasUncheckedTasks;
-  const hasAddress = ({ Status }: Task) => Boolean(Status?.Addresses.length);
   return slot.live.some((other) => isTaskReady(other) && (!isSeenReady || (hasAddress(other) && !hasAddress(task))));
 }
 

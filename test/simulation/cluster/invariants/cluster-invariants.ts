@@ -136,7 +136,6 @@ export class ClusterInvariants {
     const since = this.endingSince.get(taskID);
     const waited_ms = since === undefined ? 0 : this.world.now_ms - since;
     if (task !== undefined && waited_ms >= stopGracePeriod_ms(task.Spec)) return;
-    if (task !== undefined && hasLostAllRoutes(view!, task)) return;
     for (const host of routing) {
       const involved = [owner.name, host.name, this.holderOf(owner, view), this.holderOf(host, view)];
       if (involved.some((name) => this.links.calm_ms(name) < calmForDrain_ms)) this.counts.excused++;
@@ -235,13 +234,6 @@ export class ClusterInvariants {
       }
     }
   }
-}
-
-/** The owner has removed its service's last port or hostname. A node that lags behind fails such a request either way. */
-function hasLostAllRoutes(view: View, { ServiceID, Status }: Task): boolean {
-  const spec = view.get('Service', ServiceID)?.Spec;
-  if (!spec || Status?.Addresses.length !== 0) return false;
-  return !spec.EndpointSpec?.Ports.length && !Object.keys(spec.Labels).some((label) => label.startsWith('shoal.http.'));
 }
 
 /** What a host's engine is called where trouble is remembered. */

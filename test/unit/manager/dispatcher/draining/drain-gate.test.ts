@@ -64,6 +64,20 @@ describe('the drain gate', () => {
     assert.ok(gate.mustKeepRunning(task({ DesiredState: 'remove' }), 0));
   });
 
+  it('holds a task back that has lost its last address, until nodes have dropped its route and its connections', () => {
+    const gate = gateOf('m');
+    const unreachable = { Status: { State: 'running' } } as const;
+    gate.recordTaskChange('t', task({ DesiredState: 'running' }), task({ DesiredState: 'running', ...unreachable }));
+    gate.recordTaskChange('t', task({ DesiredState: 'running', ...unreachable }), task(unreachable));
+    const isHeld = (progress: ReturnType<typeof at>) => {
+      gate.setProgress('m', progress);
+      return gate.mustKeepRunning(task(unreachable), 0);
+    };
+    assert.deepEqual([at(9), at(10, 't'), at(10)].map(isHeld), [true, true, false]);
+    gate.recordTaskChange('t', task(unreachable), undefined);
+    assert.equal(isHeld(at(9)), false, 'a removed task is forgotten');
+  });
+
   it('holds no longer than the stop grace period, ten seconds by default', () => {
     const gate = gateOf('m');
     gate.setProgress('m', at(1));
