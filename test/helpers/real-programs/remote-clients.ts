@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Lab } from '../../../src/lab/lab.js';
-import { type CommandOutput, tryRun } from '../../../src/lab/run.js';
+import { type CommandOutput, run, tryRun } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { shoalOutput } from '../lab.js';
 import { freePort } from '../net.js';
@@ -32,6 +32,13 @@ export function clientWith(variables: Record<string, string>): RemoteClient {
     sh: (script) => tryRun('bash', ['--norc', '-o', 'pipefail', '-c', script], { env }),
     spawn: (...args) => spawn('shoal', args, { env: { ...process.env, ...env } }),
   };
+}
+
+/** Runs `program` with an access token in the lab's client namespace, against the first host. Rejects if the command fails. */
+export function tokenClient(lab: Lab, caFile: string, token: string, program = join(packageRoot(), 'bin/shoal')) {
+  const remote = ['--tlsverify', '--tlscacert', caFile, '-H', `tcp://${lab.hosts[0]!.address}:${tokenPort}`];
+  const [first, ...prefix] = [...lab.clientPrefix(), program, ...remote];
+  return (...args: string[]) => run(first!, [...prefix, ...args], { env: { SHOAL_TOKEN: token } });
 }
 
 const relayProgram = `const [from, to] = JSON.parse(process.argv[1]);

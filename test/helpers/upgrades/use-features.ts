@@ -2,12 +2,11 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import { run } from '../../../src/lab/run.js';
 import { composeLabels } from '../../../src/model/service/compose-labels.js';
 import type { Service } from '../../../src/model/types.js';
 import { shoalVersion } from '../../../src/model/version.js';
 import { api, docker, dockerOutput } from '../lab.js';
-import { tokenPort } from '../real-programs/remote-clients.js';
+import { tokenClient } from '../real-programs/remote-clients.js';
 import type { useRegistry } from '../registry.js';
 import { converged, nodesOf } from '../service.js';
 import { changeNode } from './change-node.js';
@@ -197,11 +196,10 @@ async function useLevel6({ manager, shoal, file }: Recording): Promise<void> {
 }
 
 /** Changes by a stack's token, a SQLite file, a direct backup, a moved project directory, and the anonymous volume of a removed service. */
-async function useLevel6Data({ lab, manager, installation, shoal, file }: Recording): Promise<void> {
-  const SHOAL_TOKEN = (await shoal('token create --role operate --stack diary writer')).trim();
-  const remote = `--tlsverify --tlscacert ${file('ca.pem', await shoal('swarm ca'))} -H tcp://${manager.address}:${tokenPort}`;
-  const [program, ...prefix] = [...lab.clientPrefix(), join(installation, 'bin/shoal'), ...remote.split(' ')];
-  const asToken = (line: string) => run(program!, [...prefix, ...line.split(' ')], { env: { SHOAL_TOKEN } });
+async function useLevel6Data({ lab, installation, shoal, file }: Recording): Promise<void> {
+  const token = (await shoal('token create --role operate --stack diary writer')).trim();
+  const client = tokenClient(lab, file('ca.pem', await shoal('swarm ca')), token, join(installation, 'bin/shoal'));
+  const asToken = (line: string) => client(...line.split(' '));
   await shoal('stack deploy -c', file('diary.yaml', diary()), 'diary');
   await shoal('exec -T diary_app sh -c', `printf 'SQLite format 3\\0' > /diary.db; touch /photos/first`);
   // On that network, the name "web" is taken.

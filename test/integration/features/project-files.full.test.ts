@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { run as runProgram } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { eventually } from '../../helpers/eventually.js';
 import { docker, formCluster, shoal, shoalOutput, useTestLab } from '../../helpers/lab.js';
 import { type ProjectDirectory, useProjects } from '../../helpers/project-directory.js';
-import { tokenListenerFlags } from '../../helpers/real-programs/remote-clients.js';
+import { tokenClient, tokenListenerFlags } from '../../helpers/real-programs/remote-clients.js';
 
 const web = 'image: "shoal/web:1", stop_grace_period: 1s';
 
@@ -162,11 +161,9 @@ describe('a Compose project on an engine with user namespaces', function () {
 
   it("is deployed, changed and rolled back with its stack's token, and keeps its data", async () => {
     const host = lab().hosts[0]!;
-    const SHOAL_TOKEN = (await shoalOutput(host, 'token', 'create', '--role=operate', '--stack=shop', 'ci')).trim();
+    const token = (await shoalOutput(host, 'token', 'create', '--role=operate', '--stack=shop', 'ci')).trim();
     const ca = `${newProject({ 'ca.pem': await shoalOutput(host, 'swarm', 'ca') }).path}/ca.pem`;
-    const remote = ['--tlsverify', '--tlscacert', ca, '-H', `tcp://${host.address}:8443`];
-    const [program, ...prefix] = [...lab().clientPrefix(), `${packageRoot()}/bin/shoal`, ...remote];
-    const asToken = (...args: string[]) => runProgram(program!, [...prefix, ...args], { env: { SHOAL_TOKEN } });
+    const asToken = tokenClient(lab(), ca, token);
     await assert.rejects(asToken('swarm', 'join-token', 'worker'), /needs the role admin/);
     const volumes = [
       './data/db:/db:Z',
