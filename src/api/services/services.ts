@@ -44,6 +44,7 @@ import { resolveReference } from '../objects/resolve-reference.js';
 import { dataLossChoice, reviewChange, reviewStackRemoval } from '../objects/review-change.js';
 import { checkVolumes } from '../volumes/check-volumes.js';
 import { copyWarningsOfGivingUp } from '../volumes/copy-warnings.js';
+import { checkEmptyStart } from '../volumes/empty-start.js';
 import { keepsMixedImages, pinServiceImage } from './image-pins.js';
 import { generateServiceName } from './name-generator.js';
 import { applyNetworkOptions } from './network-options.js';
@@ -192,6 +193,7 @@ async function update(api: Api, context: RequestContext): Promise<void> {
       if (keepsMixedImages(current, service.Spec!)) service.UpdateStatus = updateInProgress(timestamp(api.clock));
     }
     const givingUp = startsEmpty ? giveUpVolumes(withAllVolumes(view), current, api.clock.now()) : [];
+    if (startsEmpty) warnings.push(...checkEmptyStart(view, service, dataLossChoice(context) === 'accept'));
     warnings.push(...copyWarningsOfGivingUp(view, givingUp));
     warnings.push(...checkVolumes(context.caller, view, service, rollback !== ''));
     await authorizeImage(api, context, view, service);

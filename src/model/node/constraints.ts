@@ -117,6 +117,11 @@ export function constraintMatcher(expressions: readonly string[]): (node: Node) 
   }
 }
 
+/** The spec's constraints that exclude the node, as they are written. */
+export function unmetConstraints(node: Node, spec: TaskSpec | null | undefined): string[] {
+  return (spec?.Placement?.Constraints ?? []).filter((constraint) => !constraintMatcher([constraint])(node));
+}
+
 /** Those of the nodes that the spec's constraints allow, whatever their state. */
 export function nodesSatisfying(nodes: Iterable<Node>, spec: TaskSpec | null | undefined): Node[] {
   return [...nodes].filter(constraintMatcher(spec?.Placement?.Constraints ?? []));

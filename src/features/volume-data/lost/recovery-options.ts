@@ -2,7 +2,7 @@ import { backupsOfVolume, copiesOfVolume } from '../../../manager/volumes/lost-d
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { copiesToContinueFrom, isCopyReported } from '../../../manager/volumes/standby.js';
 import { isSchedulable } from '../../../model/node/availability.js';
-import { parseConstraints, satisfies } from '../../../model/node/constraints.js';
+import { unmetConstraints } from '../../../model/node/constraints.js';
 import { nodeDisplayName, nodeReference } from '../../../model/node/node-names.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
@@ -208,9 +208,8 @@ export function constraintAdvice(
 }
 
 function constraintFlags({ Spec }: Service, target: Node | undefined): string[] {
-  return (Spec?.TaskTemplate?.Placement?.Constraints ?? [])
-    .filter((constraint) => target !== undefined && !satisfies(target, parseConstraints([constraint])))
-    .flatMap((constraint) => ['--constraint-rm', constraint]);
+  const unmet = target === undefined ? [] : unmetConstraints(target, Spec?.TaskTemplate);
+  return unmet.flatMap((constraint) => ['--constraint-rm', constraint]);
 }
 
 function shoal(subcommand: string, ...words: string[]): string {

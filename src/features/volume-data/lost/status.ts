@@ -40,6 +40,9 @@ const wording: Readonly<Record<LostGroup['cause'] | 'emptied', readonly [string,
   missing: ['no longer has', 'If a disk is not mounted, mount it, restart the engine and wait'],
 };
 
+const desiredTasksOf = (view: View, { group }: LostGroup) =>
+  group.uses.flatMap((use) => tasksOfUse(view, use)).filter(isDesiredUp);
+
 function lostProblem(
   view: View,
   lost: LostGroup,
@@ -47,7 +50,7 @@ function lostProblem(
   now_ms: number,
 ): Problem | undefined {
   const { group, names, cause } = lost;
-  const tasks = group.uses.flatMap((use) => tasksOfUse(view, use)).filter(isDesiredUp);
+  const tasks = desiredTasksOf(view, lost);
   // Without a task, nothing could end the problem of data that is gone for good.
   const isUsed =
     cause === 'down' ? group.uses.some((use) => view.byName('Service', use.ServiceName)) : tasks.length > 0;
@@ -81,17 +84,13 @@ function lostProblem(
     'Service',
     tasks.find(({ NodeID, Status }) => NodeID === '' || hasReason(Status, 'volume-empty'))?.ServiceID ?? '',
   );
-  // A constraint would also pin the replicas whose data is elsewhere.
-  const canPin =
-    waiting && [...view.tasksOfService(waiting.ID)].every((task) => !isDesiredUp(task) || tasks.includes(task));
-  const advice = canPin ? directoryAdvice(view, lost, options, waiting) : '';
   if (waiting !== undefined) {
     const Remedy = `As a last resort, give up the data, and start all waiting tasks of ${waiting.Spec?.Name} empty:`;
     others.push({ Remedy, Command: options.startEmpty(waiting).command });
   }
   return {
     ...problem,
-    Details: refusal ? `Automatic failover is blocked: ${refusal}.` : advice,
+    Details: refusal ? `Automatic failover is blocked: ${refusal}.` : directoryAdvice(view, lost, options, waiting),
     Remedy: `${wait}: no data is lost that way. ${first?.Remedy ?? 'No usable copy or backup is known.'}`,
     Command: first?.Command ?? '',
     Alternatives: others,
@@ -99,10 +98,13 @@ function lostProblem(
 }
 
 /** Nodes report no host directories, and without a volume nothing shows whether a machine has kept its disk. */
-function directoryAdvice(view: View, { node, names }: LostGroup, options: RecoveryOptions, waiting: Service): string {
-  const successor = rejoinedNodes(view).get(node.ID);
+function directoryAdvice(view: View, lost: LostGroup, options: RecoveryOptions, waiting: Service | undefined): string {
+  const successor = rejoinedNodes(view).get(lost.node.ID);
   const hostname = successor?.Description?.Hostname;
-  if (!hostname || !names.every(isDirectoryName)) return '';
+  if (!waiting || !hostname || !lost.names.every(isDirectoryName)) return '';
+  // A constraint would also pin the replicas whose data is elsewhere.
+  const affected = desiredTasksOf(view, lost);
+  if ([...view.tasksOfService(waiting.ID)].some((task) => isDesiredUp(task) && !affected.includes(task))) return '';
   const command = options.startOn(waiting, successor);
   return `Shoal cannot see whether ${hostname} has kept its directories. If it has, "${command}" uses them as they are.`;
 }

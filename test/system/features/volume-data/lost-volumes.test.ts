@@ -107,10 +107,10 @@ describe('a lost volume', () => {
     });
   }
 
-  for (const constraint of ['node.platform.os!=windows', "'node.id == node1'"]) {
-    it(`that is a host directory is used as it is once the owner confirms that its machine has kept it, with ${constraint}`, async () => {
+  for (const constraint of ['', 'node.platform.os!=windows', "'node.id == node1'"]) {
+    it(`that is a host directory is used as it is once the owner confirms that its machine has kept it, with ${constraint || 'no constraint'}`, async () => {
       await deployWithDirectory();
-      await cluster.run(`shoal service update -d --constraint-add ${constraint} db`);
+      if (constraint) await cluster.run(`shoal service update -d --constraint-add ${constraint} db`);
       cluster.reinstall();
       await cluster.run(commandIn((await cluster.problems('volume-lost'))[0]!.Details));
       assert.deepEqual([cluster.nodes.nodesOf('db'), await cluster.problems('volume-lost')], [['new'], []]);
@@ -278,6 +278,39 @@ describe('a lost volume', () => {
     await assert.rejects(remove(), /bring node1 back, and move it/);
     await cluster.run('shoal node rm --force --accept-data-loss node1');
     assert.deepEqual(cluster.served(), ['empty']);
+  });
+
+  describe('whose service is constrained to its node, which is down,', () => {
+    const startEmpty = (flags = '') => cluster.run(`shoal service update -d --start-empty ${flags} db`);
+    const isGivenUp = () => [...cluster.nodes.store.list('Volume')].some(({ IsGivenUp }) => IsGivenUp);
+    async function loseNode(): Promise<void> {
+      await cluster.deploy(`--constraint 'node.hostname == node1' --constraint node.hostname!=other`);
+      cluster.crash();
+    }
+
+    it('is not given up by an empty start that would start nothing, and the printed command starts it', async () => {
+      await loseNode();
+      const { code, err } = await cluster.try('shoal service update -d --start-empty db');
+      assert.deepEqual([code, isGivenUp()], [1, false]);
+      const command = /on another node: (.*)/.exec(err)![1]!;
+      assert.equal(command, `shoal service update --constraint-rm 'node.hostname == node1' --start-empty db`);
+      await cluster.run(command);
+      assert.deepEqual(cluster.served(), ['empty']);
+    });
+
+    it('is given up if the owner accepts the loss', async () => {
+      await loseNode();
+      assert.match(await startEmpty('--accept-data-loss'), /constraints of db, so its tasks still wait/);
+      assert.deepEqual([isGivenUp(), cluster.served()], [true, []]);
+    });
+
+    it('is given up with the defaults of 0.4', async () => {
+      await cluster.stop();
+      cluster = await new RecoveringCluster().start('0.4');
+      await loseNode();
+      assert.match(await startEmpty(), /constraints of db, so its tasks still wait/);
+      assert.deepEqual([isGivenUp(), cluster.served()], [true, []]);
+    });
   });
 
   it('is given up with its node in a cluster that 0.3.0 has created', async () => {
