@@ -9,6 +9,7 @@ import { isReleaseTask, openReleaseOf, withFailedRelease } from '../../model/ser
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import type { Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
+import { failUnplacedJobs } from './unplaced-jobs.js';
 import { whyUnplaced } from './unplaced-tasks.js';
 import { isDormant } from './watch/observation.js';
 
@@ -45,7 +46,10 @@ class ReleaseController implements Controller {
         ? updatedService({ view, now, before: service, given: undefined })
         : withFailedRelease(service, cause);
     });
-    const Operations = changed.map((service) => updateIfUnchanged('Service', service));
+    const Operations = [
+      ...changed.map((service) => updateIfUnchanged('Service', service)),
+      ...failUnplacedJobs(view, changed, now),
+    ];
     return {
       transactions: changed.length > 0 ? [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }] : [],
       wakeAt: services.some((one) => openReleaseOf(one) && !isDormant(view, one)) ? now + interval_ms : undefined,

@@ -57,6 +57,30 @@ describe('the migration job of a release', () => {
     });
   }
 
+  for (const kind of ['existing', 'new']) {
+    it(`that no node can run does not migrate after the rollback, but with the next deployment: ${kind} job`, async () => {
+      const first = kind === 'new' ? cluster.deployment(`services: {web: {${image('1')}}}`) : file('job1', '1');
+      await cluster.change(`${first} -d`, 15);
+      const second = () => {
+        const services = [
+          `migrate: {${image('job2')}, deploy: {placement: {constraints: [node.labels.role==db]}}}`,
+          `web: {${image('2')}, ${afterJob}}`,
+          `worker: {${image('worker')}, ${afterJob}}`,
+        ];
+        return cluster.deployment(`services: {${services}}`);
+      };
+      const hasMigrated = () =>
+        tasksOf('migrate').some(({ Spec, NodeID }) => NodeID && cluster.buildOf({ TaskTemplate: Spec }) === 'job2');
+      const state = () => [serving(), hasMigrated(), running('worker').length];
+      assert.match(await cluster.exits(1, second()), /shop_web: rolled back: a task that no node can run/);
+      await cluster.change('node update --label-add role=db node1', 30);
+      assert.deepEqual(state(), ['1', false, 0]);
+      assert.match((await cluster.shoal('status')).out, /failed before a node could run it.*deploy the stack again/s);
+      await cluster.exits(0, second());
+      assert.deepEqual(state(), ['2', true, 1]);
+    });
+  }
+
   it('shows its log, and takes back a service of its build that does not depend on it', async () => {
     const both = (tag: string) => file(tag, tag, 'deploy: {mode: replicated-job}', '');
     await cluster.change(`${both('1')} -d`);

@@ -30,6 +30,7 @@ export function couldNotStart({ view, tasks }: Moment, before: Service): boolean
     return tasks.every(({ SpecVersion, NodeID }) => SpecVersion <= before.Release!.FormerSpecVersion || NodeID === '');
   const job = view.byName('Service', factsOf(before.Release, 'release-job-failed')?.service ?? '');
   if (job === undefined || !isJob(job) || dependencyOf(before) === undefined) return false;
-  const hasFailed = ({ Spec, Status }: Task) => cannotRun(imageOf(Spec)) || hasReason(Status, 'interrupted');
+  const hasFailed = ({ Spec, Status }: Task) =>
+    cannotRun(imageOf(Spec)) || hasReason(Status, 'interrupted') || hasReason(Status, 'release-unplaced');
   return cannotRun(versionOf(job.Spec)) || [...view.tasksOfService(job.ID)].some(hasFailed);
 }
