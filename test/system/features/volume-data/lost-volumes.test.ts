@@ -288,14 +288,20 @@ describe('a lost volume', () => {
       cluster.crash();
     }
 
-    it('is not given up by an empty start that would start nothing, and the printed command starts it', async () => {
+    it('is not given up by an empty start that would start nothing, and the advised flag starts it', async () => {
       await loseNode();
       const { code, err } = await cluster.try('shoal service update -d --start-empty db');
       assert.deepEqual([code, isGivenUp()], [1, false]);
-      const command = /on another node: (.*)/.exec(err)![1]!;
-      assert.equal(command, `shoal service update --constraint-rm 'node.hostname == node1' --start-empty db`);
-      await cluster.run(command);
+      const flags = /on another node, add (.*)/.exec(err)![1]!;
+      assert.equal(flags, `--constraint-rm 'node.hostname == node1'`);
+      await startEmpty(flags);
       assert.deepEqual(cluster.served(), ['empty']);
+    });
+
+    it('is not given up while the other nodes are paused', async () => {
+      await loseNode();
+      for (const node of ['node2', 'node3']) await cluster.run(`shoal node update --availability pause ${node}`);
+      await assert.rejects(startEmpty(), /would give up its data and start nothing/);
     });
 
     it('is given up if the owner accepts the loss', async () => {
