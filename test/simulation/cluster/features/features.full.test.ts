@@ -18,6 +18,13 @@ describe('services with random combinations of all features', function () {
 
   it('update a service just after its last hostname was removed', () => simulateEach('features', [42810012], '0.5'));
 
+  it('cancel the move of a task that is older than a rollback', () => simulateEach('features', [43110024], '0.5'));
+
+  it('replace the waiting run of a removed schedule with replicas', () => simulateEach('features', [43110135], '0.5'));
+
+  it('roll a release back when a drain stops the job that it waits for', () =>
+    simulateEach('features', [43110198], '0.5'));
+
   it('cancel a start-first move when the drain ends first', () => simulateEach('features', [231765754], '0.1'));
 
   it("do not blame a server's release for the errors of a site that was changed later", () =>

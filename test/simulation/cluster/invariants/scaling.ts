@@ -32,7 +32,8 @@ function checkGivenUp(
   const now = [...view.tasksOfService(service.ID)];
   const former = now.filter(({ ID }) => !before.has(ID));
   for (const was of before.values()) if (was?.ServiceID === service.ID) former.push(was);
-  const had = new Set(former.filter(isWanted).map(slotOf));
+  // The tasks of a former schedule were no replicas.
+  const had = new Set(former.filter((task) => isWanted(task) && task.JobIteration === null).map(slotOf));
   const wasThere = new Set(former.map(({ ID }) => ID));
   const goesOn = (task: Task) => isWanted(task) && (wasThere.has(task.ID) || task.ReplacesTaskID !== '');
   const has = new Set(now.filter(goesOn).map(slotOf));

@@ -32,5 +32,9 @@ export function couldNotStart({ view, tasks }: Moment, before: Service): boolean
   if (job === undefined || !isJob(job) || dependencyOf(before) === undefined) return false;
   const hasFailed = ({ Spec, Status }: Task) =>
     cannotRun(imageOf(Spec)) || hasReason(Status, 'interrupted') || hasReason(Status, 'release-unplaced');
-  return cannotRun(versionOf(job.Spec)) || [...view.tasksOfService(job.ID)].some(hasFailed);
+  const isCutOff = ({ NodeID, Status }: Task) =>
+    Status?.State === 'shutdown' && Status.RunningAt !== '' && view.get('Node', NodeID)?.Spec?.Availability === 'drain';
+  return (
+    cannotRun(versionOf(job.Spec)) || [...view.tasksOfService(job.ID)].some((task) => hasFailed(task) || isCutOff(task))
+  );
 }

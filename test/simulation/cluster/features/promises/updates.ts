@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { isWanted } from '../../../../helpers/wanted-task.js';
 import { serviceLacks } from '../../invariants/convergence.js';
 import { isSkippedByRollback } from '../../invariants/release-jobs.js';
@@ -105,7 +106,7 @@ export const updatePromises: readonly GuidePromise[] = [
       );
       // Its move is cancelled, as when a drain ends: the task that it was to replace serves on.
       const isUnneeded = tasks.some(
-        (one) => one.ID === task.ReplacesTaskID && isServing(one) && one.SpecVersion === task.SpecVersion,
+        (one) => one.ID === task.ReplacesTaskID && isServing(one) && isDeepStrictEqual(one.Spec, task.Spec),
       );
       const isPresent = task.SpecVersion === service.SpecVersion && !before.Status?.Lacking;
       const mayStop = mustLeave || isDisplaced || isSurplus || hasSuccessor || isUnneeded;
