@@ -1,7 +1,7 @@
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { awaitedJobsOf } from '../../manager/status/release-verdicts.js';
 import { ServiceSlots } from '../../manager/status/service-slots.js';
-import { hasReason, reason } from '../../model/reasons/reasons.js';
+import { reason } from '../../model/reasons/reasons.js';
 import { isNeverRestarted } from '../../model/service/release-jobs.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Task } from '../../model/types.js';
@@ -9,12 +9,12 @@ import type { View } from '../../store/view.js';
 import { whyUnplaced } from './unplaced-tasks.js';
 
 /**
- * Fails the jobs that no node can run, together with the releases that wait for them. Otherwise they would migrate the previous version's data as soon
+ * Fails the jobs that no node can run, together with the failed releases that wait for them. Otherwise they would migrate the previous version's data as soon
  * as a node can take them. Unlike a skipped job, a failed one still blocks its other dependents, and runs with the next deployment.
  */
 export function failUnplacedJobs(view: View, failed: readonly Service[], now_ms: number): OperationInit[] {
   const jobs = failed
-    .filter(({ Release }) => hasReason(Release, 'release-unplaced') && Release!.DeploymentID !== '')
+    .filter(({ Release }) => Release?.DeploymentID)
     .flatMap((service) =>
       awaitedJobsOf({ view, service, now_ms }).filter(
         (job) => job.Release?.DeploymentID === service.Release!.DeploymentID && isNeverRestarted(job),

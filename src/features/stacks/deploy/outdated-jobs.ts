@@ -24,9 +24,12 @@ export function isOutdatedJob(of: JudgedService, next: ServiceSpec): boolean {
   const isUnchanged = doesSameWork(of.service.Spec!, next);
   if (isUnchanged && !isSkippedJob(of.service) && !judgeProgress(new ServiceSlots(of)).FinalFailure) return false;
   // A run that has refused the schema does not make its version the current one.
-  const runs = runsOf(of).filter(({ entry, spec }) => outcomeStateOf(entry) !== 'failed' || !hasSameCode(spec, next));
+  const attempts = runsOf(of);
+  const runs = attempts.filter(({ entry, spec }) => outcomeStateOf(entry) !== 'failed' || !hasSameCode(spec, next));
   const last = runs.at(-1);
   if (last && hasSameCode(last.spec, next)) return false;
+  const isNewestAttempt = attempts.slice(-1).some(({ spec }) => hasSameCode(spec, next));
+  if (isNewestAttempt && !runs.some(({ spec }) => hasSameCode(spec, next))) return false; // it has only ever failed
   if (isUnchanged && isSkippedJob(of.service)) return true; // its run may have left the history
   if (last === undefined || last.entry.RolledBackTo) return false;
   const firstOfLast = runs.findIndex(({ spec }) => hasSameCode(spec, last.spec));

@@ -57,21 +57,23 @@ describe('the migration job of a release', () => {
     });
   }
 
+  const onDatabaseNode = 'deploy: {placement: {constraints: [node.labels.role==db]}}';
+  const hasMigrated = (build: string) =>
+    tasksOf('migrate').some(({ Spec, NodeID }) => NodeID && cluster.buildOf({ TaskTemplate: Spec }) === build);
+
   for (const kind of ['existing', 'new']) {
     it(`that no node can run does not migrate after the rollback, but with the next deployment: ${kind} job`, async () => {
       const first = kind === 'new' ? cluster.deployment(`services: {web: {${image('1')}}}`) : file('job1', '1');
       await cluster.change(`${first} -d`, 15);
       const second = () => {
         const services = [
-          `migrate: {${image('job2')}, deploy: {placement: {constraints: [node.labels.role==db]}}}`,
+          `migrate: {${image('job2')}, ${onDatabaseNode}}`,
           `web: {${image('2')}, ${afterJob}}`,
           `worker: {${image('worker')}, ${afterJob}}`,
         ];
         return cluster.deployment(`services: {${services}}`);
       };
-      const hasMigrated = () =>
-        tasksOf('migrate').some(({ Spec, NodeID }) => NodeID && cluster.buildOf({ TaskTemplate: Spec }) === 'job2');
-      const state = () => [serving(), hasMigrated(), running('worker').length];
+      const state = () => [serving(), hasMigrated('job2'), running('worker').length];
       assert.match(await cluster.exits(1, second()), /shop_web: rolled back: a task that no node can run/);
       await cluster.change('node update --label-add role=db node1', 30);
       assert.deepEqual(state(), ['1', false, 0]);
@@ -80,6 +82,30 @@ describe('the migration job of a release', () => {
       assert.deepEqual(state(), ['2', true, 1]);
     });
   }
+
+  it('that no node can run does not migrate after the failure of another job', async () => {
+    await release('1');
+    const dependencies = ['migrate', 'other'].map((name) => `${name}: {condition: service_completed_successfully}`);
+    const services = [
+      `migrate: {${image('job2')}, ${onDatabaseNode}}`,
+      `other: {${image('bad')}}`,
+      `web: {${image('2')}, depends_on: {${dependencies}}}`,
+    ];
+    const text = await cluster.exits(1, cluster.deployment(`services: {${services}}`));
+    assert.match(text, /rolled back: the failure of job shop_other/);
+    await cluster.change('node update --label-add role=db node1', 30);
+    assert.deepEqual([serving(), hasMigrated('job2')], ['1', false]);
+  });
+
+  it('that has never run is not skipped as outdated after a rollback to its failed deployment', async () => {
+    await release('1');
+    await cluster.exits(1, file('job2', '2', onDatabaseNode));
+    await cluster.change('node update --label-add role=db node1');
+    await cluster.exits(0, 'stack rollback shop');
+    await cluster.exits(0, 'stack rollback --to 2 shop');
+    await cluster.exits(0, file('job2', '2', onDatabaseNode, `${afterJob}, environment: [A=1]`));
+    assert.equal(hasMigrated('job2'), true);
+  });
 
   it('shows its log, and takes back a service of its build that does not depend on it', async () => {
     const both = (tag: string) => file(tag, tag, 'deploy: {mode: replicated-job}', '');
