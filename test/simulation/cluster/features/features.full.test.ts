@@ -25,6 +25,9 @@ describe('services with random combinations of all features', function () {
   it('roll a release back when a drain stops the job that it waits for', () =>
     simulateEach('features', [43110198], '0.5'));
 
+  it('postpone an image update while a run waits for the drained node with its volume', () =>
+    simulateEach('features', [43120063], '0.5'));
+
   it('cancel a start-first move when the drain ends first', () => simulateEach('features', [231765754], '0.1'));
 
   it("do not blame a server's release for the errors of a site that was changed later", () =>

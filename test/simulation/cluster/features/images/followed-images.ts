@@ -115,7 +115,8 @@ function waitsForOthers(view: View, service: Service): boolean {
   const wanted = [...view.tasksOfService(service.ID)].filter(isWanted);
   const isCronjob = labelOf(service, 'swarm.cronjob.enable') !== undefined;
   const runs = isJob(service) && !labelOf(service, 'shoal.schedule') && wanted.length > 0;
-  const runLacksRoom = isCronjob && wanted.some(({ Status }) => hasReason(Status, 'resources'));
+  const runLacksNode =
+    isCronjob && wanted.some(({ Status }) => hasReason(Status, 'resources') || hasReason(Status, 'volume-node'));
   const isOff = replicasOf(service) === 0 && !isAutoscaled(service) && !isCronjob;
-  return isPaused(service) || isUpdating(service) || runs || runLacksRoom || isOff;
+  return isPaused(service) || isUpdating(service) || runs || runLacksNode || isOff;
 }
