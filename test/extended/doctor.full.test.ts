@@ -78,12 +78,14 @@ describe('shoal doctor on three hosts, the third behind NAT', function () {
 
   it('names the programs that use the ports before joining', async () => {
     const script = `require("net").createServer().listen(2377); require("dgram").createSocket("udp4").bind(4789)`;
+    const boundPorts = async () => (await onHost(worker, 'ss -lntu')).match(/:(2377|4789)\b/g)?.length ?? 0;
+    cleanups.push(() => eventually(async () => (await boundPorts()) === 0, 'the ports are free again'));
     await breakHost(
       worker,
       `${process.execPath} -e '${script}' >/dev/null 2>&1 & echo $! >/run/other.pid`,
       'kill $(cat /run/other.pid)',
     );
-    await eventually(async () => (await onHost(worker, 'ss -lnu')).includes(':4789'), 'the ports are bound');
+    await eventually(async () => (await boundPorts()) === 2, 'the ports are bound');
     const pid = await onHost(worker, 'cat /run/other.pid');
     for (const output of await runCommands(
       await expectFindings(worker, 'port-unavailable node2', 'port-unavailable node2'),
