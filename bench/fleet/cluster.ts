@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -50,11 +50,7 @@ export class FleetCluster {
     const directory = await mkdtemp(join(tmpdir(), 'shoal-bench-fleet-'));
     const cluster = new FleetCluster(directory, profile, reportsMemory, nodeFlags);
     process.once('exit', () => {
-      for (const { pid, output } of cluster.managers) {
-        if (pid === undefined) continue; // it was stopped
-        if (existsSync(`/proc/${pid}`)) process.kill(pid, 'SIGKILL');
-        else console.error(`a manager has exited; its last output:\n${output.slice(-4_000)}`);
-      }
+      for (const { pid } of cluster.managers) if (pid !== undefined) process.kill(pid, 'SIGKILL'); // those that were not stopped
       for (const child of cluster.hollow) child.kill('SIGCONT'); // to notice that this process is gone
       if (profile !== undefined)
         for (const [at, { output }] of cluster.managers.entries())
