@@ -104,7 +104,7 @@ describe('three managers on three real engines', function () {
     assert.ok((report.answers.v1 ?? 0) > 0 && (report.answers.v2 ?? 0) > 0, JSON.stringify(report));
   });
 
-  it('lose no request on kept connections while every replica is replaced', async () => {
+  it('lose no request that asks for keep-alive while every replica is replaced', async () => {
     const load = await startLoad(lab(), '--keep-alive', ...lab().hosts.map((one) => `http://${one.address}:8080/`));
     await shoalOutput(host(1), 'service', 'update', '--force', 'web');
     const report = await load.stop();
