@@ -15,6 +15,7 @@ const versions: ReadonlyMap<number, string> = new Map([
   [4, '0.3.0'],
   [5, '0.4.0'],
   [6, '0.5.0'],
+  [7, '0.6.0'],
 ]);
 export const oldestLevel = Math.min(...versions.keys());
 export const newestLevel = Math.max(...versions.keys());

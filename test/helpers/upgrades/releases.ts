@@ -18,20 +18,28 @@ export const releases: readonly [Release, ...Release[]] = [
   { version: '0.2.0', commit: '50c4fc6545df8167a14508685cb9b4c54a89e4b2', featureLevel: 3 },
   { version: '0.3.0', commit: '0df4d72a9f5c5525e1ea18cf0641f5f08c413707', featureLevel: 4 },
   { version: '0.4.0', commit: '75ab884e0f5eef81d37b75d31a2c99dfcf2bd731', featureLevel: 5 },
+  { version: '0.5.0', commit: '7e8787b9daf882669756737dbd5342fe07896677', featureLevel: 6 },
 ];
 
-/** The Node.js in the packages of these releases, on which labs run their daemons. Before 0.4.0, `docker exec` hangs on Node.js 26. */
-const releasedNode = {
-  version: '24.23.0',
-  x64: 'sha512-BNunewhA+DHFQc/rmP+ZPwut5kK7Pqq+z7j/TOA9jaWQSC6IKsI0UTlHQ7IQd6pPPaV0yM7GktjlU+SQ2R3dLg==',
-  arm64: 'sha512-euCt+PpVaiZapyRTTZ7ehk/ZXW87OXFwa+Of9vUYGZd2gln5Pk2mm71ZSAi3kSEvXcHS2LA7GlwVhe4Z8k4VPA==',
-};
+/** The Node.js in the packages of a release, on which labs run its daemons. */
+const nodeOf = ({ featureLevel }: Release) =>
+  featureLevel < 6
+    ? {
+        version: '24.23.0',
+        x64: 'sha512-BNunewhA+DHFQc/rmP+ZPwut5kK7Pqq+z7j/TOA9jaWQSC6IKsI0UTlHQ7IQd6pPPaV0yM7GktjlU+SQ2R3dLg==',
+        arm64: 'sha512-euCt+PpVaiZapyRTTZ7ehk/ZXW87OXFwa+Of9vUYGZd2gln5Pk2mm71ZSAi3kSEvXcHS2LA7GlwVhe4Z8k4VPA==',
+      }
+    : {
+        version: '26.15.1',
+        x64: 'sha512-82fwYN3CqtVzekJVN9X42nvUc15qwR7kfgT0+njmxH/edUbwyqicOE+8pZ0CMxFqb1lZRi6kUjpoN7JQ5fkmLQ==',
+        arm64: 'sha512-NK7EaNKQmgpHGI3bk48eZsXdgLUlg5Bj3kFw0xZqdDcNnZqlIZzcmUeR9NmMTIanFSIpVzrcTi9zOzfdFoyxFQ==',
+      };
 
 /** Releases are built once for all tests of the machine. */
 const cacheDirectory = '/var/cache/shoal/releases';
 
-const folderOf = ({ version, commit }: Release) =>
-  join(cacheDirectory, `${version}-${commit.slice(0, 12)}-node${releasedNode.version}`);
+const folderOf = (release: Release) =>
+  join(cacheDirectory, `${release.version}-${release.commit.slice(0, 12)}-node${nodeOf(release).version}`);
 
 /** Builds the release before the tests of a `describe`. Returns its folder. */
 export function useRelease(release: Release): string {
@@ -60,6 +68,7 @@ export async function installRelease(release: Release): Promise<string> {
       '--no-fund',
       '--no-audit',
     );
+    const releasedNode = nodeOf(release);
     const pinned = { version: releasedNode.version, integrity: releasedNode[process.arch as 'x64' | 'arm64'] };
     const [node] = await fetchNpmFiles(`node-linux-${process.arch}`, pinned, ['bin/node']);
     writeFileSync(join(work, 'node_modules/.bin/node'), node!, { mode: 0o755 });
