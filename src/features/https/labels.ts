@@ -101,7 +101,8 @@ export const httpClusterLabels = {
   ordersPerToken: ordersPerTokenLabel,
   internalDNS: labelRow('shoal.http.internal-dns', oneOf('on', 'off'), {
     ...ofInternalDNS,
-    ...overriding('http-internal-dns'),
+    flag: 'http-internal-dns',
+    default: 'on',
     help: 'Let containers reach the hostnames of HTTP routes without leaving the cluster ("on", "off")',
   }),
   internalHosts: labelRow('shoal.http.internal-hosts', parseHosts, {

@@ -1,8 +1,7 @@
-import { overriding } from '../../model/defaults/table.js';
 import { type LabelRow, labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
 
-const row = (description: Pick<LabelRow, 'help' | 'flag' | 'setting'> & { on?: 'cluster' }) =>
+const row = (description: Pick<LabelRow, 'help' | 'flag' | 'default'> & { on?: 'cluster' }) =>
   labelRow('shoal.rebalance', oneOf('on', 'off'), {
     default: 'on',
     guide: 'placement.md#rebalance-tasks-after-adding-a-node',
@@ -13,7 +12,8 @@ export const rebalancingLabels = {
   service: row({ help: 'Set to "off" to exclude the service from rebalancing when nodes join or return' }),
   cluster: row({
     on: 'cluster',
-    ...overriding('rebalance'),
+    flag: 'rebalance',
+    default: 'on',
     help: 'Rebalance tasks onto nodes that join or return ("on", "off")',
   }),
 };

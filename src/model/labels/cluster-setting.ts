@@ -10,7 +10,8 @@ const parsedIn = memoized((_cluster: Cluster) => new Map<string, unknown>());
 
 /** The parsed value of the setting that the label overrides. A malformed label, which an older manager may have accepted, counts as missing. */
 export function clusterSetting<T>(row: LabelRow<T, never>, cluster: Cluster | undefined, serviceName = ''): T {
-  const name = row.setting!;
+  const name = row.setting;
+  if (name === undefined) return row.read(cluster?.Spec?.Labels);
   const read = () => {
     const text = settingText(name, cluster, serviceName);
     return row.parse(valueProblem(row, text) === undefined ? text : defaultOf(name, defaultsVersionOf(cluster)));

@@ -1,4 +1,3 @@
-import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 import type { NetworkPeer, Node } from '../types.js';
@@ -6,7 +5,8 @@ import { contains, parseBlocks, parseIP } from './ip.js';
 
 export const nodeEncryptionLabel = labelRow('shoal.node-encryption', oneOf('on', 'off', 'auto'), {
   on: 'cluster',
-  ...overriding('node-encryption'),
+  flag: 'node-encryption',
+  default: 'auto',
   help: 'Encrypt all traffic between nodes with WireGuard: "on", "off", or "auto" to turn it on once a node has a public address',
   guide: 'networking.md#encrypt-traffic-between-nodes',
   level: 6,

@@ -1,4 +1,3 @@
-import { overriding } from '../defaults/table.js';
 import { ShoalError } from '../errors.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { labelRow } from '../labels/label-row.js';
@@ -17,7 +16,9 @@ const parseSubnet = expecting('a private (RFC 1918) /24 such as 10.253.83.0/24, 
 
 export const proxySubnetLabel = labelRow('shoal.http.proxy-subnet', parseSubnet, {
   on: 'cluster',
-  ...overriding('http-proxy-subnet'),
+  flag: 'http-proxy-subnet',
+  // Far from where address pools begin, and not in 10.255.0.0/16, which old Swarm clusters and WSL use.
+  default: '10.253.83.0/24',
   help: 'Private /24 subnet from which the HTTP proxy connects to tasks, or "off" to connect from node IP addresses',
   example: '192.168.83.0/24',
   guide: 'https.md#get-the-real-client-ip',

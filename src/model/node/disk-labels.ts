@@ -1,4 +1,3 @@
-import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 
@@ -7,12 +6,14 @@ const onCluster = { on: 'cluster', guide: 'troubleshooting.md#a-node-runs-out-of
 export const diskLabels = {
   imageExpiry: labelRow('shoal.image-expiry', oneOf('all', 'builds'), {
     ...onCluster,
-    ...overriding('image-expiry'),
+    flag: 'image-expiry',
+    default: 'all',
     help: 'Unused images that nodes remove automatically: only images that the cluster built or copied ("builds"), or also images that it pulled and its build cache ("all")',
   }),
   logRotation: labelRow('shoal.log-rotation', oneOf('on', 'off'), {
     ...onCluster,
-    ...overriding('log-rotation'),
+    flag: 'log-rotation',
+    default: 'on',
     help: 'Rotate the logs of new tasks, unless the service or the engine has its own log setting ("on" or "off")',
   }),
 };

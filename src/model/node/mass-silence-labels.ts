@@ -1,4 +1,3 @@
-import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { durationFrom, expecting } from '../labels/label-values.js';
 
@@ -12,7 +11,8 @@ const startTime = expecting(`the time that "shoal status" shows, such as ${examp
 export const massSilenceLabels = {
   period: labelRow('shoal.mass-silence.period', durationFrom('0s'), {
     ...shared,
-    ...overriding('mass-silence-period'),
+    flag: 'mass-silence-period',
+    default: '10m',
     help: 'Period over which tasks are gradually replaced when most nodes become unreachable together; nodes that return keep their tasks (0s disables both)',
   }),
   confirmed: labelRow('shoal.mass-silence.confirmed', startTime, {

@@ -1,4 +1,3 @@
-import { overriding } from '../defaults/table.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { type LabelMap, labelRow } from '../labels/label-row.js';
 import { expecting } from '../labels/label-values.js';
@@ -25,7 +24,8 @@ export const holdLabels = {
     ...shared,
     on: 'cluster',
     help: "How long to hold requests and new connections while a service's last running task is replaced",
-    ...overriding('connection-hold'),
+    flag: 'connection-hold',
+    default: '2m',
   }),
 };
 

@@ -1,5 +1,4 @@
 import { memoized } from '../collections.js';
-import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 import type { Mount, TaskSpec } from '../types.js';
@@ -20,7 +19,8 @@ export const volumePlacementOf = volumePlacementLabel.read;
 
 export const volumeLossLabel = labelRow('shoal.volume.on-loss', oneOf('wait', 'start-empty'), {
   on: 'cluster',
-  ...overriding('volume-on-loss'),
+  flag: 'volume-on-loss',
+  default: 'wait',
   help: 'What tasks do when their volume or its node is removed: "wait" for data that may be recovered (also protects volumes from pruning), or "start-empty" and give up the data',
   guide: 'disaster-recovery.md',
   level: 5,

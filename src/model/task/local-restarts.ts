@@ -1,4 +1,3 @@
-import { overriding } from '../defaults/table.js';
 import { clusterSetting } from '../labels/cluster-setting.js';
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
@@ -8,7 +7,8 @@ import { countOf } from '../wording.js';
 
 export const localRestartsLabel = labelRow('shoal.local-restarts', oneOf('on', 'off'), {
   on: 'cluster',
-  ...overriding('local-restarts'),
+  flag: 'local-restarts',
+  default: 'on',
   help: 'Let nodes restart crashed tasks while no manager is reachable ("on" or "off")',
   guide: 'high-availability.md#nodes-without-a-manager',
   level: 5,

@@ -13,7 +13,8 @@ export const breakingChangesLabel = labelRow('shoal.http.breaking-changes', oneO
 
 export const ordersPerTokenLabel = labelRow('shoal.http.orders-per-token', integerFrom(0, 10_000), {
   on: 'cluster',
-  ...overriding('http-orders-per-token'),
+  flag: 'http-orders-per-token',
+  default: '20',
   help: 'Maximum number of new ACME certificates per week for each access token without the admin role (0: no limit)',
   guide: 'https.md',
   level: levelOf('http-proxy-options'),

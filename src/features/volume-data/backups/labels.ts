@@ -1,4 +1,3 @@
-import { overriding } from '../../../model/defaults/table.js';
 import { ShoalError } from '../../../model/errors.js';
 import {
   type LabelMap,
@@ -160,14 +159,16 @@ export const backupLabels = {
   }),
   defaultTimeout: labelRow(`${main}.default-timeout`, durationBetween('0s', '720h'), {
     on: 'cluster',
-    ...overriding('volume-backup-timeout'),
+    flag: 'volume-backup-timeout',
+    default: '12h',
     help: 'Default timeout for each backup run; 0s for no limit',
     guide: 'backup.md',
     level: 5,
   }),
   keepWithin: labelRow(`${main}.keep-within`, durationBetween('0s', '8760h'), {
     on: 'cluster',
-    ...overriding('volume-backup-keep-within'),
+    flag: 'volume-backup-keep-within',
+    default: '48h',
     help: 'Keep all snapshots younger than this, and the newest older snapshot, regardless of the retention policy',
     guide: 'backup.md',
     level: 5,

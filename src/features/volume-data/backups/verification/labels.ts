@@ -1,4 +1,3 @@
-import { overriding } from '../../../../model/defaults/table.js';
 import { labelRow } from '../../../../model/labels/label-row.js';
 import { expecting } from '../../../../model/labels/label-values.js';
 import { durationBetween } from '../../labels.js';
@@ -19,7 +18,8 @@ const parseCommand = expecting('a shell command', (text) =>
 export const verificationLabels = {
   checkSchedule: labelRow('shoal.backup.check', String, {
     ...ofCluster,
-    ...overriding('backup-check'),
+    flag: 'backup-check',
+    default: '0 5 * * 0',
     help: `Cron schedule for checking each backup repository for damage; or "${optedOut}"`,
   }),
   clusterSchedule: labelRow('shoal.backup.verify', String, {

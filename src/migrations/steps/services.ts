@@ -1,0 +1,3 @@
+import type { MigrationStep } from '../migration.js';
+
+export const serviceSteps: readonly MigrationStep[] = [];

@@ -1,0 +1,3 @@
+import type { MigrationStep } from '../migration.js';
+
+export const volumeSteps: readonly MigrationStep[] = [];
