@@ -1,7 +1,7 @@
 import { labelRow } from '../labels/label-row.js';
 import { oneOf } from '../labels/label-values.js';
 
-const onCluster = { on: 'cluster', guide: 'troubleshooting.md#a-node-runs-out-of-disk-space', level: 5 } as const;
+const onCluster = { on: 'cluster', guide: 'troubleshooting.md#a-node-runs-out-of-disk-space' } as const;
 
 export const diskLabels = {
   imageExpiry: labelRow('shoal.image-expiry', oneOf('all', 'builds'), {
@@ -15,5 +15,12 @@ export const diskLabels = {
     flag: 'log-rotation',
     default: 'on',
     help: 'Rotate the logs of new tasks, unless the service or the engine has its own log setting ("on" or "off")',
+  }),
+  logArchive: labelRow('shoal.log-archive', oneOf('on', 'off'), {
+    ...onCluster,
+    flag: 'log-archive',
+    default: 'on',
+    level: 7,
+    help: 'Keep the logs of ended tasks, and an HTTP access log with client addresses, on each node for 7 days in at most 512 MiB ("on" or "off")',
   }),
 };
