@@ -1,16 +1,13 @@
 import { messageOf } from '../../src/model/errors.js';
-import { parseDefaults } from '../simulation/defaults.js';
 import { simulateSeed } from '../simulation/run-seeds.js';
 import type { ScenarioName } from '../simulation/scenarios.js';
 
-// node first-failure.js SCENARIO 'SEED[ --defaults DEFAULTS]'…: prints the first seed that fails as JSON, or null. Any exit code but 0 is a crash.
+// node first-failure.js SCENARIO SEED…: prints the first seed that fails as JSON, or null. Any exit code but 0 is a crash.
 
 async function firstFailure([scenario, ...seeds]: string[]) {
   for (const seed of seeds) {
-    const [number, defaults] = seed.split(' --defaults ');
-    const options = defaults === undefined ? {} : { defaults: parseDefaults(defaults) };
     try {
-      await simulateSeed(scenario as ScenarioName, Number(number), options);
+      await simulateSeed(scenario as ScenarioName, Number(seed));
     } catch (error) {
       return { seed, message: messageOf((error as Error).cause ?? error) };
     }

@@ -39,9 +39,8 @@ export class MutantRunner {
 
   /** Returns what fails with the mutant and passes without it. Throws if nothing does, or if the program crashes or hangs. */
   async find(mutant: HuntedMutant): Promise<Failure> {
-    const { scenario, seeds, seed = 1, defaults, unitTest } = mutant;
-    const first = defaults === undefined ? `${seed}` : `${seed} --defaults ${defaults}`;
-    const order = new Set([first, ...Array.from({ length: seeds }, (_, at) => `${at + 1}`)]);
+    const { scenario, seeds, seed = 1, unitTest } = mutant;
+    const order = new Set([`${seed}`, ...Array.from({ length: seeds }, (_, at) => `${at + 1}`)]);
     const failure = await this.withMutant(mutant, () =>
       unitTest === undefined ? this.runSeeds(scenario, [...order]) : this.runUnitTest(unitTest),
     );

@@ -7,37 +7,36 @@ describe('generated stacks', function () {
     simulateSeeds('deployments', { short: 1, full: 4 }, []));
 
   it('have a dry run that says start-first for a task that first waits for its dependency', () =>
-    simulateEach('deployments', [88010104], '0.5'));
+    simulateEach('deployments', [88010104]));
 
   it('keep a global sidecar that is never restarted through an update of the service that it joins', () =>
-    simulateEach('deployments', [96020204], '0.4'));
+    simulateEach('deployments', [96020204]));
 
-  it('have a dry run that warns of a rollback which cannot complete', () =>
-    simulateEach('deployments', [36310489], '0.5'));
+  it('have a dry run that warns of a rollback which cannot complete', () => simulateEach('deployments', [36310489]));
 
   it('let a job end before the task whose namespaces it shares moves to the data of another', () =>
-    simulateEach('deployments', [36537006], '0.5'));
+    simulateEach('deployments', [36537006]));
 
   it('keep a sidecar with a new volume beside its replica in a rolling update', () =>
-    simulateEach('deployments', [37210526, 37537013], '0.5'));
+    simulateEach('deployments', [37210526, 37537013]));
 
   it('keep more sidecars than replicas on nodes with room in a rolling update', () =>
-    simulateEach('deployments', [38510033], '0.5'));
+    simulateEach('deployments', [38510033]));
 
   it('have a dry run that says how many tasks get the last resources of a node', () =>
-    simulateEach('deployments', [38237004], '0.5'));
+    simulateEach('deployments', [38237004]));
 
   it('have a dry run that places a task with a new host path before jobs end and sidecars start', () =>
-    simulateEach('deployments', [38500021, 38610012], '0.5'));
+    simulateEach('deployments', [38500021, 38610012]));
 
   it('do not let a waiting job join the replica that an update replaces next', () =>
-    simulateEach('deployments', [38510056], '0.5'));
+    simulateEach('deployments', [38510056]));
 
   it('replace the tasks beside a canary when they lose namespaces that it does not share', () =>
-    simulateEach('deployments', [38610152], '0.5'));
+    simulateEach('deployments', [38610152]));
 
-  it('are rolled back although a service stays held', () => simulateEach('deployments', [38310577], '0.5'));
+  it('are rolled back although a service stays held', () => simulateEach('deployments', [38310577]));
 
   it('are not changed by a second deployment during which the watch of a release begins', () =>
-    simulateEach('deployments', [36637004], '0.5'));
+    simulateEach('deployments', [36637004]));
 });

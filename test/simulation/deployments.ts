@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../src/model/defaults/versions.js';
 import { seededRandom } from '../../src/model/random.js';
 import { CheckedDeployer } from '../helpers/deployments/checked-deployer.js';
 import { commonFeatures, composeFeatures, droppedFeatures, labelFeatures } from '../helpers/deployments/features.js';
@@ -12,7 +11,7 @@ import {
   letHappen,
   meaningOfStack,
 } from '../helpers/deployments/stack-history.js';
-import type { Defaults } from './defaults.js';
+import type { Settings } from './settings.js';
 
 /** All features are dealt out among this many seeds. */
 export const round = 8;
@@ -74,14 +73,14 @@ async function deployVersions(
 }
 
 /** A generated stack is deployed in several versions, and rolled back. */
-export async function simulateDeployments(seed: number, { version, labels }: Defaults) {
+export async function simulateDeployments(seed: number, Labels: Settings) {
   const cluster = await new StackCluster(seed).start();
   // A dry run announces that tasks will wait for a node, and not the rollback that follows if none joins.
   cluster.changeLeader('releases');
   const story: string[] = [];
   try {
     const stored = cluster.store.cluster()!;
-    const Cluster = { ...stored, ...defaultsFields(version), Spec: { ...stored.Spec, Labels: labels } };
+    const Cluster = { ...stored, Spec: { ...stored.Spec, Labels } };
     cluster.api.backend.commit({ Operations: [{ Action: 'update', Cluster }] });
     const seen = await deployVersions(seed, new CheckedDeployer(cluster), (line) => story.push(line));
     return Object.fromEntries([...seen].map((what) => [what, 1]));

@@ -7,7 +7,7 @@ import { shareTime } from './share-time.js';
 // npm run simulate
 
 const stopSignals = ['SIGINT', 'SIGTERM'];
-/** Between the first seeds of two scenarios. With the same seeds, a short run would try only a few defaults. */
+/** Between the first seeds of two scenarios. With the same seeds, a short run would try only a few settings. */
 const seedDistance = 1_000;
 
 const failures: string[] = [];
@@ -29,13 +29,13 @@ function summary(seeds: number): string {
 }
 
 async function runSeeds(options: Options): Promise<void> {
-  const { scenarios, first, count, defaults } = options;
+  const { scenarios, first, count, settings } = options;
   const totals = new Map<string, number>();
   const sums = () => [...totals].map(([what, sum]) => `${Math.round(sum)} ${what}`).join(', ');
   let done = 0;
   while (done < count && !mustStop(options)) {
     try {
-      const result = await simulateSeed(scenarios[0]!, first + done, { defaults, hasStacks: count === 1 });
+      const result = await simulateSeed(scenarios[0]!, first + done, { settings, hasStacks: count === 1 });
       if (count === 1) console.log(result);
       addCounts(totals, result);
     } catch (error) {
@@ -49,7 +49,7 @@ async function runSeeds(options: Options): Promise<void> {
 }
 
 async function runForMinutes(options: Options, minutes: number): Promise<void> {
-  const { scenarios, first, defaults } = options;
+  const { scenarios, first, settings } = options;
   const runner = new SeedProcess();
   for (const signal of stopSignals) process.on(signal, () => runner.close());
   console.log(`Simulating for ${minutes} min, from seed ${first}`);
@@ -58,7 +58,7 @@ async function runForMinutes(options: Options, minutes: number): Promise<void> {
     isOver: () => mustStop(options) || performance.now() - start_ms >= minutes * 60_000,
     run: async (scenario, index) => {
       const seed = first + scenarios.indexOf(scenario) * seedDistance + index;
-      const failure = await runner.run({ scenario, seed, defaults });
+      const failure = await runner.run({ scenario, seed, settings });
       if (isInterrupted) return 'interrupted';
       if (failure !== undefined) reportFailure(failure);
       return failure === undefined ? 'passed' : 'failed';

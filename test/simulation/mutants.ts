@@ -13,8 +13,6 @@ export interface Mutant {
   replace: string;
   /** A seed that has found it. It is tried first, which only saves time. */
   seed?: number;
-  /** Those with which `seed` has found it, as for `--defaults`, if the seed itself chooses others. */
-  defaults?: string;
   /** It takes a chain of events so long that chance does not find it in reasonable time: this test below test/ must. */
   unitTest?: string;
 }

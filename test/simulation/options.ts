@@ -1,8 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { defaultsVersions } from '../../src/model/defaults/versions.js';
-import { parseDefaults } from './defaults.js';
 import { type ScenarioName, scenarios } from './scenarios.js';
+import { parseSettings } from './settings.js';
 
 const scenarioNames = Object.keys(scenarios) as ScenarioName[];
 
@@ -15,10 +14,9 @@ Options:
   --minutes N       Start seeds for N minutes; with "all", each scenario gets the same share of the time
   --seeds N         Run N seeds (default: 100; with --seed: one, with stack traces)
   --seed FIRST      The first seed (default: 1; with --minutes: a random one)
-  --defaults VERSION[,LABEL=VALUE...]
-                    The cluster's defaults version (${defaultsVersions.join(', ')}), and labels that override it
-                    (default: the newest for three seeds in four, otherwise older or mixed ones).
-                    A scenario still turns on the settings that it tests; one that starts with an earlier release has at most its defaults
+  --settings LABEL=VALUE[,...]
+                    The labels of the cluster, or "default" for none (default: one seed in eight changes half the settings).
+                    A scenario still turns on the settings that it tests
   --until-failure   Stop at the first failure
   -h, --help        Show this help
 
@@ -45,7 +43,7 @@ export function parseOptions(args: string[]) {
       minutes: { type: 'string' },
       seeds: { type: 'string' },
       seed: { type: 'string' },
-      defaults: { type: 'string' },
+      settings: { type: 'string' },
       'until-failure': { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
     },
@@ -67,7 +65,7 @@ export function parseOptions(args: string[]) {
     minutes,
     first: seed ?? (minutes === undefined ? 1 : randomInt(1_000_000, 900_000_000)),
     count: seeds ?? (seed === undefined ? 100 : 1),
-    defaults: values.defaults === undefined ? undefined : parseDefaults(values.defaults),
+    settings: values.settings === undefined ? undefined : parseSettings(values.settings),
     stopsAtFailure: values['until-failure'] === true,
   };
 }

@@ -82,7 +82,7 @@ const incidents: Record<string, (cluster: VisitedCluster, random: Random) => unk
   },
 };
 
-/** Good and bad releases of a site with 20 requests a second, and leaders that are lost. Only the newest defaults have a watch. */
+/** Good and bad releases of a site with 20 requests a second, and leaders that are lost. */
 export async function simulateReleases(seed: number) {
   const [cluster, random] = [await new VisitedCluster(seed).start(), seededRandom(-seed)];
   const pick = <T>(choices: readonly T[]) => choices[random.below(choices.length)]!;

@@ -3,9 +3,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { messageOf } from '../../src/model/errors.js';
 import { firstSeed, hasAllCases, scaled } from '../helpers/seeds.js';
 import { type Story, storyOfSeed } from './cluster/stories.js';
-import { defaultsOfSeed, newClusterDefaults, parseDefaults } from './defaults.js';
 import { describeFailure } from './replay.js';
 import { type ScenarioName, scenarios } from './scenarios.js';
+import { parseSettings, settingsOfSeed } from './settings.js';
 
 /** What scenarios have counted, by name. */
 type Sums = Map<string, number>;
@@ -35,7 +35,7 @@ export function addCounts(sums: Sums, result: object): void {
 export async function simulateSeed(
   scenario: ScenarioName,
   seed: number,
-  { defaults = defaultsOfSeed(seed), hasStacks = false } = {},
+  { settings = settingsOfSeed(seed), hasStacks = false } = {},
 ): Promise<object> {
   const rejections: unknown[] = [];
   const record = (reason: unknown) => rejections.push(reason);
@@ -44,23 +44,26 @@ export async function simulateSeed(
   process.on('unhandledRejection', record);
   try {
     // Rejections and signals are reported between two turns of the event loop, and a simulation may take none.
-    const result = await scenarios[scenario](seed, defaults).finally(nextTurn);
+    const result = await scenarios[scenario](seed, settings).finally(nextTurn);
     if (rejections.length === 0) return result;
     const [cause] = rejections;
     throw Object.assign(new Error(`unhandled rejection: ${messageOf(cause)}`), { stack: (cause as Error)?.stack });
   } catch (cause) {
-    throw new Error(describeFailure({ scenario, seed, defaults }, messageOf(cause)), { cause });
+    throw new Error(describeFailure({ scenario, seed, settings }, messageOf(cause)), { cause });
   } finally {
     process.off('unhandledRejection', record);
     Error.stackTraceLimit = stackTraceLimit;
   }
 }
 
-/** Runs exactly these seeds. One that once failed needs the `defaults` of its replay command: with others it is another run. */
-export async function simulateEach(scenario: ScenarioName, seeds: readonly number[], defaults?: string): Promise<Sums> {
-  const options = defaults === undefined ? {} : { defaults: parseDefaults(defaults) };
+/** Runs exactly these seeds. One that once failed needs the `settings` of its replay command: with others it is another run. */
+export async function simulateEach(
+  scenario: ScenarioName,
+  seeds: readonly number[],
+  settings = 'default',
+): Promise<Sums> {
   const sums: Sums = new Map();
-  for (const seed of seeds) addCounts(sums, await simulateSeed(scenario, seed, options));
+  for (const seed of seeds) addCounts(sums, await simulateSeed(scenario, seed, { settings: parseSettings(settings) }));
   return sums;
 }
 
@@ -77,7 +80,8 @@ export async function simulateSeeds(
   expected: readonly string[],
 ): Promise<void> {
   const seeds = scaledSeeds(counts);
-  const sums = await simulateEach(scenario, seeds);
+  const sums: Sums = new Map();
+  for (const seed of seeds) addCounts(sums, await simulateSeed(scenario, seed));
   const missing = () => expected.filter((what) => !sums.get(what));
   for (let seed = 1; seed <= coveringSeeds && missing().length > 0; seed++) {
     if (!seeds.includes(seed)) addCounts(sums, await simulateSeed(scenario, seed));
@@ -93,10 +97,8 @@ export async function assertRepeatable(scenario: ScenarioName): Promise<void> {
   assert.deepEqual(await run(), await run(), `two runs of seed ${firstSeed} differ\nreplay it: ${replay}`);
 }
 
-/** Declares a test for each story of the scenario. It runs only once, and therefore with the newest defaults. */
+/** Declares a test for each story of the scenario. It runs only once, and therefore with the default settings. */
 export function testStories(scenario: ScenarioName, stories: readonly Story[]): void {
   for (const seed of seedRange(firstSeed, stories.length))
-    it(storyOfSeed(stories, seed).title, () =>
-      simulateSeed(scenario, seed, { defaults: newClusterDefaults, hasStacks: true }),
-    );
+    it(storyOfSeed(stories, seed).title, () => simulateSeed(scenario, seed, { settings: {}, hasStacks: true }));
 }

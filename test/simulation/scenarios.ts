@@ -30,11 +30,10 @@ import { simulateVolumeMoves } from './cluster/volume-moves/scenario.js';
 import { simulateVolumes } from './cluster/volumes.js';
 import { simulateFullDisk } from './cluster/without-managers/full-disk.js';
 import { simulateWithoutManagers } from './cluster/without-managers/scenario.js';
-import type { Defaults } from './defaults.js';
-import { newClusterDefaults } from './defaults.js';
 import { simulateDeployments } from './deployments.js';
 import { simulateRaft } from './raft/scenario.js';
 import { simulateReleases } from './releases.js';
+import type { Settings } from './settings.js';
 import { simulateStackTransactions } from './stack-transactions.js';
 
 /** Each runs one seed and returns what it counted. What goes wrong is thrown. */
@@ -64,7 +63,7 @@ export const scenarios = {
   owner: inWorld(simulateOwner),
   'owner-anonymous': simulateAnonymousVolume,
   'owner-takeover': inWorld(simulateComposeTakeover),
-  'new-volume': (seed) => inWorld(simulateStories(newVolumeStories))(seed, newClusterDefaults),
+  'new-volume': (seed) => inWorld(simulateStories(newVolumeStories))(seed, {}),
   idle: inWorld(simulateIdle),
   far: inWorld(simulateFarApart),
   proxies: inWorld(simulateProxies),
@@ -73,11 +72,11 @@ export const scenarios = {
   'without-managers': inWorld(simulateWithoutManagers),
   schedules: inWorld(simulateSchedules),
   readiness: inWorld(simulateStories(readinessStories)),
-  probes: (seed) => inWorld(simulateStories(probeStories))(seed, newClusterDefaults),
+  probes: (seed) => inWorld(simulateStories(probeStories))(seed, {}),
   'one-off-stories': inWorld(simulateStories(oneOffStories)),
   'stack-transactions': inWorld(simulateStackTransactions),
   deployments: simulateDeployments,
   releases: simulateReleases,
-} satisfies Record<string, (seed: number, defaults: Defaults) => Promise<object>>;
+} satisfies Record<string, (seed: number, settings: Settings) => Promise<object>>;
 
 export type ScenarioName = keyof typeof scenarios;

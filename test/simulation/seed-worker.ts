@@ -4,8 +4,8 @@ import { simulateSeed } from './run-seeds.js';
 
 // The program of a `SeedProcess`.
 
-process.on('message', async ({ scenario, seed, defaults }: SeedRun) => {
-  const failure = await simulateSeed(scenario, seed, { defaults }).then(() => undefined, messageOf);
+process.on('message', async ({ scenario, seed, settings }: SeedRun) => {
+  const failure = await simulateSeed(scenario, seed, { settings }).then(() => undefined, messageOf);
   process.send!({ failure });
 });
 process.on('disconnect', () => process.exit());

@@ -3,46 +3,34 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { defaultsVersions } from '../../src/model/defaults/versions.js';
 import { splitWords } from '../../src/model/shell-words.js';
-import { defaultsOfSeed, formatDefaults, limitToLevel, newClusterDefaults, parseDefaults } from './defaults.js';
 import { parseOptions } from './options.js';
 import { describeFailure } from './replay.js';
 import { seedRange } from './run-seeds.js';
 import { SeedProcess } from './seed-process.js';
+import { formatSettings, settingsOfSeed } from './settings.js';
 import { shareTime } from './share-time.js';
 
-describe('the defaults of simulated clusters', () => {
-  it('are the newest for the first five seeds', () => {
-    for (const seed of seedRange(1, 5)) assert.equal(defaultsOfSeed(seed), newClusterDefaults);
+describe('the settings of simulated clusters', () => {
+  it('are the defaults for the first five seeds', () => {
+    for (const seed of seedRange(1, 5)) assert.deepEqual(settingsOfSeed(seed), {});
   });
 
-  it('are older or mixed for about a quarter of the seeds, whichever story a seed has by its remainder', () => {
+  it('are changed for about one seed in eight, whichever story a seed has by its remainder', () => {
     for (const remainder of [0, 1, 2, 3]) {
-      const all = seedRange(1, 400).map((at) => defaultsOfSeed(4 * at + remainder));
-      const others = all.filter((one) => one !== newClusterDefaults).map(formatDefaults);
-      assert.ok(others.length > 75 && others.length < 125, `${others.length} of 400`);
-      for (const version of defaultsVersions.slice(0, -1)) assert.ok(others.includes(version), version);
-      for (const version of defaultsVersions)
-        assert.ok(
-          others.some((one) => one.startsWith(`${version},`)),
-          version,
-        );
+      const all = seedRange(1, 400).map((at) => formatSettings(settingsOfSeed(4 * at + remainder)));
+      const changed = all.filter((one) => one !== 'default');
+      assert.ok(changed.length > 30 && changed.length < 70, `${changed.length} of 400`);
     }
-  });
-
-  it('are no newer than the release that creates the cluster', () => {
-    const mixed = parseDefaults('0.4,shoal.rebalance=off,shoal.task-ports=open');
-    assert.equal(formatDefaults(limitToLevel(mixed, 4)), '0.3,shoal.rebalance=off');
   });
 });
 
 describe('npm run simulate', () => {
-  it('replays a failed seed with the same defaults by the command that it prints', () => {
+  it('replays a failed seed with the same settings by the command that it prints', () => {
     for (const seed of seedRange(1, 100)) {
       const [, line] = /npm run simulate -- (.*)/.exec(describeFailure({ scenario: 'owner', seed }, 'lost\ndetails'))!;
-      const { scenarios, first, count, defaults } = parseOptions(splitWords(line!))!;
-      assert.deepEqual([scenarios, first, count, defaults], [['owner'], seed, 1, defaultsOfSeed(seed)]);
+      const { scenarios, first, count, settings } = parseOptions(splitWords(line!))!;
+      assert.deepEqual([scenarios, first, count, settings], [['owner'], seed, 1, settingsOfSeed(seed)]);
     }
   });
 
@@ -55,9 +43,8 @@ describe('npm run simulate', () => {
     ['raft owner', /no scenario "raft owner"/],
     ['--seeds 0', /at least 1/],
     ['--seed 1.5', /whole number/],
-    ['--defaults 0.0', /unknown defaults version/],
-    ['--defaults 0.4,shoal.unknown=on', /expected a cluster label/],
-    ['--defaults 0.4,shoal.rebalance=maybe', /shoal.rebalance: .*maybe/],
+    ['--settings shoal.unknown=on', /expected a cluster label/],
+    ['--settings shoal.rebalance=maybe', /shoal.rebalance: .*maybe/],
   ] as const)
     it(`refuses "${line}"`, () => assert.throws(() => parseOptions(line.split(' ')), refusal));
 

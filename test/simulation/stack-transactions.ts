@@ -8,7 +8,6 @@ import { rollBackStack } from '../../src/features/stacks/history/roll-back.js';
 import { updateIfUnchanged } from '../../src/manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { codeOf, ShoalError } from '../../src/model/errors.js';
-import { newestLevel } from '../../src/model/feature-level.js';
 import { seededRandom } from '../../src/model/random.js';
 import { stackLabel } from '../../src/model/service/stack-label.js';
 import type { DeployRequest, DeployResult } from '../../src/model/types.js';
@@ -59,11 +58,8 @@ class Scenario {
   conflicts = 0;
   readonly #watched = new WeakSet<object>();
 
-  constructor(
-    readonly world: World,
-    level: number,
-  ) {
-    this.cluster = new Cluster(this.world, 0, level);
+  constructor(readonly world: World) {
+    this.cluster = new Cluster(this.world, 0);
   }
 
   async pass(isDone: () => boolean): Promise<void> {
@@ -173,21 +169,14 @@ class Scenario {
   }
 }
 
-/** By seed. At level 3 stacks have no history. */
-const setups = [
-  { level: 3, atLeader: true },
-  { level: newestLevel, atLeader: true },
-  { level: newestLevel, atLeader: false },
-];
-
 export async function simulateStackTransactions(world: World, seed: number) {
-  const { level, atLeader } = setups[seed % setups.length]!;
-  const scenario = new Scenario(world, level);
+  const atLeader = seed % 3 !== 2;
+  const scenario = new Scenario(world);
   await scenario.cluster.found();
   const expected: number[] = [];
   let repeated = 0;
   for (let events = 0, finished = 0; finished < 3; events++) {
-    const isRollback = level === newestLevel && events % 3 === 2;
+    const isRollback = events % 3 === 2;
     const version = isRollback ? expected.at(-2)! : events + 1;
     const rollback = complete('RollbackRequest', { RequestID: `back${events}` });
     const { result, attempts, wasUnderWay } = await scenario.withLostLeader(events, atLeader, (api, context) =>
@@ -195,7 +184,7 @@ export async function simulateStackTransactions(world: World, seed: number) {
     );
     expected.push(version);
     assert.deepEqual([...scenario.versions.values()], expected);
-    assert.equal(result?.Number, level === newestLevel ? expected.length : 0);
+    assert.equal(result?.Number, expected.length);
     if (attempts > 1) repeated++;
     if (!wasUnderWay) finished++;
   }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../src/model/async/clock.js';
 import type { Random } from '../../src/model/random.js';
-import { newClusterDefaults } from './defaults.js';
+import type { Settings } from './settings.js';
 
 interface Event {
   at_ms: number;
@@ -27,7 +27,7 @@ export class World {
     readonly random: Random,
     private readonly settled: () => Promise<void> = turnSettled,
     /** Of the cluster in this world. */
-    readonly defaults = newClusterDefaults,
+    readonly settings: Settings = {},
   ) {}
 
   /** The result cancels it. */

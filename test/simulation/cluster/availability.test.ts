@@ -28,6 +28,6 @@ describe('a cluster whose tasks and nodes come and go', function () {
     simulateSeeds('leases', { short: 1, full: 10 }, ['starts', 'kills']));
 
   itInFull('gives its lease to the next task after a quick scale down and up', () =>
-    simulateEach('leases', [93041306], '0.3'),
+    simulateEach('leases', [93041306]),
   );
 });

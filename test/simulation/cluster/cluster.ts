@@ -4,15 +4,15 @@ import type { Logger } from 'winston';
 import { rebalancingLabels } from '../../../src/features/rebalancing/labels.js';
 import type { LeveledStateMachine } from '../../../src/manager/runtime/manager-runtime.js';
 import { timestamp } from '../../../src/model/async/clock.js';
-import { defaultsFields } from '../../../src/model/defaults/versions.js';
-import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
+import { newestLevel } from '../../../src/model/feature-level.js';
 import type { NodeInit } from '../../../src/model/types.js';
 import type { RaftCore } from '../../../src/raft/core/core.js';
 import type { Member } from '../../../src/raft/node.js';
 import type { Commit, View } from '../../../src/store/view.js';
-import { type Defaults, limitToLevel, settingOf, withSettings } from '../defaults.js';
+import { newClusterFields } from '../../helpers/new-cluster.js';
 import { Invariants } from '../raft/invariants.js';
 import { Network } from '../raft/network.js';
+import { type Settings, settingIn, withSettings } from '../settings.js';
 import { processClock, type World } from '../world.js';
 import { type Ground, Host } from './hosts/host.js';
 import { ClusterInvariants } from './invariants/cluster-invariants.js';
@@ -42,14 +42,14 @@ export class Cluster {
   onCommit: (commit: Commit, view: View) => void = () => {};
   private committedIndex = 0;
   private readonly ground: Ground;
-  #defaults!: Defaults;
+  #settings: Settings = {};
 
   constructor(
     readonly world: World,
     readonly workers: number,
     /** Of the builds that the cluster begins with. */
     readonly level = newestLevel,
-    /** Even if the seed's defaults do not. */
+    /** Even if the seed's settings do not. */
     private readonly rebalances = false,
     managers = 3,
   ) {
@@ -183,10 +183,10 @@ export class Cluster {
     return log as unknown as Logger;
   }
 
-  /** Starts everything and waits until the nodes are part of it. `settings`: those that the scenario tests, whatever the seed's defaults are. */
+  /** Starts everything and waits until the nodes are part of it. `settings`: those that the scenario tests, whatever the seed's settings are. */
   async found(settings: Record<string, string> = {}): Promise<void> {
     const required = { ...(this.rebalances && { [rebalancingLabels.cluster.name]: 'on' }), ...settings };
-    this.#defaults = limitToLevel(withSettings(this.world.defaults, required), this.level);
+    this.#settings = withSettings(this.world.settings, required);
     for (const host of this.hosts) host.start();
     await this.world.run(20_000, () => this.leader !== undefined);
     const { leader } = this;
@@ -197,8 +197,6 @@ export class Cluster {
       Status: { State: 'unknown' },
       ...(raftID > 0 && { ManagerStatus: { Addr: address }, RaftID: raftID }),
     }));
-    const FeatureLevel = this.level > oldestLevel ? this.level : 0;
-    const { version, labels: Labels } = this.#defaults;
     const Raft = { SnapshotInterval: 60, LogEntriesForSlowFollowers: 20 }; // so that some managers need one
     leader
       .propose({
@@ -209,9 +207,9 @@ export class Cluster {
             Action: 'create',
             Cluster: {
               ID: 'cluster',
-              FeatureLevel,
-              ...defaultsFields(version),
-              Spec: { Name: 'default', Labels, Raft },
+              ...newClusterFields(),
+              FeatureLevel: this.level,
+              Spec: { Name: 'default', Labels: this.#settings, Raft },
               NextRaftID: 4,
             },
           },
@@ -223,9 +221,9 @@ export class Cluster {
     assert.ok(this.isWhole(), 'not every node became part of the cluster');
   }
 
-  /** The value with which the cluster was founded, by its defaults or a label. */
+  /** The value with which the cluster was founded, by default or by a label. */
   setting(label: string): string {
-    return settingOf(this.#defaults, label) ?? assert.fail(`${label} has no default that depends on the version`);
+    return settingIn(this.#settings, label) ?? assert.fail(`${label} has no default`);
   }
 
   private isWhole(): boolean {

@@ -25,7 +25,6 @@ export const servicesMutants: readonly Mutant[] = [
   {
     name: 'a stop of the engine that counts as the end of its tasks',
     seed: 3,
-    defaults: '0.1',
     file: 'worker/tasks/task-end.js',
     find: "if (cause === 'engine')",
     replace: 'if (false)',
@@ -249,13 +248,6 @@ export const upgradesMutants: readonly Mutant[] = [
     file: 'manager/replicated-store/raft-store.js',
     find: 'encodeTransaction(transaction, featureLevelOf(this.#view.cluster()))',
     replace: 'encodeTransaction(transaction)',
-  },
-  {
-    name: 'records that older managers do not keep',
-    seed: 4,
-    file: 'store/networks.js',
-    find: "!isEnabled('allocation-records', cluster)",
-    replace: 'false',
   },
   {
     name: 'a feature level that rises before every manager supports it',

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { newestLevel, oldestLevel } from '../../../src/model/feature-level.js';
+import { newestLevel } from '../../../src/model/feature-level.js';
 import type { Service } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
 import type { World } from '../world.js';
@@ -62,7 +62,7 @@ class Scenario {
     this.asksForAll = kind !== 'cluster';
     this.setsClocks = kind === 'clocks';
     this.upgrades = kind === 'upgrades';
-    const level = this.upgrades ? oldestLevel + (seed % (newestLevel - oldestLevel)) : newestLevel; // each earlier level in turn
+    const level = this.upgrades ? newestLevel - 1 : newestLevel;
     this.cluster = new Cluster(this.world, this.world.between(1, 4), level, kind === 'rebalancing');
     const { trace, managers } = this.cluster;
     const wishes = this.asksForAll ? new ServiceFeatures(this.world, seed % 2 === 0, kind === 'placement') : undefined;
@@ -222,7 +222,7 @@ class Scenario {
  * - `clocks`: clocks are set besides, and when all has come to rest some changes are made one after the other
  * - `rebalancing`: as `services`, and tasks move to nodes that return
  * - `placement`: as `services`, with priorities, binpack, and more reservations than there is room
- * - `upgrades`: as `services`, while the daemons are upgraded from the oldest build that can take part, and some go back
+ * - `upgrades`: as `services`, while the daemons are upgraded from the previous release, and some go back
  */
 export type ClusterKind = 'cluster' | 'services' | 'clocks' | 'upgrades' | 'rebalancing' | 'placement';
 

@@ -8,12 +8,10 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
     simulateSeeds('services', { short: 2, full: 140 }, ['acknowledged', 'handovers', 'steps', 'drains', 'faults']));
 
   itInFull('converges when a manager learns from a snapshot that a job was adopted', () =>
-    simulateEach('services', [74010142], '0.4'),
+    simulateEach('services', [74010142]),
   );
 
-  itInFull('respects parallelism when moves wait for their successors', () =>
-    simulateEach('services', [39010649], '0.5'),
-  );
+  itInFull('respects parallelism when moves wait for their successors', () => simulateEach('services', [39010649]));
 
   it('converges while its daemons are upgraded one by one, and has the newest feature level then', () =>
     simulateSeeds('upgrades', { short: 1, full: 30 }, ['acknowledged']));
@@ -23,7 +21,7 @@ describe('a cluster with jobs, constraints, reservations, rollbacks and failing 
   );
 
   itInFull('keeps acknowledged entries when a manager is killed as it starts a segment, and later loses power', () =>
-    simulateEach('rebalancing', [31010437], '0.5'),
+    simulateEach('rebalancing', [31010437]),
   );
 
   it('runs the services with the highest priority where room is short', () =>

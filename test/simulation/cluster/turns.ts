@@ -1,5 +1,5 @@
 import { seededRandom } from '../../../src/model/random.js';
-import type { Defaults } from '../defaults.js';
+import type { Settings } from '../settings.js';
 import { World } from '../world.js';
 
 /**
@@ -33,12 +33,12 @@ class Turns {
 
 /** Gives a scenario the world of its seed, with simulated turns. */
 export function inWorld<T>(simulate: (world: World, seed: number) => Promise<T>) {
-  return async (seed: number, defaults: Defaults): Promise<T> => {
+  return async (seed: number, settings: Settings): Promise<T> => {
     // In a turn of the event loop of its own: what the caller's turn has left to do would come in between.
     await new Promise((resolve) => setTimeout(resolve, 1));
     const turns = new Turns();
     try {
-      return await simulate(new World(seededRandom(seed), () => turns.settled(), defaults), seed);
+      return await simulate(new World(seededRandom(seed), () => turns.settled(), settings), seed);
     } finally {
       turns.giveBack();
     }

@@ -7,7 +7,6 @@ import type { SimulatedServer } from '../hosts/port-probe.js';
 import { type GuidePromise, isServing } from './promises/promise.js';
 import { failureActionOf, imageOf, qualityOf, stateOf, versionOf } from './versions.js';
 
-/** With older defaults, an update fails by this timeout only if its service asks for that. */
 export const listenSettings = { 'shoal.listen': 'required', 'shoal.listen.timeout': '12s' };
 
 /** Versions take 0, 1 or 2 s to listen, by their number. A deaf one listens on loopback only. */
@@ -55,7 +54,6 @@ export const listeningMutants: Mutant[] = [
   {
     name: 'an update that does not wait for its tasks to listen',
     seed: 4,
-    defaults: '0.1',
     file: 'manager/reconcile/updates/rolling-update.js',
     find: '!isTaskReady(attempt)',
     replace: "attempt.Status?.State !== 'running'",

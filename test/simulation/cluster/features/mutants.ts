@@ -55,7 +55,6 @@ export const featureMutants: Mutant[] = [
   {
     name: 'a deployment that loses the rollback of a paused update',
     seed: 4,
-    defaults: '0.1',
     file: 'features/stacks/deploy/service-steps.js',
     find: 'hasSameSpec && !isSame',
     replace: 'false',

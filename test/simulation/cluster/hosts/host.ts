@@ -8,7 +8,7 @@ import { type LeveledStateMachine, ManagerRuntime } from '../../../../src/manage
 import type { Clock } from '../../../../src/model/async/clock.js';
 import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../../src/model/errors.js';
-import { buildLabels, newestLevel, oldestLevel } from '../../../../src/model/feature-level.js';
+import { buildLabels, newestLevel } from '../../../../src/model/feature-level.js';
 import { NodeLimitations } from '../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { Route, TransactionInit } from '../../../../src/model/types.js';
@@ -262,7 +262,7 @@ export class Host {
     own.disconnect = () => engine.disconnect();
     own.worker = new NodeWorker({
       node: { id: nodeID, hostname: name, address: ip, clusterAddress: `${ip}:2377`, dataPathAddress: '' },
-      labels: own.level > oldestLevel ? buildLabels(own.level) : {},
+      labels: buildLabels(own.level),
       genericResources: [],
       managers: this.known,
       connect: (address) => ground.rpc.client('Dispatcher', { host: name, nodeID, alive }, address),

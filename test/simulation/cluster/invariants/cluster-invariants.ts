@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { featureLevelOf, isEnabled } from '../../../../src/model/feature-level.js';
+import { featureLevelOf } from '../../../../src/model/feature-level.js';
 import { hasDrainLimits } from '../../../../src/model/task/draining.js';
 import { stopGracePeriod_ms } from '../../../../src/model/task/stop-grace-period.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
@@ -38,7 +38,6 @@ export class ClusterInvariants {
   readonly displacements = new DisplacementInvariants();
   readonly volumes = new VolumeInvariants();
   private readonly firstStarts = new FirstStartInvariants();
-  private isUpgraded = false;
   readonly counts = { drains: 0, excused: 0, containers: 0 };
 
   constructor(
@@ -166,8 +165,7 @@ export class ClusterInvariants {
     this.firstStarts.check(view, commit);
     checkScaling(view, commit);
     this.checkFeatureLevel(view, index);
-    this.isUpgraded ||= !isEnabled('reasons', view.cluster());
-    if (!this.isUpgraded) checkReasons(commit);
+    checkReasons(commit);
     this.rollouts.check(view, commit);
     this.displacements.check(view, commit);
     this.volumes.check(view, commit);

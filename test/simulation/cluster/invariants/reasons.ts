@@ -5,7 +5,7 @@ import type { Change, Commit } from '../../../../src/store/view.js';
 /** A status that says why something waits, has failed or is paused. */
 type Told = readonly [sentence: string, reasons: readonly Reason[]];
 
-/** Whatever begins to wait, fails or is paused says why as data. Not for upgrades: what is proposed before feature level 4 has no reasons. */
+/** Whatever begins to wait, fails or is paused says why as data. */
 export function checkReasons({ index, changes }: Commit): void {
   for (const { kind, id, before, after } of changes) {
     const known = new Set(toldBy(kind, before).map(([sentence]) => sentence));

@@ -1,6 +1,6 @@
 import type { Service, Task } from '../../../../src/model/types.js';
 
-// The jobs of a stack with the 0.5 defaults, said anew.
+// The jobs of a stack, said anew.
 
 const isOfRelease = ({ Release, JobStatus, ScheduleStatus }: Service) =>
   Boolean(Release && JobStatus && !ScheduleStatus);

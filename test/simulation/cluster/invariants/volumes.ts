@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { isEnabled } from '../../../../src/model/feature-level.js';
 import { runsBesideService } from '../../../../src/model/task/one-off.js';
 import { isFinal } from '../../../../src/model/task/task-states.js';
 import type { Node, Task, VolumeChange } from '../../../../src/model/types.js';
@@ -28,7 +27,6 @@ export class VolumeInvariants {
     if (index <= this.seen) return;
     this.seen = index;
     if (origin === 'snapshot') return;
-    const areKept = isEnabled('volume-locations', view.cluster());
     for (const { kind, before, after } of changes) {
       if (kind === 'VolumeChange' && after !== undefined)
         this.follow(index, after as VolumeChange, before as VolumeChange);
@@ -38,7 +36,7 @@ export class VolumeInvariants {
         const homes = this.homes.get(volume) ?? new Map<string, Home>();
         this.homes.set(volume, homes);
         if (is.NodeID !== '' && (was?.NodeID ?? '') === '') {
-          if (areKept && !isPreparedForMove(view, is)) this.checkPlaced(view, index, is, volume, homes);
+          if (!isPreparedForMove(view, is)) this.checkPlaced(view, index, is, volume, homes);
           this.placed.add(`${volume} ${replicaOf(is)} ${is.NodeID}`);
         }
         const state = is.Status?.State ?? '';
@@ -47,9 +45,8 @@ export class VolumeInvariants {
         if (state === was?.Status?.State || (state !== 'running' && state !== 'complete' && !hasRunUnseen)) continue;
         const home = homes.get(replicaOf(is));
         if (home !== undefined && is.CreatedIndex < home.created) continue;
-        if (home?.nodeID === is.NodeID && Number.isFinite(home.since)) continue;
-        const since = areKept ? index : Number.POSITIVE_INFINITY;
-        homes.set(replicaOf(is), { nodeID: is.NodeID, since, created: is.CreatedIndex });
+        if (home?.nodeID === is.NodeID) continue;
+        homes.set(replicaOf(is), { nodeID: is.NodeID, since: index, created: is.CreatedIndex });
       }
     }
   }

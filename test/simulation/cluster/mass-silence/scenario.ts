@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { featureLevelOf, levelOf, newestLevel } from '../../../../src/model/feature-level.js';
 import { massSilenceLabels } from '../../../../src/model/node/mass-silence-labels.js';
 import { hasReason } from '../../../../src/model/reasons/reasons.js';
 import type { ServiceSpecInit, Task } from '../../../../src/model/types.js';
@@ -13,7 +12,6 @@ import { replicas, service } from '../volume-moves/setups.js';
 
 const period_ms = 200_000;
 const webReplicas = 10;
-const formerLevel = levelOf('mass-silence') - 1;
 
 const published = { EndpointSpec: { Ports: [{ TargetPort: 80 }] } };
 const onWorkers: ServiceSpecInit[] = [
@@ -30,11 +28,10 @@ class MassSilenceScenario extends CopyingScenario {
   private readonly workers = this.others(...this.cluster.managers);
   /** While set: these services have a task in rotation in every state. */
   private served: readonly string[] = [];
-  private readonly counts = { kept: 0, standIns: 0, upgrades: 0, leaders: 0 };
+  private readonly counts = { kept: 0, standIns: 0, leaders: 0 };
 
   async run(hasFailover: boolean) {
     const result = await this.play(async () => {
-      if (this.cluster.level < newestLevel) await this.upgradeManagers();
       await this.setLabel(massSilenceLabels.period.name, `${period_ms}ms`);
       await this.setAvailability(this.others(this.workers[0]!), 'pause');
       await this.deploy('services', [service('db', ['data'])], {
@@ -59,20 +56,6 @@ class MassSilenceScenario extends CopyingScenario {
   /** Every task on a manager counts as a stand-in, so none may move there for another reason. */
   protected override found(): Promise<void> {
     return super.found({ 'shoal.rebalance': 'off' });
-  }
-
-  /** Workers keep the former version. */
-  private async upgradeManagers(): Promise<void> {
-    await this.cutOffWorkers();
-    assert.ok([...this.view.list('Node')].every(({ SilentAt }) => SilentAt === undefined));
-    this.cluster.heal();
-    for (const manager of this.cluster.managers) {
-      manager.installed = newestLevel;
-      await this.complete(manager.restart('kill', 100));
-      await this.pass(15_000);
-    }
-    assert.equal(featureLevelOf(this.view.cluster()), newestLevel);
-    this.counts.upgrades++;
   }
 
   private async partition(hasFailover: boolean): Promise<void> {
@@ -204,6 +187,5 @@ const sizes = [
 ];
 
 export function simulateMassSilence(world: World, seed: number) {
-  const options = { ...sizes[seed % sizes.length], level: seed % 5 === 4 ? formerLevel : newestLevel };
-  return new MassSilenceScenario(world, options).run(seed % 2 === 0);
+  return new MassSilenceScenario(world, sizes[seed % sizes.length]).run(seed % 2 === 0);
 }

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
 import { argumentsIn } from '../../../helpers/suggested-commands.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
 import { taskOf } from '../hosts/engine.js';
@@ -93,9 +92,7 @@ for (const [flags, source] of [
     const { host } = user.replicas('web')[0]!;
     await user.shoal('service scale web=0');
     await user.wait(5);
-    const isUnlocated = flags === directory && !pinsHostPaths(user.view, 'web');
-    if (isUnlocated) assert.match(await user.refusal('web'), /name that node with --node/);
-    const run = await user.start('web', isUnlocated ? { node: host.nodeID } : {});
+    const run = await user.start('web');
     assert.deepEqual([run.host.name, mountsOf(run), run.notices], [host.name, [`${source}:rw`], []]);
     await user.shoal('service scale --detach web=2');
     await user.wait(20);

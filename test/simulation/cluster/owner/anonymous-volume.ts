@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { isPaused } from '../../../../src/manager/reconcile/policy.js';
 import { anonymousVolumeName } from '../../../../src/model/volume/aliases.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
-import { newClusterDefaults } from '../../defaults.js';
 import { SimulatedCommand } from '../features/command-line.js';
 import type { Host } from '../hosts/host.js';
 import { inWorld } from '../turns.js';
@@ -134,9 +133,6 @@ class AnonymousVolumeScenario extends MachinesScenario {
   }
 }
 
-const simulate = inWorld((world, seed) =>
+export const simulateAnonymousVolume = inWorld((world, seed) =>
   new AnonymousVolumeScenario(world, seed % 4 === 0 ? 3 : 1, anonymousVolumeName('db', 1, '/data')).run(),
 );
-
-/** Older defaults do not keep such a volume. */
-export const simulateAnonymousVolume = (seed: number) => simulate(seed, newClusterDefaults);

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { isTakingOver } from '../../../../src/manager/reconcile/placement/compose-takeover.js';
-import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
 import { stackLabel } from '../../../../src/model/service/stack-label.js';
 import type { MountConfig } from '../../../../src/worker/engine/container.js';
 import type { SimulatedContainer } from '../../../helpers/worker/simulated-container.js';
@@ -24,7 +23,7 @@ class TakeoverScenario extends DataScenario {
 
   async run() {
     this.#home.reportsLimitations = true;
-    await this.cluster.found({ 'shoal.volume.anonymous': 'keep' });
+    await this.cluster.found();
     await this.#startProject();
     for (let attempt = 0; this.#takeover?.Phase !== 'done'; attempt++) {
       assert.ok(attempt <= troubledAttempts, `a takeover fails without a fault: ${this.#takeover?.Err}`);
@@ -42,13 +41,12 @@ class TakeoverScenario extends DataScenario {
 
   async #startProject(): Promise<void> {
     const { cluster, world } = this;
-    const hasNewDefaults = pinsHostPaths(this.view, 'shop_db');
-    const kind = this.oneOf(hasNewDefaults ? (['volume', 'bind', 'anonymous'] as const) : (['volume'] as const));
+    const kind = this.oneOf(['volume', 'bind', 'anonymous'] as const);
     const mountsOf = (name: string): MountConfig[] =>
       kind === 'anonymous'
         ? []
         : [{ Type: kind, Source: kind === 'bind' ? '/srv/db' : `${name}_data`, Target: '/data' }];
-    if (hasNewDefaults && world.oneIn(3)) this.#project = 'old';
+    if (world.oneIn(3)) this.#project = 'old';
     this.#mounts = mountsOf('shop');
     this.tell(`the project ${this.#project} runs on ${this.#home.name}; its data: ${kind}`);
     for (const { engine } of cluster.hosts) {

@@ -1,102 +1,64 @@
 import { assertRepeatable, simulateEach, simulateSeeds } from '../../run-seeds.js';
 
-const unreportedRoundDefaults = [
-  '0.3',
-  'shoal.rebalance=off',
-  'shoal.lb.default-hold=2m',
-  'shoal.volume.on-loss=wait',
-  'shoal.http.proxy-subnet=10.253.83.0/24',
-  'shoal.task-ports=closed',
-  'shoal.local-restarts=on',
-  'shoal.image-expiry=all',
-  'shoal.log-rotation=on',
-  'shoal.volume.missing-external=fail',
-  'shoal.http.default-port=exposed',
-  'shoal.http.breaking-changes=refuse',
-  'shoal.volume.anonymous=keep',
-].join();
-
-const emptyCopyDefaults = [
-  '0.4',
-  'shoal.lb.default-hold=0s',
-  'shoal.rollback.target=previous',
-  'shoal.mass-silence.period=0s',
-  'shoal.volume.on-loss=start-empty',
-  'shoal.firewall.match=task-port',
-  'shoal.task-ports=open',
-  'shoal.image-lookup=all-nodes',
-  'shoal.log-rotation=off',
-  'shoal.http.default-port=fixed',
-  'shoal.http.breaking-changes=allow',
-  'shoal.http.orders-per-token=0',
-  'shoal.http.internal-dns=off',
-  'shoal.listen.on-timeout=continue',
-  'shoal.backup.check=off',
-  'shoal.outbound-proxy=off',
-].join();
-
 describe('an owner who does ordinary things in random order', function () {
   this.timeout(3_600_000);
 
   it('keeps the data with seeds that once failed', () =>
-    simulateEach('owner', [52, 53, 120, 174, 181, 210, 236, 246, 1174, 1226], '0.4,shoal.rebalance=off'));
+    simulateEach('owner', [52, 53, 120, 174, 181, 210, 236, 246, 1174, 1226], 'shoal.rebalance=off'));
 
   it('keeps a standby whose last round its lost source has not reported, when an older backup is restored', () =>
-    simulateEach('owner', [91052312], unreportedRoundDefaults));
+    simulateEach('owner', [91052312], 'shoal.rebalance=off,shoal.mass-silence.period=0s'));
 
   it('keeps a standby that was filled only after the backup from which the managers are restored', () =>
-    simulateEach('owner', [33422029], '0.5'));
+    simulateEach('owner', [33422029]));
 
   it('places a task again that was pending in the backup of the managers, while its former node is off', () =>
-    simulateEach('owner', [42522004], '0.5'));
+    simulateEach('owner', [42522004]));
 
   it("uses a rejoined machine's directory, although a constraint names another node", () =>
-    simulateEach('owner', [42622059], '0.5'));
+    simulateEach('owner', [42622059]));
 
   it('learns which constraint ties a task without data to a node that is down', () =>
-    simulateEach('owner', [42700462], '0.5'));
+    simulateEach('owner', [42700462]));
 
   it('keeps the backups of lost data when the managers are restored to a time before an empty start', () =>
-    simulateEach('owner', [33500018], '0.5'));
+    simulateEach('owner', [33500018]));
 
   it('keeps the standby on a node that was down when the service was removed, once its volume is lost', () =>
-    simulateEach('owner', [33500110], '0.5'));
+    simulateEach('owner', [33500110]));
 
-  it('refuses to promote a standby that turns out to be incomplete', () => simulateEach('owner', [35030014], '0.5'));
+  it('refuses to promote a standby that turns out to be incomplete', () => simulateEach('owner', [35030014]));
 
   it('keeps the data of a node that was down during a promotion and a restore of the managers', () =>
-    simulateEach('owner', [35050283], '0.5'));
+    simulateEach('owner', [35050283]));
 
-  it('accepts a backup after waiting for a scheduled one', () => simulateEach('owner', [35080266], '0.5'));
+  it('accepts a backup after waiting for a scheduled one', () => simulateEach('owner', [35080266]));
 
-  it('moves a volume for which a rollback waits', () => simulateEach('owner', [35090592], '0.5'));
+  it('moves a volume for which a rollback waits', () => simulateEach('owner', [35090592]));
 
-  it('is asked before an advised rollback turns off standby copies', () => simulateEach('owner', [37422013], '0.5'));
+  it('is asked before an advised rollback turns off standby copies', () => simulateEach('owner', [37422013]));
 
-  it('does not repeat a move whose target still has a previous volume', () => simulateEach('owner', [35090197], '0.5'));
+  it('does not repeat a move whose target still has a previous volume', () => simulateEach('owner', [35090197]));
 
-  it('starts empty after the removal of a volume that has no copy on record', () =>
-    simulateEach('owner', [35090057], '0.4'));
+  it('starts empty after the removal of a volume that has no copy on record', () => simulateEach('owner', [35090057]));
 
-  it('stops a task at once when restored managers find newer data', () => simulateEach('owner', [33500257], '0.5'));
+  it('stops a task at once when restored managers find newer data', () => simulateEach('owner', [33500257]));
 
-  it('is not told to drain and to activate the same lost node in turn', () => simulateEach('owner', [34000425], '0.5'));
+  it('is not told to drain and to activate the same lost node in turn', () => simulateEach('owner', [34000425]));
 
-  it('learns from a promotion that a constraint keeps the task from its data', () =>
-    simulateEach('owner', [34000315], '0.5'));
+  it('learns from a promotion that a constraint keeps the task from its data', () => simulateEach('owner', [34000315]));
 
-  it('promotes a copy while a crashed task is starting again', () => simulateEach('owner', [93052309], '0.5'));
+  it('promotes a copy while a crashed task is starting again', () => simulateEach('owner', [93052309]));
 
-  it('restores a backup while a crashed task is starting again', () =>
-    simulateEach('owner', [94052319, 33500041], '0.5'));
+  it('restores a backup while a crashed task is starting again', () => simulateEach('owner', [94052319, 33500041]));
 
-  it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36], '0.5'));
+  it('cannot move data of which a node that is down may have a newer state', () => simulateEach('owner', [36]));
 
   it('promotes a found copy of an empty volume when no data is left', () =>
-    simulateEach('owner', [30322015], emptyCopyDefaults));
+    simulateEach('owner', [30322015], 'shoal.lb.default-hold=0s,shoal.mass-silence.period=0s'));
 
   it('learns that a constraint names a removed node, while most other nodes are down', () =>
-    simulateEach('owner', [30322024], '0.5'));
+    simulateEach('owner', [30322024]));
 
   it('keeps the data in an anonymous volume, and never has two writers on it', () =>
     simulateSeeds('owner-anonymous', { short: 1, full: 10 }, ['starts']));

@@ -174,7 +174,7 @@ export abstract class Owner extends MachinesScenario {
     const skipped = ['logs', 'ps', 'ls', 'inspect', ...(this.database.isServing ? [] : ['rollback'])];
     // A move is to be repeated only once the data on its target is removed, and this owner deletes none.
     if (/the volume (dir\.|\/)\S+ has data|still has a previous volume/.test(output)) skipped.push('move');
-    // Older defaults come with advice to change settings, whose handler needs a CA. A simulated cluster has none.
+    // The handler that changes settings needs a CA. A simulated cluster has none.
     const isSkipped = (one: string) => skipped.includes(one.split(' ')[2]!) || one.startsWith('shoal swarm update ');
     return { commands: commands.filter((one) => !isSkipped(one)), output };
   }

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
 import { toJSON } from '../../../../src/model/encoding/message-json.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../src/model/volume/aliases.js';
 import { Store } from '../../../../src/store/store.js';
@@ -42,7 +41,7 @@ class OwnerScenario extends Owner {
     [1, () => this.type(this.protection)],
   ];
 
-  /** What the defaults of 0.5 make safe. */
+  /** On the files and directories of a project. */
   private readonly projectActions: typeof this.actions = [
     [2, () => this.crash()],
     [1, () => this.whileServing(() => this.release())],
@@ -56,7 +55,7 @@ class OwnerScenario extends Owner {
     const { world } = this;
     try {
       await this.setUp();
-      const weighted = [...this.actions, ...(pinsHostPaths(this.view, 'db') ? this.projectActions : [])];
+      const weighted = [...this.actions, ...this.projectActions];
       const actions = weighted.flatMap(([weight, action]) => Array<typeof action>(weight).fill(action));
       for (let step = 0; step < steps; step++) {
         this.database.write();
@@ -89,10 +88,9 @@ class OwnerScenario extends Owner {
     await this.setAvailability(others, 'pause');
     const isBound = isDirectoryName(this.volume);
     const Mounts = [{ Type: isBound ? 'bind' : 'volume', Source: isBound ? directory : this.volume, Target: '/data' }];
-    const Labels =
-      pinsHostPaths(this.view, 'db') && !world.oneIn(3)
-        ? { 'shoal.project.paths': '{"/data":"./db"}' }
-        : { 'shoal.volume.directories': directory };
+    const Labels = !world.oneIn(3)
+      ? { 'shoal.project.paths': '{"/data":"./db"}' }
+      : { 'shoal.volume.directories': directory };
     await this.call('POST', '/services/create', {
       Name: 'db',
       Labels: isBound ? Labels : {},

@@ -52,12 +52,7 @@ export class Owner extends ScriptedScenario {
     for (const host of this.hosts) host.server = this.server;
     for (const { engine } of this.hosts) engine.registry?.add('web:1');
     this.world.after(900_000, () => this.cluster.failed(new Error(`a command does not end: ${this.problems}`)));
-    await this.cluster.found({
-      'shoal.listen.on-timeout': 'fail',
-      'shoal.lb.default-hold': '2m',
-      'shoal.local-restarts': 'on',
-      'shoal.rollback.target': 'working',
-    });
+    await this.cluster.found({ 'shoal.lb.default-hold': '2m', 'shoal.local-restarts': 'on' });
   }
 
   async shoal(line: string, expectedCode = 0): Promise<string> {

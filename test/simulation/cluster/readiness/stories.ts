@@ -340,28 +340,6 @@ story('gets traffic where its sockets cannot be seen, and its node says so', asy
   assert.deepEqual([owner.endpoints.length, owner.problems], [1, '']);
 });
 
-story(
-  'is observed after an upgrade, and fails by a timeout only once it asks for that',
-  async (owner) => {
-    await owner.create('--replicas 2');
-    assert.ok(owner.tasks.every(({ Status }) => !Status?.Listening));
-    for (const host of [...owner.hosts].reverse()) {
-      host.installed = 5;
-      void host.restart('stop', 500);
-      await owner.wait(15);
-    }
-    assert.deepEqual(
-      owner.tasks.map(({ Status }) => Status?.Listening?.Ports),
-      [[80], [80]],
-    );
-    await owner.update('--listen-timeout 10s --env-add START=12');
-    await owner.wait(15);
-    await owner.update('--force --listen-check required', 1);
-    await owner.update('--listen-check auto --replicas 1 --update-order start-first --env-rm START --env-add LOCK=1');
-  },
-  { level: 4 },
-);
-
 story('with the restart condition none does not complete an update onto a node that has just died', async (owner) => {
   await owner.create('--restart-condition none --constraint node.role==worker');
   owner.hosts[1]!.powerOff();

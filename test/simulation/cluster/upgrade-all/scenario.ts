@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { runLife_ms, upgradeID } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
 import { clusterUpgradeStatus } from '../../../../src/features/cluster-upgrade/status.js';
-import { featureLevelOf, levelOf, newestLevel } from '../../../../src/model/feature-level.js';
+import { featureLevelOf, newestLevel } from '../../../../src/model/feature-level.js';
 import type { View } from '../../../../src/store/view.js';
 import type { PlayedUpgrade } from '../../../helpers/upgrades/played-upgrade.js';
 import type { World } from '../../world.js';
@@ -11,9 +11,8 @@ import { SimulatedUpgrade } from './simulated-upgrade.js';
 
 const disturbances = ['failure', 'interrupt', 'kill', 'rival'] as const;
 const commands_max = 12;
-const storedRunLevel = levelOf('cluster-upgrades');
-/** By seed: a cluster that keeps its level, one that cannot store a run, and one of the latest release. */
-const startLevels = [newestLevel, storedRunLevel - 1, newestLevel - 1];
+/** By seed: a cluster that keeps its level, and one of the latest release. */
+const startLevels = [newestLevel, newestLevel - 1];
 
 /**
  * `shoal upgrade --all` is disturbed and repeated until it is done, while a service is updated. With `level` below the newest
@@ -83,8 +82,7 @@ class UpgradeAllScenario extends ScriptedScenario {
     }
     if (command.err.startsWith('the upgrade has failed')) {
       assert.match(command.err, /no space left/);
-      if (this.level >= storedRunLevel)
-        assert.match(clusterUpgradeStatus.problems!(this.view, this.now())[0]?.Details ?? '', /no space left/);
+      assert.match(clusterUpgradeStatus.problems!(this.view, this.now())[0]?.Details ?? '', /no space left/);
     }
     return command.code;
   }
@@ -113,7 +111,6 @@ class UpgradeAllScenario extends ScriptedScenario {
   protected check(view: View): void {
     const level = featureLevelOf(view.cluster());
     assert.ok(level === this.level || this.isConfirmed, 'the feature level has risen unasked');
-    assert.ok(level >= storedRunLevel || view.count('ClusterUpgrade') === 0, 'a run is stored below its level');
   }
 
   private get view(): View {

@@ -37,18 +37,12 @@ export class SimulatedUpgrade {
         throw thrown instanceof ShoalError ? daemonError(thrown.code, thrown.message) : thrown;
       });
     const command = new PlayedUpgrade(this.world, this.nodes, from.nodeID, {
-      overview: async () => this.shifted((await call('GET', `/shoal/upgrade?run=${runID}`)) as UpgradeOverview),
+      overview: async () => (await call('GET', `/shoal/upgrade?run=${runID}`)) as UpgradeOverview,
       record: async (run) => void (await call('POST', `/shoal/upgrade/runs/${runID}`, run)),
       forget: async () => void (await call('DELETE', `/shoal/upgrade/runs/${runID}`)),
     });
-    command.start({ FeatureLevel: newestLevel + 1 }, options).catch((error) => this.cluster.failed(error));
+    command.start({ FeatureLevel: newestLevel }, options).catch((error) => this.cluster.failed(error));
     return command;
-  }
-
-  /** The driver knows that builds of 0.2.0 take no package. So it is shown each level as the next one. */
-  private shifted(overview: UpgradeOverview): UpgradeOverview {
-    const Nodes = overview.Nodes.map((node) => ({ ...node, FeatureLevel: node.FeatureLevel + 1 }));
-    return { ...overview, Nodes, FeatureLevel: overview.FeatureLevel + 1 };
   }
 
   private async restart(host: Host): Promise<void> {

@@ -9,7 +9,7 @@ describe('moves of volumes in a simulated cluster', function () {
     simulateSeeds('volume-moves', { short: 1, full: 50 }, ['done', 'failed']));
 
   itInFull('leave a copy for which the task waits if the target is removed', () =>
-    simulateEach('volume-neighbours', [8], '0.5'),
+    simulateEach('volume-neighbours', [8]),
   );
 
   it('do so beside other features, and while services are changed', () =>
