@@ -1,5 +1,5 @@
 import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
-import { levelOf, oldestLevel, supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
+import { supportedLevelOf, versionOfLevel } from '../model/feature-level.js';
 import { canEncrypt } from '../model/network/encrypted-networks.js';
 import { constraintMatcher } from '../model/node/constraints.js';
 import { diskTroubleOf, isLowOnDisk } from '../model/node/disks.js';
@@ -12,7 +12,6 @@ import {
 } from '../model/service/container-options/node-requirements.js';
 import { engineMajor, requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { Node, Reason, TaskSpec } from '../model/types.js';
-import { uploadDigestsOf } from '../model/volume/project-mounts.js';
 import { demandOf } from './demand.js';
 import type { Candidate, NodePool } from './nodes.js';
 import type { NodeExclusion } from './placement.js';
@@ -39,19 +38,19 @@ export interface PlacementFilter {
 }
 
 /** What filters ask about the cluster as a whole. */
-export type PoolProperties = Pick<NodePool, 'encryptedNetworks' | 'perNodeNetworks' | 'announcesGPUs'>;
+export type PoolProperties = Pick<NodePool, 'encryptedNetworks' | 'announcesGPUs'>;
 
 /** The filters for all tasks of a spec. */
 export function placementFilters(
   spec: TaskSpec,
-  { encryptedNetworks, perNodeNetworks, announcesGPUs }: PoolProperties,
+  { encryptedNetworks, announcesGPUs }: PoolProperties,
 ): PlacementFilter[] {
   // In Docker's order: a node is counted for the first filter that it fails.
   return [
     ready,
     diskSpace,
     resources(spec),
-    featureLevel(requiredLevel(spec, perNodeNetworks)),
+    featureLevel(spec),
     engineVersion(spec),
     privileges(spec),
     announcedGPUs(spec, announcesGPUs),
@@ -118,20 +117,10 @@ function resources(spec: TaskSpec): PlacementFilter | undefined {
   };
 }
 
-/** The feature level that a task needs of its node: an older build would ignore the fields and labels that it does not know, or reject the task. */
-export function requiredLevel(spec: TaskSpec, perNodeNetworks: ReadonlySet<string>): number {
-  const isOnPerNodeNetwork = spec.Networks.some(({ Target }) => perNodeNetworks.has(Target));
-  return Math.max(
-    requiredLevelOfSpec(spec),
-    requirementsOfOptions(spec).nodeLevel,
-    spec.ContainerSpec?.Mounts.some(({ Type }) => Type === 'image') ? levelOf('image-mounts') : 0,
-    uploadDigestsOf(spec).length > 0 ? levelOf('project-files') : 0,
-    isOnPerNodeNetwork ? levelOf('per-node-networks') : 0,
-  );
-}
-
-function featureLevel(level: number): PlacementFilter | undefined {
-  if (level <= oldestLevel) return undefined;
+/** An older build would ignore the fields that it does not know. */
+function featureLevel(spec: TaskSpec): PlacementFilter | undefined {
+  const level = requiredLevelOfSpec(spec);
+  if (level === 0) return undefined;
   return {
     isStatic: true,
     passes: ({ node }) => supportedLevelOf(node) >= level,

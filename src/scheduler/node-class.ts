@@ -1,4 +1,5 @@
 import { getOrAdd } from '../model/collections.js';
+import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
 import { requirementsOfOptions } from '../model/service/container-options/node-requirements.js';
 import { requiredEngineMajor } from '../model/service/engine-requirements.js';
 import type { TaskSpec } from '../model/types.js';
@@ -9,7 +10,6 @@ import {
   type PlacementFilter,
   type PoolProperties,
   placementFilters,
-  requiredLevel,
   requiredVolumePlugins,
 } from './filters.js';
 import { GrowingHeap } from './heap.js';
@@ -78,30 +78,15 @@ export class NodeClasses {
 /** Everything in a spec that static filters depend on, as a key. Specs with the same key share one `NodeClass`. */
 export function staticRequirementsKey(
   spec: TaskSpec,
-  { encryptedNetworks, perNodeNetworks }: Pick<PoolProperties, 'encryptedNetworks' | 'perNodeNetworks'>,
+  { encryptedNetworks }: Pick<PoolProperties, 'encryptedNetworks'>,
 ): string {
-  const { Constraints: constraints = [], Platforms: platforms = [] } = spec.Placement ?? {};
-  const logDriver = spec.LogDriver?.Name ?? '';
-  const mounts = spec.ContainerSpec?.Mounts ?? [];
-  const encrypts = needsEncryption(spec, encryptedNetworks);
-  const level = requiredLevel(spec, perNodeNetworks);
-  if (
-    !encrypts &&
-    level === 0 &&
-    constraints.length === 0 &&
-    platforms.length === 0 &&
-    logDriver === '' &&
-    mounts.length === 0
-  ) {
-    return '';
-  }
   return JSON.stringify([
-    constraints,
-    platforms,
-    logDriver,
+    spec.Placement?.Constraints ?? [],
+    spec.Placement?.Platforms ?? [],
+    spec.LogDriver?.Name ?? '',
     requiredVolumePlugins(spec),
-    encrypts,
-    level,
+    needsEncryption(spec, encryptedNetworks),
+    requiredLevelOfSpec(spec),
     requiredEngineMajor(spec),
     requirementsOfOptions(spec).privileged,
     demandOf(spec).gpus !== undefined,

@@ -131,11 +131,10 @@ export class NodePool {
   /** Whether tasks that need GPUs run only on nodes that announce them. */
   readonly announcesGPUs: boolean;
 
-  /** `encryptedNetworks`: their ids; only nodes that can encrypt take tasks on them. `perNodeNetworks`: only nodes that know their drivers. */
+  /** `encryptedNetworks`: their ids; only nodes that can encrypt take tasks on them. */
   constructor(
     nodes: Iterable<Node>,
     readonly encryptedNetworks: ReadonlySet<string> = new Set(),
-    readonly perNodeNetworks: ReadonlySet<string> = new Set(),
   ) {
     this.candidates = Array.from(nodes, (node, index) => new Candidate(node, index));
     this.announcesGPUs = this.candidates.some(({ gpuKind }) => gpuKind !== undefined);

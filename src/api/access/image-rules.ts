@@ -111,7 +111,7 @@ class ImageAccess {
     });
   }
 
-  /** Builds of Docker Compose, and those on nodes before 0.5, tell their stack only by their name: STACK-SERVICE. */
+  /** Builds without a label, such as those of Docker Compose, tell their stack only by their name: STACK-SERVICE. */
   #mayBeShared(): boolean {
     if (this.#image.includes('@') || isVersionName(this.#image)) return false;
     const [owner] = [...existingStacks(this.#view)]

@@ -1,6 +1,6 @@
 import { ClaimOwners, portClaimsOf, publicDnsClaimsOf } from '../../manager/access/claims.js';
 import { credentialUsesOf } from '../../manager/access/cluster-credentials.js';
-import { predatesTokenRules, rightsForService } from '../../manager/access/required-rights.js';
+import { awaitsApproval, rightsForService } from '../../manager/access/required-rights.js';
 import type { StateCheck } from '../../manager/access/token-rules.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
@@ -82,10 +82,10 @@ export function authorizeService(
   if (!before) requireUnclaimedName(caller, view, Spec.Name);
 }
 
-/** A service from before the rules has no record of who removed what, so it may return to all that it had. */
+/** A service that awaits approval has no record of who removed what, so it may return to all that it had. */
 function earlierSpecsOf(view: View, stored: Service | undefined): ServiceSpec[] {
   if (!stored?.Spec) return [];
-  if (!predatesTokenRules(view, stored)) return [stored.Spec];
+  if (!awaitsApproval(stored)) return [stored.Spec];
   const isSame = (Spec: ServiceSpec) => Spec.Name === stored.Spec!.Name && stackOf({ Spec }) === stackOf(stored);
   return [...restorableSpecs(view)].filter(isSame).map((spec) => withNetworkIDs(view, spec));
 }

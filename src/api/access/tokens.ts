@@ -1,7 +1,6 @@
 import { buildGrantWarning } from '../../model/access/build-grant.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { validateAccessTokenSpec } from '../../model/validate/access-token.js';
 import { readRequiredJSON } from '../http/request-body.js';
@@ -43,11 +42,6 @@ async function create(api: Api, context: RequestContext): Promise<void> {
   if (view.byName('AccessToken', Spec.Name) !== undefined) {
     throw new ShoalError('name-conflict', `access token ${Spec.Name} already exists`);
   }
-  if (!isEnabled('access-tokens', view.cluster())) {
-    throw new ShoalError('failed-precondition', 'access tokens need managers of shoal 0.2.0 or newer: upgrade all');
-  }
-  if (Spec.AllowsBuilds && !isEnabled('token-builds', view.cluster()))
-    throw new ShoalError('failed-precondition', '--allow-builds needs shoal 0.5.0 or newer on all managers');
   const ID = newID(api.random);
   const { text, hash } = createSecret(ID, api.random);
   await propose(api, manager, [{ Action: 'create', ID, AccessToken: { ID, Spec, SecretHash: hash } }]);

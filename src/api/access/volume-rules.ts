@@ -1,7 +1,5 @@
-import { reportsVolumes } from '../../manager/volumes/task-volumes.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { ShoalError } from '../../model/errors.js';
-import { nodeDisplayName } from '../../model/node/node-names.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { Mount, OperationInit, ServiceSpec } from '../../model/types.js';
 import { hasTemplate } from '../../model/validate/check.js';
@@ -72,22 +70,11 @@ function whyNotOwn(caller: Caller, view: View, names: MountedNames): string | un
   const owners = names.volumes().map((volume) => stackOfVolume(volume, mounting));
   if (!owners.every(isOwn))
     return 'a node has a volume of that name that the stack did not create; choose another name, or ask an admin to add the mount';
-  const silentNode = [...view.list('Node')].find((node) => !reportsVolumes(view, node));
-  const isReported = owners.length > 0 && !names.isTemplate;
-  if (isReported && silentNode === undefined) return undefined;
+  if (owners.length > 0 && !names.isTemplate) return undefined;
   if (!mounting.every(isOwn)) return 'a service outside the stack mounts it; choose another name';
   const stack = names.spec.Labels[stackLabel] ?? '';
-  if (isReported || (mounting.length > 0 && !names.isTemplate && hasPrefixOf(stack, names.example))) return undefined;
-  const reason = whyNotOwnName(caller, view, stack, names.example);
-  if (reason !== undefined || silentNode === undefined || !mayBeLeftByOthers(caller, view, stack, names)) return reason;
-  return `another stack may have left it on ${nodeDisplayName(silentNode)}, which does not report its volumes; finish the upgrade of the cluster, or ask an admin to add the mount`;
-}
-
-/** On a node that reports nothing, all that is known of a removed stack's volume is its name, and which service ran with it. */
-function mayBeLeftByOthers(caller: Caller, view: View, stack: string, names: MountedNames): boolean {
-  const users = [...view.list('VolumeLocation')].filter(({ Volume }) => names.includes(Volume));
-  if (users.some(({ ServiceName }) => !hasPrefixOf(stack, ServiceName))) return true;
-  return longerStacks(stack, names.example).some((other) => !matchesStack(caller.stack, other));
+  if (mounting.length > 0 && !names.isTemplate && hasPrefixOf(stack, names.example)) return undefined;
+  return whyNotOwnName(caller, view, stack, names.example);
 }
 
 function reachesNoFurther(mount: Mount, known: Mount): boolean {

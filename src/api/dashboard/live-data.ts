@@ -60,7 +60,7 @@ export interface ServiceRow {
   /** Present while the update is waiting for canaries. */
   canaries?: { state: CanaryState; tasks: readonly string[] } | undefined;
   updatedAt: string;
-  /** The last change by a user; unknown if it was made before 0.3.0. */
+  /** The last change by a user, if one is recorded. */
   lastChange?: UserChange;
 }
 

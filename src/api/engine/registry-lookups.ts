@@ -8,7 +8,7 @@ import { tryParseJSON } from '../../model/text.js';
 import { failureMessage } from '../../worker/engine/failure-message.js';
 import { type Connect, readResponse, sendSafeRequest } from './engine-request.js';
 
-/** `short`: a cluster without internet access must not be held up. `long`: clients of 0.3.0 give up after 20 s. */
+/** `short`: a cluster without internet access must not be held up. `long`: for a registry that is known to respond. */
 export const registryWait_ms = { short: 3_000, client: 5_000, long: 15_000 };
 const remembered_max = 2_000;
 

@@ -1,6 +1,5 @@
 import type { ManagerFacts } from '../../manager/status/cluster-problems.js';
 import type { Judgement } from '../../manager/status/judgement.js';
-import { withReasons } from '../../manager/status/unstored-reasons.js';
 import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { featureLevelOf, shoalVersionOf } from '../../model/feature-level.js';
 import { valuesOf } from '../../model/generated/unions.js';
@@ -58,7 +57,7 @@ export async function addClusterMetrics(
   scrape.add('swarm_manager_configs_total', view.count('Config'));
   addCluster(scrape, view, facts, now_ms);
   addNodes(scrape, view, now_ms);
-  const addresses = await addTasks(scrape, view, now_ms);
+  const addresses = await addTasks(scrape, view);
   const board = await filledBoard(view, now_ms);
   for (const { Code: code, Severity: severity, Facts } of board.report(facts, now_ms).Problems) {
     scrape.add('shoal_problems', 1, { code, severity, service: Facts.service ?? '', node: Facts.node ?? '' });
@@ -103,7 +102,7 @@ function addNodes(scrape: Scrape, view: View, now_ms: number): void {
 }
 
 /** Returns the number of IPv4 addresses that tasks have, by network. */
-async function addTasks(scrape: Scrape, view: View, now_ms: number): Promise<Map<string, number>> {
+async function addTasks(scrape: Scrape, view: View): Promise<Map<string, number>> {
   const states = new Map<string, number>(taskStates.map((state) => [state, 0]));
   const waiting = new Map(waitingReasons.map((reason) => [reason, 0]));
   const addresses = new Map<string, number>();
@@ -112,8 +111,7 @@ async function addTasks(scrape: Scrape, view: View, now_ms: number): Promise<Map
     if (at % tasksPerChunk === tasksPerChunk - 1) await yieldToEventLoop();
     const state = task.Status?.State ?? 'new';
     increase(states, states.has(state) ? state : 'new');
-    if (state === 'pending' && !isFinal(task.DesiredState))
-      increase(waiting, waitingReason(withReasons(view, task, now_ms).Status));
+    if (state === 'pending' && !isFinal(task.DesiredState)) increase(waiting, waitingReason(task.Status));
     if (!isFinal(state)) countAddresses(task, addresses);
   }
   for (const [state, count] of states) scrape.add('swarm_manager_tasks_total', count, { state });

@@ -82,9 +82,7 @@ const coreMetrics = {
     ['service', 'node'],
   ),
   shoal_service_up: {
-    ...ofService(
-      'Whether a service has all its replicas and (with the 0.5 defaults) its HTTP routes work, or needs no replicas now',
-    ),
+    ...ofService('Whether a service has all its replicas and its HTTP routes work, or needs no replicas now'),
     combine: 'minimum',
   },
   shoal_service_desired_replicas: ofService('Desired number of tasks of a service'),

@@ -4,7 +4,6 @@ import { allocateSubnets } from '../../manager/ipam/subnet-allocator.js';
 import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
 import { poll } from '../../model/async/poll.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { encryptionUnsupportedReason, requestsEncryption } from '../../model/network/encrypted-networks.js';
@@ -110,7 +109,7 @@ export function newNetwork(view: View, ID: string, spec: NetworkSpec): NetworkIn
     throw new ShoalError('name-conflict', `network with name ${spec.Name} already exists`);
   }
   checkProxyOverlap(spec.IPAMOptions?.Configs ?? [], view.cluster());
-  if (isPerNode({ Spec: spec })) return newPerNodeNetwork(view, ID, spec);
+  if (isPerNode({ Spec: spec })) return newPerNodeNetwork(ID, spec);
   checkEncryption(spec, view);
   checkTunnelOverlap('IPAM.Config', spec.IPAMOptions?.Configs ?? [], view.cluster());
   const IPAMOptions = allocateSubnets(spec, view);
@@ -124,12 +123,8 @@ export function newNetwork(view: View, ID: string, spec: NetworkSpec): NetworkIn
 }
 
 /** Its subnets are the nodes' business: the cluster allocates none, and several networks may have the same. */
-function newPerNodeNetwork(view: View, ID: string, spec: NetworkSpec): NetworkInit & { IPAMOptions: IPAMOptions } {
+function newPerNodeNetwork(ID: string, spec: NetworkSpec): NetworkInit & { IPAMOptions: IPAMOptions } {
   const Name = driverOf({ Spec: spec });
-  if (!isEnabled('per-node-networks', view.cluster())) {
-    const version = versionOfLevel(levelOf('per-node-networks'));
-    throw new ShoalError('failed-precondition', `Driver: ${Name} needs shoal ${version} or newer on all managers`);
-  }
   return { ID, Spec: spec, DriverState: { Name }, IPAMOptions: { Driver: null, Configs: [] } };
 }
 

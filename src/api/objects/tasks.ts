@@ -1,7 +1,7 @@
 import { serviceRules } from '../../features/service-writes.js';
 import { CurrentTasks } from '../../manager/reconcile/updates/current-tasks.js';
 import { explainFailure } from '../../manager/status/task-failures.js';
-import { unstoredWaits } from '../../manager/status/unstored-reasons.js';
+import { unstoredWaits } from '../../manager/status/task-waits.js';
 import { memoized } from '../../model/collections.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';

@@ -1,5 +1,5 @@
 import { credentialUsesOf } from '../../manager/access/cluster-credentials.js';
-import { predatesTokenRules, rightsForService } from '../../manager/access/required-rights.js';
+import { awaitsApproval, rightsForService } from '../../manager/access/required-rights.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { complete } from '../../model/encoding/codec.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
@@ -28,16 +28,15 @@ export function withGivenVolumes(view: View, stored: ServiceSpec | null | undefi
 }
 
 /**
- * Records what an admin last left in a service, so that a token can undo its own removals, but not the admin's. Without `IsAuthorized`, that may also
- * include what a token added before the rules.
+ * Records what an admin last left in a service, so that a token can undo its own removals, but not the admin's. While the service awaits approval,
+ * that may also include what a token has added.
  */
 export function withGivenRecord(operation: OperationInit, caller: Caller, view: View): OperationInit {
   const { Service } = operation;
   if (!Service) return operation;
   const before = view.get('Service', operation.ID || Service.ID || '');
-  const concernsTokens = caller.kind === 'token' || Service.HasLabelsOfStackToken;
-  const IsAuthorized = concernsTokens && (caller.role === 'admin' || !before || !predatesTokenRules(view, before));
-  const { Given: _, ...written } = { ...Service, ...(IsAuthorized && { IsAuthorized }) };
+  const IsAuthorized = caller.role === 'admin' || !before || !awaitsApproval(before);
+  const { Given: _, ...written } = { ...Service, IsAuthorized };
   if (caller.role === 'admin') return { ...operation, Service: written };
   const spec = before?.Spec ?? null;
   const Given = {

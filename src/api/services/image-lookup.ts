@@ -2,7 +2,6 @@ import { findLocalImages, type ImageQuestion } from '../../manager/images/choose
 import type { NodeImageNames } from '../../manager/images/image-offers.js';
 import { getOrAdd } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { isMovableName, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
 import type { RegistryFailure } from '../../model/service/registry-failure.js';
@@ -16,10 +15,9 @@ import { receivedRegistryAuth } from './registry-auth.js';
 /** The last name that a client has looked up in its registry, by its connection; then by the request that follows there. */
 const lookedUp = new WeakMap<object, string>();
 
-/** Undefined where images are not pinned: on a worker, and until all managers are upgraded. */
+/** Undefined on a worker. */
 export function nodeImageNames(api: Api): NodeImageNames | undefined {
-  const manager = api.backend.manager();
-  return manager && isEnabled('image-pins', manager.view.cluster()) ? manager.images : undefined;
+  return api.backend.manager()?.images;
 }
 
 /** Asks the nodes what they have under a familiar name. `auth`: the registry's credentials, or ''. */

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ImageQuestion } from '../../manager/images/choose-image.js';
 import { decidePin, nextImageFallback, type PinDecision } from '../../manager/images/decide-pin.js';
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { abbreviatedList } from '../../model/node/node-names.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isRolledBackDigest } from '../../model/service/image-following.js';
@@ -35,14 +34,13 @@ export async function pinServiceImage(
   if (nodes === undefined || !spec || !template || !isMovableName(image)) return [];
   const own = template.ImagePin;
   const isWanted = (wantsNewestImage(context, image) || runsCurrentImage(spec.Labels)) && own !== null;
-  const keepsPin =
-    own !== null && booleanParameter(context, 'restart') && settingOf('restart-image', view.cluster()) === 'pinned';
+  const keepsPin = own !== null && booleanParameter(context, 'restart');
   const isPinnedAnew = isWanted || current === undefined || (replacesTasks(current, spec) && !keepsPin);
   const mayBeRebuilt = !own?.Digest && isDeepStrictEqual(spec.Mode, current?.Spec?.Mode);
   if (!isPinnedAnew && !mayBeRebuilt) return [];
   const previous = own ?? previousPin(view, image, current ? [current] : []);
   const question = await askAboutImage(api, nodes, { image, previous, auth });
-  const decision = await decidePin(view, spec, isPinnedAnew ? question : { ...question, askRegistry: notAsked });
+  const decision = await decidePin(spec, isPinnedAnew ? question : { ...question, askRegistry: notAsked });
   const { pin } = decision;
   if (own?.Digest && isRolledBackDigest(current, pin?.Digest)) return [];
   const isSame = describePin(pin) === describePin(own);
@@ -56,7 +54,7 @@ export async function pinServiceImage(
     ];
   }
   if (!isSame) template.ImagePin = pin;
-  service.ImageFallback = nextImageFallback(view, current, decision);
+  service.ImageFallback = nextImageFallback(current, decision);
   if (!isDryRun(context))
     await Promise.all((pin?.Images ?? []).map(({ NodeID, Key }) => nodes.keep(NodeID, keyReference(image, Key))));
   api.silentNodes?.set(image, question.silent);
@@ -92,8 +90,6 @@ async function warningsAbout(
 ): Promise<string[]> {
   const name = (nodeID: string) => `node ${nameOfHolder(view, nodeID)}`;
   const warnings: string[] = [];
-  for (const { nodeID, key } of found)
-    if (key === '') warnings.push(`${name(nodeID)} runs its own image ${image} until Shoal is upgraded there`);
   for (const { Platform, IsOutdated } of pin?.Images ?? [])
     if (IsOutdated) warnings.push(`image ${image} is new, but not for ${Platform}: tasks on such nodes will fail`);
   const chosen = found.find(({ nodeID }) => nodeID === pin?.Images[0]?.NodeID);

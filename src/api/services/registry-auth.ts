@@ -1,3 +1,4 @@
+import { normalizeRegistryHeader } from '../../model/encoding/registry-header.js';
 import { ShoalError } from '../../model/errors.js';
 import { registryOf, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -13,7 +14,9 @@ export function receivedRegistryAuth({ request }: RequestContext): string {
   const header = request.headers['x-registry-auth'] ?? '';
   if (typeof header !== 'string' || !/^[\w+/=-]+$/.test(header)) return '';
   const login = tryParseJSON(Buffer.from(header, 'base64').toString('utf8'));
-  return typeof login === 'object' && login !== null && Object.keys(login).length > 0 ? header : '';
+  return typeof login === 'object' && login !== null && Object.keys(login).length > 0
+    ? normalizeRegistryHeader(header)
+    : '';
 }
 
 /**

@@ -2,7 +2,6 @@ import { eventOfActivity } from '../../manager/event-store/cluster-events.js';
 import type { Clock } from '../../model/async/clock.js';
 import { pause } from '../../model/async/pause.js';
 import type { ClusterEvent } from '../../model/events/cluster-event.js';
-import { isEnabled } from '../../model/feature-level.js';
 import type { Activity, Actor, TransactionInit } from '../../model/types.js';
 import type { ManagerBackend } from '../backend.js';
 
@@ -53,8 +52,7 @@ export class ActivityQueue {
     this.#isSending = false;
   }
 
-  async #tryPropose(transaction: TransactionInit): Promise<boolean> {
-    if (!isEnabled('event-history', this.manager.view.cluster())) return false;
+  #tryPropose(transaction: TransactionInit): Promise<boolean> {
     return this.manager.propose(transaction).then(
       () => true,
       () => false,

@@ -26,7 +26,7 @@ const valueLength_max = 256;
 
 /**
  * Records what a caller does without changing the state. It never waits or throws: this manager logs and shows the event at once, and the others get it
- * as soon as the cluster has quorum and the feature level.
+ * as soon as the cluster has quorum.
  */
 export function recordActivity(api: Api, caller: Caller, activity: UserActivity): void {
   const view = api.backend.manager()?.view;

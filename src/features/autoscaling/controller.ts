@@ -1,7 +1,6 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadExtra, LoadSource, ServiceLoad } from '../../manager/usage/service-load.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { isAutoscaled } from '../../model/service/autoscaling.js';
 import type { Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
@@ -27,14 +26,14 @@ export class AutoscalingController implements Controller {
   constructor(private readonly load: LoadSource | undefined) {}
 
   concerns({ kind, id, after }: Change): boolean {
-    if (kind !== 'Service') return kind === 'Cluster';
+    if (kind !== 'Service') return false;
     const isOurs = this.#services.has(id) || isAutoscaled((after as Service | undefined)?.Spec?.Labels ?? {});
     this.#isOutdated ||= isOurs;
     return isOurs;
   }
 
   plan(view: View, now: number): ControllerPlan {
-    if (this.load === undefined || !isEnabled('autoscaling', view.cluster())) return { transactions: [] };
+    if (this.load === undefined) return { transactions: [] };
     if (this.#isOutdated) this.#findServices(view);
     const changed: Service[] = [];
     let wakeAt: number | undefined;

@@ -34,7 +34,6 @@ export const scaleLabels = labelGroup('max', {
     help: 'Enable autoscaling with this maximum number of replicas; "" turns autoscaling off',
     example: '10',
     guide: 'autoscaling.md',
-    level: 3,
     conflict: maxConflict,
   }),
   cpu: labelRow('shoal.scale.cpu', cpuTarget.parse, {

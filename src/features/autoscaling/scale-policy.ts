@@ -15,7 +15,7 @@ export interface ScalePolicy {
   warmup_ms: number;
 }
 
-/** The policy that a spec's labels ask for. A malformed one, which a former version may have stored, is none. */
+/** The policy that a spec's labels ask for. A malformed one is none. */
 export function scalePolicyOf(spec: ServiceSpec | null): ScalePolicy | undefined {
   if (spec === null || !isAutoscaled(spec.Labels) || !usesGroup(scaleLabels, spec)) return undefined;
   const targets = new Map<ScaleMetric, number>();

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadSource } from '../../manager/usage/service-load.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { canaryLabels } from '../../model/service/canary-labels.js';
 import { canaryPolicyOf } from '../../model/service/canary-policy.js';
@@ -61,14 +60,13 @@ export class CanaryController implements Controller {
     const status =
       this.load === undefined
         ? passedCanaries(stored, policy)
-        : observation.judge(stored, policy, now, needsShare(view, service));
+        : observation.judge(stored, policy, now, needsShare(service));
     return status.State === 'promoted' && !mayGoOn(view, service) ? undefined : status;
   }
 }
 
-function needsShare(view: View, { Spec }: Service): boolean {
-  const isRequired = settingOf('canary-traffic', view.cluster()) === 'required';
-  return isRequired && Spec?.Labels[canaryLabels.minRequests.name] === undefined;
+function needsShare({ Spec }: Service): boolean {
+  return Spec?.Labels[canaryLabels.minRequests.name] === undefined;
 }
 
 function isObserved({ CanaryStatus: status, SpecVersion, Stop }: Service): boolean {

@@ -10,11 +10,10 @@ import { timestamp } from '../../model/async/clock.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../model/feature-level.js';
 import { isStopped } from '../../model/service/downtime.js';
 import type { DowntimeRequest, Maintenance, Service } from '../../model/types.js';
 import { fail } from '../../model/validate/check.js';
-import { type View, wholeView } from '../../store/view.js';
+import type { View } from '../../store/view.js';
 import { objectsOfStack } from '../stacks/stack-objects.js';
 import { maintenanceWarning, startCommand } from './advice.js';
 import { startedService, stoppedService } from './transitions.js';
@@ -100,11 +99,6 @@ function changeStack({ change, check }: DowntimeAction): Handler {
 }
 
 function requireServices(view: View, stack: string): Service[] {
-  if (!isEnabled('releases', wholeView(view).cluster()))
-    throw new ShoalError(
-      'failed-precondition',
-      `planned downtime is not available before all managers run shoal ${versionOfLevel(levelOf('releases'))} or newer ("shoal info" lists the others)`,
-    );
   const services = stack === '' ? [] : objectsOfStack(view, 'Service', stack);
   if (services.length === 0) throw new ShoalError('not-found', `there is no stack ${stack}`);
   return services;

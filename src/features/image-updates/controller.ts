@@ -2,7 +2,6 @@ import type { Controller, ControllerPlan, FeatureController } from '../../manage
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { updatedService } from '../../manager/services/write-service.js';
-import { isEnabled } from '../../model/feature-level.js';
 import type { Random } from '../../model/random.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { followsImage } from '../../model/service/image-following.js';
@@ -39,7 +38,6 @@ class ImageUpdateController implements Controller {
 
   plan(view: View, now: number, random: Random): ControllerPlan {
     this.#waiting = new Set();
-    if (!isEnabled('image-updates', view.cluster())) return { transactions: [] };
     const Operations: OperationInit[] = [];
     const [times, services]: [number[], string[]] = [[], []];
     const updated: Service[] = [];

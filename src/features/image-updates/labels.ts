@@ -13,7 +13,6 @@ export const imageLabels = labelGroup('follow', {
     flag: 'image-follow',
     help: 'Update the service automatically when its tag points to a new image ("digest"), or also to newer "patch" or "minor" versions',
     guide: 'image-updates.md',
-    level: 4,
     conflict: (follow, spec) => (follow === 'off' ? undefined : whyNotFollowed(follow, spec)),
   }),
   action: labelRow('shoal.image.action', oneOf('update', 'report'), {

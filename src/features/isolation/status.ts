@@ -1,8 +1,7 @@
 import { dnsClaimsOf, requestedSubnetsOf } from '../../manager/access/claims.js';
 import { credentialUsesOf } from '../../manager/access/cluster-credentials.js';
-import { predatesTokenRules, rightsForService } from '../../manager/access/required-rights.js';
+import { awaitsApproval, rightsForService } from '../../manager/access/required-rights.js';
 import { type FeatureStatus, serviceProblem } from '../../manager/status/judgement.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { stackOf } from '../../model/service/stack-label.js';
@@ -12,9 +11,7 @@ import type {} from './problem-codes.js';
 
 export const isolationStatus: FeatureStatus = {
   judge(found, { view, service }) {
-    // Until then, an admin's approval cannot be stored.
-    if (!isEnabled('reservations', wholeView(view).cluster())) return found;
-    const privileges = predatesTokenRules(view, service) ? privilegesOf(wholeView(view), service) : [];
+    const privileges = awaitsApproval(service) ? privilegesOf(wholeView(view), service) : [];
     if (privileges.length === 0) return found;
     const notice = serviceProblem('token-privileges', service, {
       Severity: 'warning',

@@ -1,6 +1,5 @@
 import { type Api, type RequestContext, requireManager } from '../../api/http/request-context.js';
 import { sendJSON } from '../../api/http/response.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
@@ -16,8 +15,9 @@ export async function sendSurvey(api: Api, context: RequestContext): Promise<voi
   const view = await manager.read();
   const survey = complete('TakeoverSurvey', {
     Errors,
-    StopsForData: settingOf('data-loss', view.cluster()) === 'refuse',
-    StopsForContainers: settingOf('takeover-standalone', view.cluster()) === 'refuse',
+    // Clients of the previous release only warn without these.
+    StopsForData: true,
+    StopsForContainers: true,
   });
   for (const { node, containers, networks } of inventories) {
     const Hostname = nodeDisplayName(node);

@@ -8,7 +8,6 @@ import { recordActivity } from '../../api/system/record-activity.js';
 import { retryOnConflict } from '../../manager/replicated-store/optimistic-updates.js';
 import { timestamp } from '../../model/async/clock.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../model/feature-level.js';
 import { newID } from '../../model/ids.js';
 import { readProcessRequest, readTexts, serveProcess } from '../task-access/process/framed-client.js';
 import { attachToTask } from './attach.js';
@@ -23,12 +22,6 @@ export const oneOffRoutes: readonly Route[] = [
 async function run(api: Api, context: RequestContext): Promise<void> {
   const request = readRunRequest(context);
   const view = await requireManager(api).read();
-  if (!isEnabled('one-off-tasks', view.cluster())) {
-    throw new ShoalError(
-      'failed-precondition',
-      `one-off tasks need shoal ${versionOfLevel(levelOf('one-off-tasks'))} or newer on all managers`,
-    );
-  }
   const id = newID(api.random);
   const { service } = planOneOffTask(view, request, id); // before the upgrade, so that a refusal is an HTTP error
   await serveProcess(api, context, async (client) => {

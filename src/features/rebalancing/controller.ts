@@ -3,7 +3,6 @@ import type { Controller, ControllerPlan, FeatureController } from '../../manage
 import { ServiceSlices } from '../../manager/controllers/services/service-slices.js';
 import { createReconcileContext } from '../../manager/reconcile/create-context.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
 import { probationEnd } from '../../model/node/probation.js';
@@ -47,8 +46,7 @@ export class RebalancingController implements Controller {
   }
 
   plan(view: View, now: number, random: Random): ControllerPlan {
-    const cluster = view.cluster();
-    if (!isOn(cluster) || !isEnabled('rebalancing', cluster)) return { transactions: [] };
+    if (!isOn(view.cluster())) return { transactions: [] };
     if (this.#probationEnd !== undefined && this.#probationEnd <= now) {
       this.#probationEnd = undefined;
       this.#settled.clear();

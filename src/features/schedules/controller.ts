@@ -2,7 +2,6 @@ import type { Controller, ControllerPlan, FeatureController } from '../../manage
 import { RunningSteps } from '../../manager/controllers/running-steps.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cronjob.js';
@@ -50,7 +49,6 @@ export const scheduledRunsController = (lookups?: LeaderLookups): Controller => 
   isPeriodic: true,
   concerns,
   plan(view, now): ControllerPlan {
-    if (!isEnabled('schedules', view.cluster())) return { transactions: [] };
     const Operations: OperationInit[] = [];
     let wakeAt: number | undefined;
     const Time = new Date(now).toISOString();
@@ -72,7 +70,6 @@ export const scheduledRunsController = (lookups?: LeaderLookups): Controller => 
 });
 
 function concerns({ kind, before, after }: Change): boolean {
-  if (kind === 'Cluster') return true;
   if (kind !== 'Service') return false;
   const [was, is] = [before, after] as (Service | undefined)[];
   return was?.Spec !== is?.Spec || was?.ScheduleStatus !== is?.ScheduleStatus;
@@ -88,7 +85,7 @@ function nextOf(
 ): Service | number | undefined {
   const running = tools.find(({ Spec }) => Spec?.Mode?.Replicated?.Replicas !== 0);
   const tool = running ?? tools[0];
-  if (tool !== undefined && isCronjob(service.Spec) && isEnabled('own-changes', view.cluster())) {
+  if (tool !== undefined && isCronjob(service.Spec)) {
     const CronjobTimezone = timezoneOfTool(tool.Spec);
     if (CronjobTimezone !== service.CronjobTimezone)
       return { ...service, CronjobTimezone, ScheduleStatus: service.ScheduleStatus && restartedStatus(service, now) };

@@ -21,6 +21,6 @@ export function withImageOfRun(
   return {
     ...service,
     Spec: isSame ? spec : { ...spec, TaskTemplate: { ...template, ImagePin: decision.pin } },
-    ImageFallback: nextImageFallback(view, service, decision),
+    ImageFallback: nextImageFallback(service, decision),
   };
 }

@@ -1,7 +1,6 @@
 import * as features from '../../features/claims.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { getOrAdd, groupBy, memoized } from '../../model/collections.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { formatBlock, parseBlocks } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { repositoryOf } from '../../model/service/image-name.js';
@@ -199,7 +198,6 @@ export const claimsVersionOf = (view: View): number => view.get('Reservation', c
 
 /** Operations that make the store reject a change with new claims if a token has claimed anything since `view`, through any manager. */
 export function serializeNewClaims(view: View, operations: readonly OperationInit[]): OperationInit[] {
-  if (!isEnabled('reservations', view.cluster())) return [];
   const after = withPendingOperations(view, operations);
   const addsClaim = (operation: OperationInit) => {
     const kind = claimingKinds.find((one) => operation[one]);
@@ -224,7 +222,6 @@ export function reserveReleasedClaims(
   time: string,
   isAdmin: boolean,
 ): OperationInit[] {
-  if (!isEnabled('reservations', view.cluster())) return [];
   const owners = ClaimOwners.of(view);
   const byStack = new Map<string, { ID: string; claims: Map<string, Claim> }>();
   let after: View | undefined;

@@ -4,7 +4,7 @@ import { isFieldSet } from '../../model/encoding/field-levels.js';
 import type { LabelMap } from '../../model/labels/label-row.js';
 import { isNameOf, labelTable } from '../../model/labels/label-table.js';
 import type { NetworkSpec, Service, ServiceSpec } from '../../model/types.js';
-import { type View, wholeView } from '../../store/view.js';
+import type { View } from '../../store/view.js';
 import { fieldRules, labelRules, type RuleContext, type TokenRule } from './token-rules.js';
 
 /** What the table of rules says about one specification. */
@@ -22,11 +22,10 @@ export const rightsForService = (view: View, stacks: string, service: ServiceSpe
 export const rightsForNetwork = (view: View, stacks: string, network: NetworkSpec): RequiredRights =>
   applyRules('NetworkSpec', network, { view, stacks, service: null });
 
-/** Whether a token may have given the service something before the table applied, and no admin has changed it since. */
-export function predatesTokenRules(view: View, { IsAuthorized, LastChange, HasLabelsOfStackToken }: Service): boolean {
-  if (IsAuthorized) return false;
-  if (HasLabelsOfStackToken) return true;
-  return LastChange?.Kind === 'token' && wholeView(view).byName('AccessToken', LastChange.Name)?.Spec?.Role !== 'admin';
+/** Whether a token may have given the service something that the table has not checked, and no admin has changed it since. */
+export function awaitsApproval({ IsAuthorized, LastChange, HasLabelsOfStackToken }: Service): boolean {
+  // A manager of the previous release leaves the mark when an admin without a token changes a service that no stack's token has written.
+  return IsAuthorized === false && (HasLabelsOfStackToken || LastChange?.Kind === 'token');
 }
 
 function applyRules(root: MessageName, spec: object, context: RuleContext): RequiredRights {

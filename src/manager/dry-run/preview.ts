@@ -6,7 +6,6 @@ import type { Node, OperationInit, Preview, PreviewNode, PreviewTask, Service, T
 import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
 import { isUpdating } from '../reconcile/policy.js';
-import { withReasons } from '../status/unstored-reasons.js';
 import { ClusterSimulation } from './cluster-simulation.js';
 
 /**
@@ -133,7 +132,7 @@ function rowOf(
   name: string,
   from: Task | undefined,
   to: Task | undefined,
-  { store, now, startedAt, stoppedAt, stoppedFirst }: ClusterSimulation,
+  { store, startedAt, stoppedAt, stoppedFirst }: ClusterSimulation,
   show: Show,
 ): PreviewTask {
   const nodeName = (id: string) => nameOf(store.get('Node', id));
@@ -159,7 +158,7 @@ function rowOf(
     Order: action !== 'replace' ? '' : startsFirst ? 'start-first' : 'stop-first',
     Step: action === 'keep' ? 0 : to === undefined ? stopped : started,
     Reason: isPending ? (show(to).Status?.Err ?? '') : preemptor ? `makes room for ${preemptor}` : stopFirstReason,
-    Reasons: isPending ? (withReasons(store, to, now).Status?.Reasons ?? []) : [],
+    Reasons: isPending ? (to.Status?.Reasons ?? []) : [],
   };
 }
 

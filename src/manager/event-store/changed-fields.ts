@@ -10,8 +10,8 @@ const fields_max = 12;
 /** The names of the fields that an update has changed. Never their values, which may be secrets. */
 export function changedFieldsOf({ kind, before, after }: Change): string[] {
   const [was, is] = [before, after].map((object) => {
-    const { Spec, JoinTokens, UnlockKey, RootCA, Defaults } = object as unknown as Fields;
-    return kind === 'Cluster' ? { ...(Spec as Fields), JoinTokens, UnlockKey, RootCA, Defaults } : Spec;
+    const { Spec, JoinTokens, UnlockKey, RootCA } = object as unknown as Fields;
+    return kind === 'Cluster' ? { ...(Spec as Fields), JoinTokens, UnlockKey, RootCA } : Spec;
   });
   const fields = differingFields('', was, is);
   return fields.length > fields_max ? [...fields.slice(0, fields_max), '…'] : fields;

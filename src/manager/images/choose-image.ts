@@ -5,7 +5,6 @@ import type { ImagePin, PinnedImage } from '../../model/types.js';
 /** What a node has under a name. */
 export interface NamedImage {
   nodeID: string;
-  /** '' from a node before version 0.3. */
   key: string;
   /** Such as `linux/amd64`. */
   platform: string;
@@ -110,13 +109,10 @@ function candidatesOf({ found, previous }: ImageQuestion): NamedImage[] {
 
 /**
  * The newest image of each platform. One is outdated if that of another platform has changed since the last deployment and it has not: its nodes would run
- * the old code beside the new. Null if the newest is on a node that cannot tell its key.
+ * the old code beside the new.
  */
-function pinToNodes(images: readonly NamedImage[], { previous, now_ms }: ImageQuestion): ImagePin | null {
-  if (images[0]?.key === '') return null;
-  const newest = images.filter(
-    ({ key, platform }, at) => key !== '' && images.findIndex((other) => other.platform === platform) === at,
-  );
+function pinToNodes(images: readonly NamedImage[], { previous, now_ms }: ImageQuestion): ImagePin {
+  const newest = images.filter(({ platform }, at) => images.findIndex((other) => other.platform === platform) === at);
   const before = ({ platform }: NamedImage) => previous?.Images.find(({ Platform }) => Platform === platform);
   const hasMoved = newest.some((image) => before(image)?.IsOutdated === false && before(image)?.Key !== image.key);
   const Images = newest.map((image): PinnedImage => {

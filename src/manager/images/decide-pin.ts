@@ -1,9 +1,7 @@
-import { isEnabled } from '../../model/feature-level.js';
 import { followsImage } from '../../model/service/image-following.js';
 import { describePin, imageNameOf, pullPolicyOf } from '../../model/service/image-pin.js';
 import { isUsualForLocalImage, type RegistryFailure } from '../../model/service/registry-failure.js';
 import type { ImageFallback, ImagePin, Service, ServiceSpec } from '../../model/types.js';
-import type { View } from '../../store/view.js';
 import { chooseAmongNodes, chooseImage, type ImageQuestion } from './choose-image.js';
 
 export interface PinDecision {
@@ -15,7 +13,7 @@ export interface PinDecision {
 const causeLength_max = 300;
 
 /** A policy that pulls again and again asks for whatever the registry has at the time: `always` even in place of a local image. */
-export async function decidePin(view: View, spec: ServiceSpec, question: ImageQuestion): Promise<PinDecision> {
+export async function decidePin(spec: ServiceSpec, question: ImageQuestion): Promise<PinDecision> {
   const { refreshAfter_ms, pullsMissing } = pullPolicyOf(spec.TaskTemplate);
   if (refreshAfter_ms === 0) return { pin: null };
   const failures = new Map<string | undefined, RegistryFailure>();
@@ -24,10 +22,9 @@ export async function decidePin(view: View, spec: ServiceSpec, question: ImageQu
     if (typeof result !== 'string') failures.set(digest, result);
     return result;
   };
-  const chosen = pullsMissing ? await chooseImage({ ...question, askRegistry }) : chooseAmongNodes(question);
-  if (chosen === null || (refreshAfter_ms !== undefined && chosen.Digest)) return { pin: null };
-  const pin = isEnabled('image-fallbacks', view.cluster()) ? chosen : withoutOrigins(chosen);
-  const [first] = chosen.Images;
+  const pin = pullsMissing ? await chooseImage({ ...question, askRegistry }) : chooseAmongNodes(question);
+  if (pin === null || (refreshAfter_ms !== undefined && pin.Digest)) return { pin: null };
+  const [first] = pin.Images;
   if (first && first.Origin === undefined) return { pin };
   const failure = failures.get(undefined) ?? failures.get(first?.Digest);
   const mayBeLocal = first?.Origin === 'unknown';
@@ -44,10 +41,6 @@ export async function decidePin(view: View, spec: ServiceSpec, question: ImageQu
   return { pin, fallback };
 }
 
-function withoutOrigins(pin: ImagePin): ImagePin {
-  return { ...pin, Images: pin.Images.map(({ Origin: _origin, Digest: _digest, ...image }) => image) };
-}
-
 const nameAndPin = (spec: ServiceSpec | null, pin = spec?.TaskTemplate?.ImagePin) =>
   `${imageNameOf(spec)} ${describePin(pin)}`;
 
@@ -60,12 +53,8 @@ export function imageFallbackOf({
 }
 
 /** What the service is to store. A further failure does not erase that the image is known to be outdated. */
-export function nextImageFallback(
-  view: View,
-  service: Service | undefined,
-  { fallback }: PinDecision,
-): ImageFallback | undefined {
-  if (!fallback || !isEnabled('image-fallbacks', view.cluster())) return undefined;
+export function nextImageFallback(service: Service | undefined, { fallback }: PinDecision): ImageFallback | undefined {
+  if (!fallback) return undefined;
   const before = service?.ImageFallback;
   return { ...fallback, IsOutdated: before?.Image === fallback.Image && before.IsOutdated };
 }

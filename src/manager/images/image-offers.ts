@@ -68,7 +68,7 @@ interface Connection {
   openCalls: number;
 }
 
-/** Undefined if the node runs a build that offers no images. */
+/** Undefined if the node has no address for offers, or responds with an error. */
 type Answer = OfferImageResponse | 'silent' | undefined;
 
 /** Asks nodes which images they have. */
@@ -86,7 +86,7 @@ export class ImageOffers implements NodeImageNames {
       nodeID: node.ID,
       key: offer.Key,
       platform: offer.Platform,
-      origin: (offer.Origin || (offer.IsLocal ? 'local' : 'pulled')) as ImageOrigin,
+      origin: offer.Origin as ImageOrigin,
       digest: offer.Digest,
       namedAt_ms: offer.TaggedAt,
       isCopy: offer.IsCopy,
@@ -147,7 +147,7 @@ export class ImageOffers implements NodeImageNames {
     );
   }
 
-  /** Undefined if the manager does not respond, or is of version 0.3. */
+  /** Undefined if the manager does not respond. */
   private async skippableAt(managerID: string, Image: string): Promise<string[] | undefined> {
     const manager = this.options.view.get('Node', managerID);
     if (manager?.Spec?.Role !== 'manager') return [];
@@ -172,7 +172,7 @@ export class ImageOffers implements NodeImageNames {
       const call = (peer: Peer) => callThrough('ImageSource', 'Offer', peer, request, limits);
       const offer = await this.callNode(node, call, ({ Status }) => Status?.State === 'ready');
       // A node's clock that is outside the time of the call is off by at least that much.
-      const offset_ms = offer.Now === 0 ? 0 : offer.Now - Math.min(Math.max(offer.Now, sent_ms), clock.now());
+      const offset_ms = offer.Now - Math.min(Math.max(offer.Now, sent_ms), clock.now());
       return { ...offer, TaggedAt: offer.TaggedAt - offset_ms };
     } catch (error) {
       log.debug('a node does not offer images', { node: node.ID, reason: messageOf(error) });

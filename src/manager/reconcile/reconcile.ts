@@ -98,7 +98,6 @@ export function reconcile(
     wakeTimes: plan.wakeTimes,
     unplaced: plan.unplaced,
     holds: plan.holds,
-    unstoredReasons: plan.unstoredReasons,
     awaitingProgress: plan.awaitingProgress,
     awaitedServices: plan.awaitedServices,
     nodesWithinCapacity: context.nodes.nodesWithinCapacity(),

@@ -1,6 +1,4 @@
-import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
-import { rollbackTargetLabel } from '../../model/service/rollback-target-label.js';
 import { scheduleOf } from '../../model/service/schedule.js';
 import { serviceMode } from '../../model/service/service-mode.js';
 import { wholeView } from '../../store/view.js';
@@ -16,8 +14,7 @@ import type { ServiceUpdate } from './service-rules.js';
 export function replacesFailedSpec({ view: visible, before: service, now, isAutomatic }: ServiceUpdate): boolean {
   const view = wholeView(visible);
   const { Spec, PreviousSpec, UpdateStatus: update } = service;
-  if (isAutomatic || !Spec || !PreviousSpec || clusterSetting(rollbackTargetLabel, view.cluster()) !== 'working')
-    return false;
+  if (isAutomatic || !Spec || !PreviousSpec) return false;
   if (scheduleOf(service) || serviceMode(Spec.Mode) !== serviceMode(PreviousSpec.Mode)) return false;
   if (takeoverLabel in PreviousSpec.Labels) return false; // a confirmed takeover must leave no way back
   // After a rollback the previous spec is the rejected one, and a restart tries no new spec.

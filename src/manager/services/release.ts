@@ -1,7 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { settingOf } from '../../model/defaults/settings.js';
 import { complete } from '../../model/encoding/codec.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { normaliseServiceSpec } from '../../model/service/comparable-spec.js';
 import { normaliseImageName } from '../../model/service/image-name.js';
 import { isReleaseTask, isReleaseUndecided, mayHaveMigrated } from '../../model/service/release.js';
@@ -17,15 +15,12 @@ import type { ServiceUpdate, ServiceWrite } from './service-rules.js';
 
 // Decides on Service.Release when a service is written. See docs/decisions/0099-releases.md.
 
-export const guardsReleases = (view: View): boolean =>
-  isEnabled('releases', view.cluster()) && settingOf('releases', view.cluster()) === 'verified';
-
 function settledRelease(view: View, service: Service, data = writableDataOf(view, service.Spec!)): Release {
   return complete('Release', { State: 'settled', StopFirstCause: stopFirstCause(view, service, data) });
 }
 
 export const releaseOfNewService = (service: Service, { view, deploymentID }: ServiceWrite): Release | undefined =>
-  deploymentID && guardsReleases(wholeView(view)) ? settledRelease(wholeView(view), service) : undefined;
+  deploymentID ? settledRelease(wholeView(view), service) : undefined;
 
 /** Docker stores its defaults for these keys. The next command would send them back, as if the owner had chosen them. */
 export function withUnsetUpdateKeys(service: Service, given: ServiceSpec): Service {
@@ -59,7 +54,7 @@ function onlyScalesOrRestarts(before: Service, next: ServiceSpec): boolean {
 export function releaseAfter(after: Service, update: ServiceUpdate, skipsLast: boolean): Release | undefined {
   const { before, given, deploymentID, isRestored, isAutomatic, isShoalClient, now } = update;
   const [view, spec, last] = [wholeView(update.view), after.Spec!, before.Release ?? undefined];
-  if (!(deploymentID || last) || !guardsReleases(view)) return undefined;
+  if (!(deploymentID || last)) return undefined;
   const [isSame, isRollback] = [onlyScalesOrRestarts(before, spec), given === undefined || isRestored];
   const isOwn = Boolean(deploymentID || isAutomatic || isShoalClient);
   if (!(isOwn || isSame || isRollback)) return undefined;

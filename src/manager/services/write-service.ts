@@ -35,7 +35,7 @@ export function updatedService(update: ServiceUpdate): Service {
     const swapped = withFeatureRules(withSwappedSpecs(before, now), update);
     return withJobDecision({ ...swapped, Release: releaseAfter(swapped, update, false) }, update);
   }
-  // A spec that an earlier release has stored may not pass today's validation, and the leader has nobody to report that to.
+  // A stored spec may not pass today's validation, and the leader has nobody to report that to.
   const spec = isAutomatic ? complete('ServiceSpec', given) : validatedSpec(before.Spec, given);
   // Clients do not know the pin, so a spec that names the same image keeps it.
   if (spec.TaskTemplate && normaliseImageName(imageOf(before.Spec)) === normaliseImageName(imageOf(spec)))

@@ -1,4 +1,4 @@
-import { levelOf, shoalVersionOf, supportedLevelOf } from '../../model/feature-level.js';
+import { shoalVersionOf } from '../../model/feature-level.js';
 import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
 import { abbreviatedList, nodeDisplayName, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
 import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
@@ -141,7 +141,7 @@ function diskProblem(view: View, node: Node): Problem | undefined {
   const trouble = diskTroubleOf(node) ?? diskTroubleOf(node, 'state-disk-low');
   if (trouble === undefined) return undefined;
   const [isEngine, isReadOnly] = [isLowOnDisk(node), trouble === 'read-only disk'];
-  const canPrune = !isReadOnly && node.Status?.State === 'ready' && supportedLevelOf(node) >= levelOf('disk-usage');
+  const canPrune = !isReadOnly && node.Status?.State === 'ready';
   const reference = nodeReference(view, node);
   const consumers = factsOf(node.Status, 'disk-low')?.consumers;
   const problem = newProblem('node-disk-low', node.ID, {

@@ -12,5 +12,5 @@ export function missingLoadRemedy(reasons: readonly Reason[], view: Pick<View, '
       .join(', ') || 'the nodes';
   return found.Code === 'unmeasured'
     ? `Check that the leader can reach the cluster port of ${nodes}, and read the daemon's log there.`
-    : `Upgrade ${nodes}: counting requests needs a Shoal newer than 0.3.0, and Linux 6.1 with nft 1.0.6.`;
+    : `Upgrade ${nodes}: counting requests needs Linux 6.1 with nft 1.0.6.`;
 }

@@ -7,8 +7,6 @@ import type { ReleaseProgress } from '../../model/status/rollout.js';
 import { isTaskReady } from '../../model/task/readiness.js';
 import type { Service, Task } from '../../model/types.js';
 import { countOf, shortImage } from '../../model/wording.js';
-import { wholeView } from '../../store/view.js';
-import { guardsReleases } from '../services/release.js';
 import type { JudgedService } from './judgement.js';
 import { verdictByOthers } from './release-verdicts.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from './service-slots.js';
@@ -16,9 +14,9 @@ import { culpritOf, judgeSpec } from './spec-outcome.js';
 
 /** `stack`: its services, if a command waits for them all. Those that no deployment has changed yet have no release. */
 export function judgeRelease(of: JudgedService, stack: readonly Service[] | undefined): ReleaseProgress | undefined {
-  const { view, service } = of;
+  const { service } = of;
   const { Release, Spec } = service;
-  if (!(Release || stack) || !guardsReleases(wholeView(view))) return undefined;
+  if (!(Release || stack)) return undefined;
   const runsToEnd = isJob(Spec!.Mode) || scheduleOf(service) !== undefined;
   const hasFailed = Release && hasFailedRelease(service);
   return {

@@ -14,7 +14,6 @@ import { isOlder } from '../reconcile/slots/task-state.js';
 import { isInTheFuture, parseTime } from '../reconcile/time.js';
 import { CurrentTasks } from '../reconcile/updates/current-tasks.js';
 import type { JudgedService } from './judgement.js';
-import { withReasons } from './unstored-reasons.js';
 
 /** Older failures say nothing about how a service runs now. */
 export const recentFailure_ms = 15 * 60_000;
@@ -54,9 +53,9 @@ export class ServiceSlots implements JudgedService {
     this.now_ms = now_ms;
     this.#current = new CurrentTasks(view);
     const iteration = currentIterationOf(service);
-    this.tasks = (isSkippedJob(service) ? [] : [...view.tasksOfService(service.ID)])
-      .filter((task) => isOfIteration(task, iteration) && task.DesiredState !== 'remove')
-      .map((task) => withReasons(view, task, now_ms));
+    this.tasks = (isSkippedJob(service) ? [] : [...view.tasksOfService(service.ID)]).filter(
+      (task) => isOfIteration(task, iteration) && task.DesiredState !== 'remove',
+    );
     const slots = new Map<string, [Task, ...Task[]]>();
     for (const task of this.tasks) {
       const slot = slots.get(this.keyOf(task));

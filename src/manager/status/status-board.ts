@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { settingSourcesOf } from '../../model/defaults/settings.js';
 import { isSchedulable } from '../../model/node/availability.js';
 import { isLowOnDisk } from '../../model/node/disks.js';
 import { stackLabel } from '../../model/service/stack-label.js';
@@ -33,7 +32,7 @@ export class StatusBoard {
       else if (kind === 'Task') ids.add(((after ?? before) as Task).ServiceID);
       else if (
         kind === 'Cluster' &&
-        !isDeepStrictEqual(settingSourcesOf(before as Cluster), settingSourcesOf(after as Cluster))
+        !isDeepStrictEqual((before as Cluster)?.Spec?.Labels, (after as Cluster)?.Spec?.Labels)
       )
         for (const { ID } of this.#view.list('Service')) ids.add(ID);
       else if (kind === 'Node' && (before as Node)?.Status?.State !== (after as Node)?.Status?.State)

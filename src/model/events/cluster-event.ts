@@ -13,7 +13,7 @@ export interface ClusterEvent {
   /** Unix time in seconds. `timeNano` is in nanoseconds. */
   time: number;
   timeNano: number;
-  /** The object's stack, or ''. Determines who may see the event. Absent in events of nodes and of earlier versions. */
+  /** The object's stack, or ''. Determines who may see the event. Absent in events of nodes, and where it was not recorded. */
   stack?: string;
   /** The fields that an update has changed, without their values: `TaskTemplate.ContainerSpec.Env`. */
   changed?: string[];
@@ -29,7 +29,7 @@ export function categoryOfEvent({ activityID, Actor }: ClusterEvent): EventCateg
   return Actor.Attributes['actor.kind'] === undefined ? 'automatic' : 'change';
 }
 
-/** Docker's clients and earlier managers know no other types. */
+/** Docker's clients know no other types. */
 export const hasDockerType = ({ Type }: ClusterEvent): boolean => dockerTypes.some((one) => one === Type);
 
 export function eventKey({ activityID, timeNano, Type, Actor, Action }: ClusterEvent): string {

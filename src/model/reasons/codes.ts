@@ -79,8 +79,6 @@ export interface ReasonFacts {
   'dependency-missing': 'service' | 'condition';
   /** The task shares the namespaces of this service, which is not running on any eligible node. */
   namespaces: 'service';
-  /** The task is waiting for all managers to be upgraded. */
-  'managers-outdated': never;
   /** The previous task was preempted by a task with a higher priority. */
   preempted: never;
   /** The network no longer exists. In all reasons, `network` is a network ID. */

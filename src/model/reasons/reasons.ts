@@ -2,27 +2,15 @@ import type { Reason, ReasonInit, Task } from '../types.js';
 import type { ReasonCode, ReasonFacts } from './codes.js';
 
 // What waits, is refused or is paused has `Reasons` beside its sentence, the main one first. Programs read the reasons, and only show the sentence.
-// What an older build wrote has none, and none is stored before feature level 4: every reader needs an answer for that. For pending tasks it is
-// `withReasons` (manager/status/unstored-reasons.ts).
 
 const nodeIDs_max = 5;
 
 export type FactsOf<Code extends ReasonCode> = Readonly<Record<ReasonFacts[Code], string>>;
 
 /** A status, as stored or as the API shows it. */
-export type HasReasons =
-  { readonly Reasons?: readonly ReasonInit[] | undefined; readonly Message?: string | undefined } | null | undefined;
+export type HasReasons = { readonly Reasons?: readonly ReasonInit[] | undefined } | null | undefined;
 
-/** At feature level 3 these stored messages are the only record of their reasons, which cannot be found again. They must not be reworded. */
-const reasonsAtLevel3: ReadonlyMap<string | undefined, readonly Reason[]> = new Map([
-  ['heartbeat failure', [reason('node-silent', {})]],
-  ['update paused by a user', [reason('by-user', {})]],
-  ['rollback paused by a user', [reason('by-user', {})]],
-]);
-
-function reasonsOf(status: HasReasons): readonly ReasonInit[] {
-  return status?.Reasons?.length ? status.Reasons : (reasonsAtLevel3.get(status?.Message) ?? []);
-}
+const reasonsOf = (status: HasReasons): readonly ReasonInit[] => status?.Reasons ?? [];
 
 /** A sentence for users, and the same as data: at least one reason. */
 export interface Explanation {

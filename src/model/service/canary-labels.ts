@@ -12,7 +12,6 @@ export const canaryLabels = labelGroup('replicas', {
     help: 'Number of tasks to update first and observe as canaries, before the rest are updated',
     example: '1',
     guide: 'canaries.md',
-    level: 3,
     traffic: countsTraffic,
     conflict: (_, { Mode }) =>
       serviceMode(Mode) === 'replicated'
@@ -37,7 +36,7 @@ export const canaryLabels = labelGroup('replicas', {
   }),
   minRequests: labelRow('shoal.canary.min-requests', integerFrom(0), {
     flag: 'canary-min-requests',
-    help: 'Minimum number of requests that the canaries must receive to pass; if unset, a busy service needs 1 in clusters created by 0.4.0 or later',
+    help: 'Minimum number of requests that the canaries must receive to pass; if unset, a busy service needs 1',
     example: '0',
   }),
   promote: labelRow('shoal.canary.promote', oneOf('auto', 'manual'), {

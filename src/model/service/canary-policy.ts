@@ -14,7 +14,7 @@ export interface CanaryPolicy {
   isManual: boolean;
 }
 
-/** Undefined without canaries. Malformed labels, which a former version may have stored, ask for none. */
+/** Undefined without canaries. Malformed labels ask for none. */
 export function canaryPolicyOf(spec: ServiceSpec | null): CanaryPolicy | undefined {
   const replicas = canaryLabels.replicas.read(spec?.Labels);
   if (!replicas || spec === null || !usesGroup(canaryLabels, spec)) return undefined;

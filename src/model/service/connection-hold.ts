@@ -12,7 +12,7 @@ const holdTime = expecting('a duration from 0s to 2m', (text) => {
   return time_ms >= 0 && time_ms <= hold_ms_max ? time_ms : undefined;
 });
 
-const shared = { flag: 'connection-hold', guide: 'zero-downtime.md', level: 5 };
+const shared = { flag: 'connection-hold', guide: 'zero-downtime.md' };
 
 export const holdLabels = {
   service: labelRow('shoal.lb.hold', holdTime, {

@@ -3,7 +3,6 @@ import { integerFrom } from '../labels/label-values.js';
 
 const parsePort = integerFrom(1, 65_535);
 
-/** It has no feature level: a Compose file that deployed before must deploy while managers are upgraded. */
 export const exposeLabel = labelRow('shoal.expose', (text) => text.split(',').map((port) => parsePort(port.trim())), {
   help: 'TCP ports that the service exposes, like "expose" in a Compose file. An HTTP route without a port uses one of them',
   example: '3000',

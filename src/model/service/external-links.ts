@@ -14,7 +14,7 @@ export const externalLinksLabel = labelRow('shoal.external-links', checkLinks, {
   example: 'shop_db:db,other:cache',
 });
 
-/** The names by their alias, in lower case. Leaves out malformed entries, which a manager of an older release may have accepted. */
+/** The names by their alias, in lower case. Leaves out malformed entries. */
 export function externalLinksOf(labels: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(
     entriesOf(labels[externalLinksLabel.name]).flatMap((entry) => {

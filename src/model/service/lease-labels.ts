@@ -17,7 +17,6 @@ export const leaseLabels = labelGroup('atMostOne', {
     kind: '',
     help: 'Never run two instances of a replica: a node that loses contact with the managers kills its task before the replacement starts',
     guide: 'failover.md#prevent-split-brain-with-at-most-one',
-    level: 4,
     conflict(isOn, { Mode, Labels }) {
       if (!isOn) return failsOver(Labels) ? `cannot be combined with ${failoverLabelName}=auto` : undefined;
       const mode = serviceMode(Mode);

@@ -1,8 +1,7 @@
-import { overriding } from '../defaults/table.js';
 import { labelRow } from '../labels/label-row.js';
 import { durationFrom, oneOf } from '../labels/label-values.js';
 
-const shared = { guide: 'zero-downtime.md#readiness-without-a-health-check', level: 5 };
+const shared = { guide: 'zero-downtime.md#readiness-without-a-health-check' };
 
 export const listenLabels = {
   mode: labelRow('shoal.listen', oneOf('auto', 'required', 'off'), {
@@ -16,11 +15,5 @@ export const listenLabels = {
     flag: 'listen-timeout',
     help: 'How long an update waits for a new task to listen on the ports of the old tasks',
     default: '5m',
-  }),
-  onTimeout: labelRow('shoal.listen.on-timeout', oneOf('fail', 'continue'), {
-    ...shared,
-    on: 'cluster',
-    ...overriding('on-listen-timeout'),
-    help: 'What an update does when a new task does not listen in time: "fail" or "continue"',
   }),
 };

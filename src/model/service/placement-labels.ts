@@ -15,7 +15,6 @@ export const priorityLabel = labelRow('shoal.priority', parsePriority, {
   help: 'Scheduling priority (-1000 to 1000); when nodes are full, tasks preempt tasks with a lower priority',
   default: '0',
   guide: '../reference/services.md#priorities-and-preemption',
-  level: 3,
   role: 'admin',
   guardedChange: ({ value = 0, before = 0, isLimited }) =>
     isLimited && value > Math.max(0, before)

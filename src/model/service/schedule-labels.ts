@@ -14,7 +14,6 @@ export const scheduleLabels = labelGroup('times', {
     help: 'Run the service as a job on a cron schedule, such as "0 3 * * *" or "@every 1h"',
     example: '0 3 * * *',
     guide: 'schedules.md',
-    level: 3,
   }),
   timezone: labelRow('shoal.schedule.timezone', parseTimezone, {
     flag: 'schedule-timezone',
@@ -36,7 +35,6 @@ export const scheduleLabels = labelGroup('times', {
     flag: 'schedule-image',
     help: 'Image for scheduled runs: the image "pinned" at deployment, or the "current" image of the tag',
     default: 'pinned',
-    level: 5,
     otherMain: cronjobLabels.schedule,
     conflict(value, { Labels, TaskTemplate }) {
       if (value !== 'current') return undefined;

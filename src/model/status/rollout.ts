@@ -1,6 +1,5 @@
 import type { ApiType } from '../encoding/api-type.js';
 import { hasReason } from '../reasons/reasons.js';
-import { dependenciesOf } from '../service/depends-on.js';
 import { defaultMonitor_ms } from '../service/release.js';
 import { isJob, serviceMode } from '../service/service-mode.js';
 import { byAge, newestTasks, nodesLeftOfRun, slotKeyOf } from '../task/slot-tasks.js';
@@ -28,7 +27,7 @@ export interface Rollout {
   Ready: number;
   /** Desired tasks. For a global service or job, 0 until its tasks are created, all together. */
   Desired: number;
-  /** Tasks of an earlier spec that still serve. Daemons before 0.4.0 do not count them. */
+  /** Tasks of an earlier spec that still serve. */
   Outdated?: number;
   /** For a replicated job: tasks in progress, and their limit. */
   Active?: { Count: number; Limit: number };
@@ -54,7 +53,7 @@ export interface Rollout {
   Note?: { Subject?: string; Message: string; AwaitsUser?: boolean };
   /** The runs of a scheduled service, oldest first. */
   Runs?: readonly ApiType<model.ScheduledRun>[] | undefined;
-  /** Present where releases are verified: a command that leaves the service unfinished has then failed. */
+  /** Present for a release, and for the services of a stack: a command that leaves the service unfinished has then failed. */
   Release?: ReleaseProgress | undefined;
 }
 
@@ -178,9 +177,7 @@ function currentTasks(tasks: readonly Task[], isGlobal: boolean): Task[] {
 function findWaiting({ Spec }: Service, tasks: readonly Task[]): Rollout['Waiting'] {
   const { Status: pending } = tasks.find(({ Status }) => Status?.State === 'pending' && Status.Err) ?? {};
   if (pending) {
-    const isOnItsWay = pending.Reasons?.length
-      ? hasReason(pending, 'dependency', 'dependency-missing', 'namespaces', 'volume-node')
-      : dependenciesOf(Spec?.Labels ?? {}).length > 0;
+    const isOnItsWay = hasReason(pending, 'dependency', 'dependency-missing', 'namespaces', 'volume-node');
     return { For: isOnItsWay ? 'other' : 'node', Message: pending.Err ?? '' };
   }
   const nodes = Spec?.Mode?.GlobalJob ? nodesLeftOfRun(tasks) : [];

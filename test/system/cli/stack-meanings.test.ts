@@ -6,7 +6,6 @@ import { imageReferences } from '../../../src/model/service/image-pin.js';
 import { validateNetworkSpec } from '../../../src/model/validate/network.js';
 import { DnsRecords } from '../../../src/network/dns/dns-records.js';
 import { NetworkTable } from '../../../src/network/routes/network-table.js';
-import { requiredLevel } from '../../../src/scheduler/filters.js';
 import { containerConfig } from '../../../src/worker/container/container-config.js';
 import { withMountedImages } from '../../../src/worker/tasks/mounted-images.js';
 import type { TaskContext } from '../../../src/worker/tasks/task-context.js';
@@ -57,7 +56,7 @@ describe('what becomes of a compose file', () => {
     }
   });
 
-  it('has a tmpfs with all its options, on nodes that know them', async () => {
+  it('has a tmpfs with all its options', async () => {
     await deploy('tmpfs: ["/a/:exec,uid=5,size=10%", "/b:size=1m,noexec", "/c:ro,mode=700,suid"]');
     const { Tmpfs, Mounts = [] } = request().HostConfig;
     assert.deepEqual(Tmpfs, { '/a': 'exec,uid=5,size=10%', '/c': 'ro,mode=700,suid' });
@@ -65,7 +64,6 @@ describe('what becomes of a compose file', () => {
       Mounts.map(({ Target, TmpfsOptions }) => [Target, TmpfsOptions?.SizeBytes]),
       [['/b', 2 ** 20]],
     );
-    assert.equal(requiredLevel(specOf().TaskTemplate!, new Set()), 4);
     assert.match(
       (await deploy('tmpfs: "/a:exce"')).err,
       /services.web.tmpfs: "exce" is not a tmpfs option.*\(\/c.yml:2\)/,

@@ -62,25 +62,6 @@ describe('placement of tasks', () => {
     assert.deepEqual(reasons(found), ['no suitable node (encrypted networks not supported by the kernel on 2 nodes)']);
   });
 
-  it('keeps tasks that need a newer version off older nodes, also beside a service that does not', () => {
-    const ofLevel = (id: string, level?: number) =>
-      node(id, { Description: { Engine: { EngineVersion: '28.5.2', Labels: buildLabels(level) } } });
-    const placed = (...specs: TaskSpecInit[]) => {
-      const pool = new NodePool([ofLevel('old', 3), ofLevel('new')], new Set(), new Set(['lan']));
-      const groups = specs.map((spec, at) => group(2, spec, { serviceID: `s${at}` }));
-      return counts(computePlacement(pool, groups));
-    };
-    assert.deepEqual(placed({ Networks: [{ Target: 'overlay' }] }, { Networks: [{ Target: 'lan' }] }), {
-      old: 1,
-      new: 3,
-    });
-    const labelled = (OptionLabels: Record<string, string>) => ({ ContainerSpec: { OptionLabels } });
-    assert.deepEqual(placed(labelled({ 'shoal.shm-size': '1g' }), labelled({ 'shoal.docker-socket': 'engine' })), {
-      old: 1,
-      new: 3,
-    });
-  });
-
   describe('with options that labels set', () => {
     const options = (OptionLabels: Record<string, string>): TaskSpecInit => ({ ContainerSpec: { OptionLabels } });
     const Engine = (more: Record<string, string> = {}) => ({
@@ -107,13 +88,6 @@ describe('placement of tasks', () => {
       ]);
     });
 
-    it('uses only nodes that know the options', () => {
-      const old = new NodePool([node('old', { Description: { Engine: { EngineVersion: '28.5.2' } } })]);
-      assert.deepEqual(reasons(computePlacement(old, [group(1, options({ 'shoal.shm-size': '1g' }))])), [
-        'no suitable node (shoal 0.2.0 or newer needed on 1 node)',
-      ]);
-    });
-
     it('gives each task its own GPUs where nodes announce them, and puts it on any node where none does', () => {
       const GenericResources = ['a', 'b'].map((Value) => ({ NamedResourceSpec: { Kind: 'NVIDIA-GPU', Value } }));
       const Resources = { NanoCPUs: 4e9, MemoryBytes: 4e9, GenericResources };
@@ -135,12 +109,10 @@ describe('placement of tasks', () => {
     });
   });
 
-  it('uses only nodes whose engine and whose Shoal know every option of the task', () => {
-    const engine = (EngineVersion: string, Labels = buildLabels()) => ({
-      Description: { Engine: { EngineVersion, Labels } },
-    });
+  it('uses only nodes whose engine knows every option of the task', () => {
+    const engine = (EngineVersion: string) => ({ Description: { Engine: { EngineVersion } } });
     const fleet = () =>
-      new NodePool([node('a', engine('20.10.24')), node('b', engine('28.5.2')), node('c', engine('29.0.0', {}))]);
+      new NodePool([node('a', engine('20.10.24')), node('b', engine('28.5.2')), node('c', engine('29.0.0'))]);
     const mount = (options: object): TaskSpecInit => ({
       ContainerSpec: { Mounts: [{ Type: 'volume', Source: 'v', Target: '/v', ...options }] },
     });
@@ -149,8 +121,6 @@ describe('placement of tasks', () => {
       b: 1,
       c: 1,
     });
-    const limited = { Resources: { SwapBytes: 5 } };
-    assert.deepEqual(counts(computePlacement(fleet(), [group(2, limited)])), { a: 1, b: 1 });
     const old = new NodePool([node('a', engine('20.10.24'))]);
     assert.deepEqual(
       reasons(computePlacement(old, [group(1, mount({ BindOptions: { ReadOnlyForceRecursive: true } }))])),

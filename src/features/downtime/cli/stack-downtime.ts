@@ -3,7 +3,7 @@ import { encodeFilters } from '../../../cli/base/client/filter.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { type FlagValues, textFlag, valueFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { CliError, DaemonError } from '../../../cli/base/errors.js';
+import { CliError } from '../../../cli/base/errors.js';
 import { createProgressLines, silentLines } from '../../../cli/base/output/progress-lines.js';
 import { parseDuration } from '../../../cli/base/output/units.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
@@ -12,7 +12,6 @@ import type { DowntimeResult, Service } from '../../../model/api-types.js';
 import { fileErrorMessage } from '../../../model/text-files.js';
 import { detachFlag, noProgressFlag, timeoutFlag, waitOptionsOf } from '../../stacks/cli/apply/follow.js';
 import { stackEndpoint } from '../../stacks/cli/apply/send.js';
-import { getStackServices } from '../../stacks/cli/apply/stack-objects.js';
 import { waitForStack } from '../../stacks/cli/apply/wait.js';
 import { endMaintenanceCommand, startCommand } from '../advice.js';
 
@@ -83,17 +82,7 @@ async function sendAction(
   checkStackName(stack);
   const path = values.get(pageFlag);
   const body = { Page: path && (await readPage(context, path)), RetryAfterSeconds: values.get(retryAfterFlag) };
-  const result = await context.client
-    .post<DowntimeResult>(stackEndpoint(stack, action), { body })
-    .catch(async (thrown: unknown) => {
-      // An older daemon passes the request to its engine.
-      if (
-        !(thrown instanceof DaemonError && thrown.status === 404) ||
-        (await getStackServices(context, stack)).length === 0
-      )
-        throw thrown;
-      throw new CliError(`this command needs shoal 0.5.0 or newer, and the daemon at ${context.client.host} is older`);
-    });
+  const result = await context.client.post<DowntimeResult>(stackEndpoint(stack, action), { body });
   printWarnings(context, result);
   return result;
 }

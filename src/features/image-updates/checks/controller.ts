@@ -2,10 +2,9 @@ import type { Controller, ControllerInputs, ControllerPlan } from '../../../mana
 import { RunningSteps } from '../../../manager/controllers/running-steps.js';
 import { earliestOf } from '../../../manager/reconcile/plan/plan.js';
 import { getOrAdd } from '../../../model/collections.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { followsImage } from '../../../model/service/image-following.js';
 import { registryOf } from '../../../model/service/image-name.js';
-import type { Cluster, ImageCheck, OperationInit, Service } from '../../../model/types.js';
+import type { ImageCheck, OperationInit, Service } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
 import { pauseMessage, type SessionMemory } from '../registry/session.js';
 import { attemptCheck, type CheckOutcome, type ReachRegistry, registryReachOf } from './attempt.js';
@@ -36,10 +35,6 @@ class ImageCheckController implements Controller {
   constructor(private readonly reach: ReachRegistry) {}
 
   concerns({ kind, before, after }: Change): boolean {
-    if (kind === 'Cluster') {
-      const [was, is] = [before, after] as (Cluster | undefined)[];
-      return was?.FeatureLevel !== is?.FeatureLevel && this.#needs?.size !== 0;
-    }
     if (kind !== 'Service') return kind === 'ImageCheck';
     const [was, is] = [before, after] as (Service | undefined)[];
     if (was?.Spec === is?.Spec && was?.RegistryAuth === is?.RegistryAuth && was?.ImageFallback === is?.ImageFallback)
@@ -52,7 +47,6 @@ class ImageCheckController implements Controller {
   plan(view: View, now: number): ControllerPlan {
     this.#planned_ms = now;
     this.#needs ??= checkNeedsOf(view.list('Service'));
-    if (!isEnabled('image-updates', view.cluster())) return { transactions: [] };
     const operations: OperationInit[] = [];
     for (const { id: ID, repository: Repository, formerID = '' } of this.#needs.values()) {
       if (view.get('ImageCheck', ID)) continue;

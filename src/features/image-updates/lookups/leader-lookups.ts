@@ -56,7 +56,7 @@ export class LeaderLookups {
     const askRegistry = (digest?: string) =>
       getOrAdd(results, digest, () => this.#askRegistry(view, service, now_ms, digest));
     const { found } = await this.nodes.lookUp(image);
-    const decision = await decidePin(view, spec, { found, previous: spec.TaskTemplate!.ImagePin, askRegistry, now_ms });
+    const decision = await decidePin(spec, { found, previous: spec.TaskTemplate!.ImagePin, askRegistry, now_ms });
     for (const { NodeID, Key } of decision.pin?.Images ?? []) await this.nodes.keep(NodeID, keyReference(image, Key));
     return decision;
   }

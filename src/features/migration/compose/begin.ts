@@ -6,7 +6,6 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
@@ -43,7 +42,6 @@ export async function planComposeTakeover(
     throw new ShoalError('forbidden', 'a takeover stops containers outside the cluster, and needs the admin role');
   const manager = requireManager(api);
   const view = await manager.read();
-  if (!isEnabled('compose-takeover', view.cluster())) refuse('a takeover needs Shoal 0.5.0 or newer on all managers');
   const last = view.get('ComposeTakeover', stack);
   if (isTakingOver(last)) return undefined; // the deployment is refused, unless it is the same request again
   const specs = Services.flatMap(({ Spec }) => Spec ?? []);
@@ -111,7 +109,7 @@ function refuse(text: string): never {
 function keptDataOf(view: View, project: ComposeProject, container: ProjectContainer): string[] {
   const service = view.byName('Service', container.serviceName);
   const kept = ownDataOf(view, project, container).filter(
-    (mount) => service && !whyLeftBehind(view, service, container.slot, mount),
+    (mount) => service && !whyLeftBehind(service, container.slot, mount),
   );
   return kept
     .filter(({ target }) => !uploadOf(service!.Spec!.TaskTemplate!, target))

@@ -1,7 +1,6 @@
 import { type Api, type RequestContext, requireManager } from '../../../api/http/request-context.js';
 import { dataLossChoice } from '../../../api/objects/review-change.js';
 import { withTimeLimit } from '../../../model/async/time-limit.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { ShoalError } from '../../../model/errors.js';
 import { reason } from '../../../model/reasons/reasons.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -25,7 +24,7 @@ export async function checkFirstDeployment(
   before: View,
   after: View,
 ): Promise<string[]> {
-  if (dataLossChoice(context) !== 'refuse' || settingOf('data-loss', before.cluster()) !== 'refuse') return [];
+  if (dataLossChoice(context) !== 'refuse') return [];
   if ([...before.list('Service')].some((one) => stackOf(one) === stack)) return [];
   const { inventories, errors } =
     before.count('Node') > limits.nodes

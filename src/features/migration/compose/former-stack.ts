@@ -41,12 +41,13 @@ export function recordFormerStack(
   const { view: before, newID } = planning;
   const Services = [...before.list('Service')]
     .filter((one) => stackOf(one) === stack && !isDeepStrictEqual(one.Spec, after.get('Service', one.ID)?.Spec))
-    .map(({ ID, Version, Spec, RegistryAuth, Endpoint, HasLabelsOfStackToken, UrlAuthors }) => ({
+    .map(({ ID, Version, Spec, RegistryAuth, Endpoint, HasLabelsOfStackToken, IsAuthorized, UrlAuthors }) => ({
       ...(after.get('Service', ID) ? { ID, Version } : { ID: newID() }),
       Endpoint: { Ports: Endpoint?.Ports },
       Spec,
       RegistryAuth,
       HasLabelsOfStackToken,
+      IsAuthorized,
       UrlAuthors,
     }));
   // A removed service leaves its locations too.

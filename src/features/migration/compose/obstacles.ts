@@ -1,18 +1,15 @@
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { overlap, parseBlocks } from '../../../model/network/ip.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { composeLabels } from '../../../model/service/compose-labels.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service } from '../../../model/types.js';
-import { anonymousVolumeName } from '../../../model/volume/aliases.js';
 import { acceptLossFlagName } from '../../../model/volume/data-loss.js';
 import { cleanPath } from '../../../model/volume/directories.js';
 import { describeSource } from '../../../model/volume/overlap.js';
 import type { View } from '../../../store/view.js';
 import type { ContainerMount } from '../../../worker/engine/container.js';
-import { isDisposable } from '../../volume-data/mounts/writable-mounts.js';
 import { type ComposeProject, isOneOff, isRunning, type ProjectContainer } from './find-project.js';
 import { dataOf, isMountedBy, ownDataOf, staysAnonymous } from './project-data.js';
 
@@ -25,8 +22,6 @@ export function obstaclesTo(
   acceptsLoss: boolean,
 ): string[] {
   const { node } = project.host;
-  if (supportedLevelOf(node) < levelOf('compose-takeover'))
-    return ['its node runs an older version of Shoal: upgrade it'];
   if (!isSchedulable(node)) return ['its node accepts no tasks: set its availability to active'];
   const ofContainer = (container: ProjectContainer): string[] => {
     const service = services.find(({ Spec }) => Spec?.Name === container.serviceName);
@@ -38,9 +33,7 @@ export function obstaclesTo(
     const data = ownDataOf(view, project, container);
     if (data.length > 0 && nodesSatisfying([node], service.Spec?.TaskTemplate).length === 0)
       return [`the constraints of ${container.serviceName} exclude the node that has its data. Change them`];
-    const losses = acceptsLoss
-      ? []
-      : data.flatMap((mount) => whyLeftBehind(view, service, container.slot, mount) ?? []);
+    const losses = acceptsLoss ? [] : data.flatMap((mount) => whyLeftBehind(service, container.slot, mount) ?? []);
     return losses.map((text) => `${text}. To leave the data behind, add --${acceptLossFlagName}`);
   };
   return [
@@ -64,7 +57,7 @@ export function outdatedContainers(before: View, project: ComposeProject): strin
     );
 }
 
-export function whyLeftBehind(view: View, service: Service, slot: number, mount: ContainerMount): string | undefined {
+export function whyLeftBehind(service: Service, slot: number, mount: ContainerMount): string | undefined {
   const { Name, TaskTemplate, Mode } = service.Spec!;
   const mounts = TaskTemplate?.ContainerSpec?.Mounts ?? [];
   if (isMountedBy(service, mount)) return undefined;
@@ -74,8 +67,7 @@ export function whyLeftBehind(view: View, service: Service, slot: number, mount:
       return `${what} is anonymous, and ${Name} keeps no such volumes. Declare it as an external volume, and mount that`;
     if (slot > Math.max(1, Mode?.Replicated?.Replicas ?? 1))
       return `${what} is anonymous, and ${Name} has no replica ${slot}. Raise deploy.replicas in the file`;
-    if (!isDisposable(view, anonymousVolumeName(Name, 1, mount.target))) return undefined;
-    return `${what} is anonymous, and this cluster discards such volumes. Declare it as an external volume, or adopt the newest defaults`;
+    return undefined;
   }
   const other = mounts.find(({ Target }) => cleanPath(Target) === mount.target)?.Source || 'no data';
   return `it has ${what}, where ${Name} would have ${other}. Mount it in the file`;

@@ -1,7 +1,6 @@
 import { hostDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { withoutFormerEntries } from '../../../model/node/node-names.js';
 import type { ImportedNode, ImportedReplica, ImportedVolume, Node } from '../../../model/types.js';
 import { checkObjectLabels } from '../../../model/validate/names.js';
@@ -63,8 +62,6 @@ export function importVolumes(staged: StagedCluster, volumes: readonly ImportedV
   const { store } = staged;
   for (const name of new Set(volumes.map(({ Volume }) => Volume))) {
     staged.stage('volume', name, () => {
-      if (!isEnabled('volume-locations', store.cluster()))
-        return skip('a manager runs an older version that does not track volumes: upgrade it, and import again');
       const missing = new Set<string>();
       let isNew = false;
       for (const { Volume, ServiceName, Slot, Hostname } of volumes.filter((one) => one.Volume === name)) {

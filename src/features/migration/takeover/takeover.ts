@@ -175,15 +175,15 @@ async function takeOver({ context, values, options, source, signal, clusters, fo
   const lost = dataLeftBehind(survey, unmoved);
   const cutOff =
     unmoved.length > 0 ? [...(survey.Errors ?? []), ...standaloneProblems(clusters, survey, unmoved, 'docker')] : [];
-  const stopsForData = lost.length > 0 && survey.StopsForData && !values.get(acceptLossFlag);
+  const stopsForData = lost.length > 0 && !values.get(acceptLossFlag);
   const discarding = `to start without that data: shoal swarm takeover --accept-data-loss${sameOptions(values)} ${options.names.join(' ')}`;
   refuseFor([
     ...takeoverProblems(clusters, pairs, sameSource(values)),
     ...refusals,
-    ...(survey.StopsForContainers ? cutOff : []),
+    ...cutOff,
     ...(stopsForData ? [...lost, discarding.trim()] : []),
   ]);
-  for (const text of [...cutOff, ...lost]) context.err.write(`warning: ${text}\n`);
+  for (const text of lost) context.err.write(`warning: ${text}\n`);
   const awaited = awaitedNodes(clusters, pairs);
   if (awaited.length > 0)
     out.write(`The takeover cannot finish until these nodes are back:\n  ${awaited.join('\n  ')}\n`);
@@ -224,9 +224,7 @@ async function rollBack({ context, values, options, clusters, follow }: Takeover
   const groups = selectGroups(clusters, options).filter((group) => group.some(hasBegun));
   out.write(`${formatGroups(clusters, groups.reverse(), options)}\n`);
   const survey = await readSurvey(context);
-  const cutOff = standaloneProblems(clusters, survey, groups.flat(), 'shoal');
-  if (survey.StopsForContainers) refuseFor(cutOff);
-  for (const text of cutOff) context.err.write(`warning: ${text}\n`);
+  refuseFor(standaloneProblems(clusters, survey, groups.flat(), 'shoal'));
   if (values.get(dryRunFlag)) return;
   await follow(plan);
   out.write('\nThe services are back in the Docker Swarm. Shoal keeps its copies of networks, secrets and configs.\n');

@@ -1,4 +1,4 @@
-import { buildOf, guardsReleases } from '../../../manager/services/release.js';
+import { buildOf } from '../../../manager/services/release.js';
 import { judgeService } from '../../../manager/status/judge-service.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { judgeSpec } from '../../../manager/status/spec-outcome.js';
@@ -13,7 +13,7 @@ import type { Rehearsal } from './rehearsal.js';
 /** Marks the services that a deployment of others leaves unchanged, that did not work before it, and that it does not need. */
 export function markAlreadyBroken({ before: view, store, api }: Rehearsal, steps: DeployStep[]): DeployStep[] {
   const changed = steps.filter(changesSpec);
-  if (!guardsReleases(view) || !changed.some(({ Kind }) => Kind === 'service')) return steps;
+  if (!changed.some(({ Kind }) => Kind === 'service')) return steps;
   const released = changed.flatMap(({ ID }) => store.get('Service', ID) ?? []);
   const awaited = new Set(released.flatMap((one) => awaitedBy(one, !view.get('Service', one.ID))));
   for (const name of awaited) {

@@ -51,7 +51,7 @@ export function serviceChanges(view: View, before: Service, after: Service): Pre
   return changes;
 }
 
-/** Empty options are all that tells an external volume, and the client of 0.2.0 left them out. */
+/** Empty options are all that tells an external volume. */
 function marksExternalVolume({ Field, After }: PreviewChange): boolean {
   return Field.endsWith('.VolumeOptions') && After === '{}';
 }

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { settingSourcesOf } from '../../../model/defaults/settings.js';
 import { diskTroubleOf } from '../../../model/node/disks.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
@@ -244,12 +243,6 @@ function placementFields(node: Node): unknown {
 }
 
 function planningFields(cluster: Cluster | undefined): string {
-  const { Orchestration, TaskDefaults } = cluster?.Spec ?? {};
-  return JSON.stringify([
-    Orchestration,
-    TaskDefaults,
-    settingSourcesOf(cluster),
-    cluster?.FeatureLevel,
-    routeSettingsOf(cluster),
-  ]);
+  const { Orchestration, TaskDefaults, Labels } = cluster?.Spec ?? {};
+  return JSON.stringify([Orchestration, TaskDefaults, Labels, routeSettingsOf(cluster)]);
 }

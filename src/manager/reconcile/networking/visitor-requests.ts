@@ -1,6 +1,4 @@
 import * as features from '../../../features/planning.js';
-import { settingOf } from '../../../model/defaults/settings.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { optionLabel } from '../../../model/service/container-options/container-options.js';
 import { httpCheckKey } from '../../../model/service/container-options/http-check.js';
 import { isUrlPortLabel, type LabelledPorts } from '../../../model/service/http-backends.js';
@@ -18,10 +16,9 @@ export function visitorRequestsOf(
   service: Service,
   httpPorts: LabelledPorts,
 ): ProbeRequest[] {
-  const cluster = context.view.cluster();
   const isNeeded =
     service.Release || service.Spec?.TaskTemplate?.ContainerSpec?.OptionLabels[optionLabel(httpCheckKey)];
-  if (!isNeeded || !isEnabled('releases', cluster) || settingOf('check-requests', cluster) !== 'as-visitor') return [];
+  if (!isNeeded) return [];
   const byPort = new Map<number, ProbeRequest>();
   for (const [Label, { Port }] of httpPorts) {
     if (isUrlPortLabel(Label) || byPort.has(Port)) continue;

@@ -1,4 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import { constraintMatcher } from '../../../model/node/constraints.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
@@ -109,7 +108,6 @@ const rememberedStart = (service: Service): number => (startsAnew(service) ? 0 :
 export function recordStart(reconciler: ServiceReconciler): void {
   const { service, context, plan } = reconciler;
   if (dependenciesOf(service.Spec?.Labels ?? {}).length === 0 || startsAnew(service)) return;
-  if (!isEnabled('own-changes', context.view.cluster())) return;
   const tasks = [...context.view.tasksOfService(service.ID)];
   const StartedSpecVersion = latestStart(tasks.filter((task) => isTaskEnded(task) || !isDesiredUp(task)));
   if (StartedSpecVersion > service.StartedSpecVersion && plan.mayWriteService())

@@ -1,7 +1,5 @@
 import { getOrAdd } from '../../../model/collections.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
-import { isPerNode } from '../../../model/network/per-node-networks.js';
 import { areSameReasons, type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { recoveryLabels } from '../../../model/recovery.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
@@ -28,7 +26,7 @@ import { servesUntilRelease } from '../restarts/previous-release.js';
 import { mustRelocate } from '../restarts/replace-tasks.js';
 import { throttleStandIns } from '../restarts/throttle-stand-ins.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
-import { exclusiveRunHold, outdatedNodeExclusion } from '../slots/one-off.js';
+import { exclusiveRunHold } from '../slots/one-off.js';
 import { nodeBeforeStop } from '../slots/suspension.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
@@ -74,10 +72,6 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
   const assigned = new Map<string, Task[]>(); // by node
   for (const [id, place] of placed) {
     const unplacedTask = unplacedTasks.get(id)!;
-    if (place.stopFirst && isWithoutFallback(context, unplacedTask)) {
-      leavePending(context, unplacedTask, place.stopFirst, false);
-      continue;
-    }
     const attachments = allocateAttachments(unplacedTask.task, context.view, context.addresses);
     if ('why' in attachments) {
       const { runningTask } = unplacedTask;
@@ -187,11 +181,6 @@ function groupsOf(
       const spec = isCurrent ? reconciler.taskTemplate : task.Spec!;
       const shared = namespaceService(spec.ContainerSpec?.OptionLabels ?? {});
       if (shared !== undefined) {
-        if (!isEnabled('shared-namespaces', reconciler.context.view.cluster())) {
-          const why = explained('waits until all managers are upgraded', reason('managers-outdated', {}));
-          leavePending(reconciler.context, unplacedTask, why, false);
-          continue;
-        }
         if (!awaitedChangeOf(reconciler.context.view, task))
           unplacedTask.namespaceTask = namespaceTask(reconciler, shared, slot);
         if (unplacedTask.namespaceTask === undefined) {
@@ -232,10 +221,7 @@ function groupsOf(
       isBinpacked: isBinpacked(reconciler.service),
       priority: priorityOf(reconciler.service.Spec),
       ...occupancy,
-      ...(isOneOff && {
-        priority: Number.MIN_SAFE_INTEGER, // it displaces no task
-        exclusions: [outdatedNodeExclusion(reconciler.context.view), ...(group.exclusions ?? [])],
-      }),
+      ...(isOneOff && { priority: Number.MIN_SAFE_INTEGER }), // it displaces no task
     })),
   );
 }
@@ -283,14 +269,12 @@ export function occupancyOf(reconciler: ServiceReconciler): Pick<PlacementGroup,
 
 /** All nodes, with the tasks that they have once the plan is applied. `reopened`: ids of nodes that count as active. */
 export function nodePoolOf(context: ReconcileContext, reopened?: ReadonlySet<string | undefined>): NodePool {
-  const networks = [...context.view.list('Network')];
-  const idsOf = (some: typeof networks) => new Set(some.map(({ ID }) => ID));
+  const encrypted = [...context.view.list('Network')].filter(isEncrypted);
   const pool = new NodePool(
     [...context.view.list('Node')].map((node) =>
       reopened?.has(node.ID) ? { ...node, Spec: { ...node.Spec!, Availability: 'active' } } : node,
     ),
-    idsOf(networks.filter(isEncrypted)),
-    idsOf(networks.filter(isPerNode)),
+    new Set(encrypted.map(({ ID }) => ID)),
   );
   const { view, plan } = context;
   for (const candidate of pool.candidates) {
@@ -307,15 +291,6 @@ export function nodePoolOf(context: ReconcileContext, reopened?: ReadonlySet<str
   return pool;
 }
 
-/** Its order is start-first, no node has room for both tasks, and an older manager could not remember that the running one must stop first. */
-function isWithoutFallback(context: ReconcileContext, { reconciler, runningTask }: UnplacedTask): boolean {
-  return (
-    runningTask !== undefined &&
-    reconciler.startsFirst(runningTask) &&
-    !isEnabled('stop-first-fallback', context.view.cluster())
-  );
-}
-
 /** Records why a task has no node. `stopsFirst`: it can get one only after the slot's running task has stopped. */
 function leavePending(
   context: ReconcileContext,
@@ -324,18 +299,16 @@ function leavePending(
   stopsFirst: boolean,
 ): void {
   context.plan.unplaced.add(reconciler.service.ID);
-  const canStopFirst = isEnabled('stop-first-fallback', context.view.cluster());
   const PredecessorPreemptedBy = preemptorOf(context.view, task);
   if (isNew) {
     Object.assign(task, { Status: pendingStatus(context, why), PredecessorPreemptedBy });
     if (runningTask !== undefined) task.DesiredState = 'ready';
-    if (stopsFirst && canStopFirst) task.StopFirstReason = why.text;
+    if (stopsFirst) task.StopFirstReason = why.text;
     return;
   }
   keepPending(context, task, why);
   if (task.PredecessorPreemptedBy !== PredecessorPreemptedBy) context.plan.changeTask(task, { PredecessorPreemptedBy });
-  if (stopsFirst && canStopFirst && task.StopFirstReason === '')
-    context.plan.changeTask(task, { StopFirstReason: why.text });
+  if (stopsFirst && task.StopFirstReason === '') context.plan.changeTask(task, { StopFirstReason: why.text });
 }
 
 /** Of a task that has a node. */
@@ -346,9 +319,7 @@ export function assignedStatus(context: ReconcileContext, stopFirstReason = ''):
 
 /** Records why a stored task cannot get a node or an address, if that is news. */
 export function keepPending(context: ReconcileContext, task: Task, why: Explanation): void {
-  const isStored = isEnabled('reasons', context.view.cluster());
-  if (!isStored) context.plan.unstoredReasons.set(task.ID, why.reasons);
-  if (task.Status?.Err !== why.text || (isStored && !areSameReasons(task.Status.Reasons, why.reasons)))
+  if (task.Status?.Err !== why.text || !areSameReasons(task.Status.Reasons, why.reasons))
     context.plan.setStatus(task, pendingStatus(context, why));
 }
 

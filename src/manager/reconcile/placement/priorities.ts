@@ -1,5 +1,4 @@
 import { getOrAdd } from '../../../model/collections.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isNeverRestarted } from '../../../model/service/release-jobs.js';
@@ -19,10 +18,9 @@ import { isBeingMoved } from './rebalancing.js';
 // more reservations than resources, so no other task takes the room that becomes free. The displaced tasks are only marked (Task.PreemptedBy):
 // the plan for their own service stops and replaces them, in their slots.
 
-/** The tasks that may be displaced in this plan; undefined while a manager could not remember that. */
-export function occupantsOf(context: ReconcileContext): Occupants | undefined {
+/** The tasks that may be displaced in this plan. */
+export function occupantsOf(context: ReconcileContext): Occupants {
   const { view } = context;
-  if (!isEnabled('preemption', view.cluster())) return undefined;
   const known = new Map<Candidate, Occupant[]>();
   let lowest: number | undefined;
   return {

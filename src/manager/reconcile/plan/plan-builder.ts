@@ -40,7 +40,6 @@ export class PlanBuilder {
   readonly wakeTimes = new Map<string, number>();
   readonly unplaced = new Set<string>();
   readonly holds = new Map<string, Reason>();
-  readonly unstoredReasons = new Map<string, Reason[]>();
   readonly awaitingProgress = new Set<string>();
   readonly awaitedServices = new Map<string, ReadonlySet<string>>();
   readonly #changes = new Map<string, TaskChange>();

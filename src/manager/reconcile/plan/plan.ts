@@ -10,8 +10,6 @@ export interface Plan {
   wakeTimes: ReadonlyMap<string, number>;
   /** Services with tasks that no node can take: to be reconciled when a node changes or gets room. */
   unplaced: ReadonlySet<string>;
-  /** Why stored tasks stay pending, by their ids, where the feature level has no place for that. */
-  unstoredReasons: ReadonlyMap<string, Reason[]>;
   /** Why tasks keep the desired state `ready`, by their ids. Not stored: that would add Raft entries to every replacement. */
   holds: ReadonlyMap<string, Reason>;
   /** Services whose next step depends on a successor starting to run: in a rolling update, or to stop the task before it. */

@@ -111,9 +111,7 @@ function relocateTask(reconciler: ServiceReconciler, slot: Slot, task: Task): vo
 
 /** Until when the successor of a lost task waits in its place: a service that runs daily by its restart delay gets no extra run from a reboot. */
 function inheritedDelay(reconciler: ServiceReconciler, task: Task): number | undefined {
-  // Where attempts are counted from the history, the successor would be taken for another one.
-  const wouldCountTwice = reconciler.restartPolicy.maxAttempts > 0 && task.Restarts.length === 0;
-  return wouldCountTwice || !reconciler.specMatch.isUpToDate(task) ? undefined : restartDelayedUntil(reconciler, task);
+  return reconciler.specMatch.isUpToDate(task) ? restartDelayedUntil(reconciler, task) : undefined;
 }
 
 /**

@@ -5,6 +5,6 @@ import type { Slot } from '../slots/slot.js';
 import { countRestarts } from './restart-counts.js';
 
 /** Whether the restart policy lets another task follow this one in its slot. If not, the slot is done. */
-export function shouldRestart(reconciler: ServiceReconciler, slot: Slot, task: Task): boolean {
-  return allowsRestart(reconciler.restartPolicy, task, () => countRestarts(reconciler, slot, task));
+export function shouldRestart(reconciler: ServiceReconciler, _slot: Slot, task: Task): boolean {
+  return allowsRestart(reconciler.restartPolicy, task, () => countRestarts(reconciler, task));
 }

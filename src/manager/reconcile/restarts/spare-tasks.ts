@@ -1,4 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import type { Task } from '../../../model/types.js';
 import { hasRun } from '../../volumes/replica-data.js';
@@ -11,8 +10,8 @@ import { hasContainerStarted, isOlder, isPreempted } from '../slots/task-state.j
  * Marks a live task that is about to be stopped because its node is down, so that the node is not told: see adopt-tasks.ts. Returns the task as the slot
  * has it then. One that has not started is not spared: its node could start it beside its successor. Nor is one of a machine that shuts down.
  */
-export function spareIfLost({ context, nodes, plan }: ServiceReconciler, slot: Slot, task: Task): Task {
-  if (nodes.condition(task.NodeID) !== 'down' || !isEnabled('node-returns', context.view.cluster())) return task;
+export function spareIfLost({ nodes, plan }: ServiceReconciler, slot: Slot, task: Task): Task {
+  if (nodes.condition(task.NodeID) !== 'down') return task;
   if (hasReason(nodes.get(task.NodeID)?.Status, 'machine-shutdown')) return task;
   if (!hasContainerStarted(task) || isPreempted(task) || isBeingMoved(task)) return task;
   const spared = { ...task, SparedAs: task.DesiredState };

@@ -1,11 +1,8 @@
 import { complete } from '../../../model/encoding/codec.js';
-import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { oneOffOwnerID } from '../../../model/task/one-off.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
-import type { NodeExclusion } from '../../../scheduler/placement.js';
-import type { View } from '../../../store/view.js';
 import { finishRemoval } from '../cleanup/task-removal.js';
 import type { ReconcileContext } from '../context.js';
 import { ServiceReconciler } from '../service-reconciler.js';
@@ -53,18 +50,4 @@ export function exclusiveRunHold({ view, nodes }: ReconcileContext, task: Task):
   if (awaited === undefined) return undefined;
   const text = `waits for the ${awaited.OneOff ? 'one-off ' : ''}task ${awaited.ID} of ${task.ServiceName} to exit`;
   return explained(text, reason('exclusive-run', { task: awaited.ID }));
-}
-
-/** An older node would never close the command's input, and might start it twice. */
-export function outdatedNodeExclusion(view: View): NodeExclusion {
-  const level = levelOf('one-off-tasks');
-  const nodes = [...view.list('Node')].filter((node) => supportedLevelOf(node) < level);
-  const version = versionOfLevel(level);
-  return {
-    nodeIDs: new Set(nodes.map(({ ID }) => ID)),
-    why: explained(
-      `one-off tasks need shoal ${version} or newer on their node`,
-      reason('shoal-version', { version }, nodes),
-    ),
-  };
 }

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isEnabled } from '../../../model/feature-level.js';
 import { explained, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { type CanaryPolicy, canaryPolicyOf } from '../../../model/service/canary-policy.js';
 import {
@@ -77,14 +76,8 @@ function releaseFormerCanaries(reconciler: ServiceReconciler): boolean {
 }
 
 /** Undefined unless an update is about to replace running tasks with a spec that none has yet. */
-function newCanaries({
-  service,
-  slots,
-  specMatch,
-  taskTemplate,
-  context,
-}: ServiceReconciler): OpenCanaries | undefined {
-  if (service.UpdateStatus?.State || !isEnabled('canaries', context.view.cluster())) return undefined;
+function newCanaries({ service, slots, specMatch, taskTemplate }: ServiceReconciler): OpenCanaries | undefined {
+  if (service.UpdateStatus?.State) return undefined;
   const live = [...slots.values()].flatMap((slot) => slot.live);
   if (live.some((task) => specMatch.hasPresentSpec(task))) return undefined;
   const stable = withCommonestSpec(live.filter(isTaskRunning));

@@ -1,7 +1,4 @@
 import { isOneOf } from '../../../model/collections.js';
-import { settingOf } from '../../../model/defaults/settings.js';
-import { isEnabled } from '../../../model/feature-level.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { listenLabels } from '../../../model/service/listen-labels.js';
@@ -50,9 +47,7 @@ export class ExpectedPorts {
 
   /** Call before the task is added to its slot. Undefined where the defaults apply. */
   ofNewTask(task: Task, slot: Slot): TaskReadiness | undefined {
-    const { service, context, slots, updatePolicy } = this.reconciler;
-    const cluster = context.view.cluster();
-    if (!isEnabled('readiness', cluster)) return undefined;
+    const { service, slots, updatePolicy } = this.reconciler;
     const settings = settingsOf(service);
     const ports = this.#bySpecVersion.get(task.SpecVersion) ?? (settings.IsOff ? [] : this.#commonPorts(task));
     this.#bySpecVersion.set(task.SpecVersion, ports);
@@ -61,7 +56,7 @@ export class ExpectedPorts {
     return {
       ...settings,
       ExpectedPorts: ports,
-      IsRequired: mayFail && mustListen(service, cluster) && this.isInUpdate(),
+      IsRequired: mayFail && this.isInUpdate(),
       IsAlone: slots.size === 1 && !(updatePolicy.startFirst && slot.runningTask),
       ...(this.#mayDropPorts() && { IsUnused: true }),
     };
@@ -73,7 +68,7 @@ export class ExpectedPorts {
     const settings = settingsOf(service);
     for (const task of live) {
       const hasGotClient = task.Readiness?.IsUnused && !isTaskReady(task) && !this.#mayDropPorts();
-      if ((hasSettings(task, settings) && !hasGotClient) || !isEnabled('readiness', context.view.cluster())) continue;
+      if (hasSettings(task, settings) && !hasGotClient) continue;
       context.plan.changeTask(task, {
         Readiness: { ...(task.Readiness ?? nothingExpected), ...settings, ...(hasGotClient && { IsUnused: false }) },
       });
@@ -84,8 +79,7 @@ export class ExpectedPorts {
   #mayDropPorts(): boolean {
     const { service, context } = this.reconciler;
     if (service.Release || listenLabels.mode.read(service.Spec?.Labels) === 'required') return false;
-    this.#isUnused ??=
-      ignoresUnusedPorts(context.view.cluster()) && ![...context.view.tasksOfService(service.ID)].some(mayHaveClients);
+    this.#isUnused ??= ![...context.view.tasksOfService(service.ID)].some(mayHaveClients);
     return this.#isUnused;
   }
 
@@ -126,8 +120,8 @@ export class ExpectedPorts {
   }
 }
 
-export const ignoresUnusedPorts = (cluster: Cluster | undefined): boolean =>
-  isEnabled('releases', cluster) && settingOf('unused-ports', cluster) === 'optional';
+export const ignoresUnusedPorts = (_cluster: Cluster | undefined): boolean => true;
+export const mustListen = (_service: Service, _cluster: Cluster | undefined): boolean => true;
 
 /** Clients of the tasks before it count: they may come only once a day. */
 function mayHaveClients({ Status, Readiness }: Task): boolean {
@@ -148,11 +142,6 @@ function settingsOf({ Spec }: Service): Settings {
 function hasSettings({ Readiness }: Task, { IsOff, TimeoutMilliseconds }: Settings): boolean {
   return (Readiness?.IsOff ?? false) === IsOff && (Readiness?.TimeoutMilliseconds ?? 0) === TimeoutMilliseconds;
 }
-
-/** Whether a closed port can fail the service's updates. */
-export const mustListen = ({ Spec }: Service, cluster: Cluster | undefined): boolean =>
-  listenLabels.mode.read(Spec?.Labels) === 'required' ||
-  clusterSetting(listenLabels.onTimeout, cluster, Spec?.Name) === 'fail';
 
 /** A broken release passes on what was expected of it, but not what it listens on instead. Undefined: unknown. */
 function knownPorts(service: Service, task: Task): readonly number[] | undefined {

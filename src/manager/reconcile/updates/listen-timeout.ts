@@ -18,7 +18,6 @@ import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { isTaskRunning } from '../slots/task-state.js';
-import { mustListen } from './expected-ports.js';
 
 // Nodes report how long a task has not listened: by the leader's clock, an outage of the managers would fail updates.
 
@@ -80,9 +79,9 @@ function owesPort(reconciler: ServiceReconciler, task: Task): boolean {
 }
 
 /** Its program has started and listens elsewhere, so there is nothing to wait for. */
-function isRoutedToClosedPort({ service, httpPorts, context }: ServiceReconciler, task: Task): boolean {
+function isRoutedToClosedPort({ service, httpPorts }: ServiceReconciler, task: Task): boolean {
   const { Closed } = task.Status!.Listening!;
-  if (!hasWaited(task, quickStart_ms) || !mustListen(service, context.view.cluster())) return false;
+  if (!hasWaited(task, quickStart_ms)) return false;
   return routesMovedFromOpenPort(service, task).some(
     ({ Label, Port }) => containerPortOf(task, httpPorts.get(Label) ?? { Port: 0 }) === Port && Closed.includes(Port),
   );

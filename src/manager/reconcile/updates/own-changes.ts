@@ -1,4 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { updateInProgress } from '../policy.js';
@@ -20,15 +19,10 @@ export function withForceUpdate(
 export const forceUpdateOf = ({ Spec }: Service): number => Spec?.TaskTemplate?.ForceUpdate ?? 0;
 
 /** The fields of a service whose tasks are to be restarted, by a rolling update. `now`: milliseconds since 1970. */
-export function withRestart(view: View, service: Service, cause: string, now: number): Partial<Service> {
+export function withRestart(_view: View, service: Service, cause: string, now: number): Partial<Service> {
   const { State = '', Message = '', Restart } = service.UpdateStatus ?? {};
   return {
     ...withForceUpdate(service, forceUpdateOf(service) + 1),
-    // Without the mark, a restart that fails would be rolled back to another version.
-    ...(!isEnabled('own-changes', view.cluster()) && {
-      PreviousSpec: service.Spec,
-      PreviousRegistryAuth: service.RegistryAuth,
-    }),
     UpdateStatus: {
       ...updateInProgress(new Date(now).toISOString()),
       Message: `restart ${cause}`,

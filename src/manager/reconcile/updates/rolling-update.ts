@@ -1,4 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { isEndingCronjob } from '../../../model/service/cronjob.js';
@@ -48,9 +47,8 @@ export function isUpdateTask(reconciler: ServiceReconciler, task: Task): boolean
 
 /** Starts the update that a service was given while it was idle, now that it gets tasks. False if this plan has no room for that. */
 export function startTrial(reconciler: ServiceReconciler): boolean {
-  const { service, slots, context } = reconciler;
+  const { service, slots } = reconciler;
   if (slots.size > 0 || service.ScaleStatus === null || !hasUntriedUpdate(service)) return true;
-  if (!isEnabled('own-changes', context.view.cluster())) return true;
   if (!reconciler.plan.mayWriteService()) return false;
   startUpdate(reconciler);
   reconciler.isTrial = true;
@@ -302,16 +300,12 @@ function stopFirstNote(reconciler: ServiceReconciler): Explanation | undefined {
   return undefined;
 }
 
-/** Adds it once. Where reasons are not stored, that is known only of an update's message: a rollback gets it with its completion. */
+/** Adds it once. */
 function reportStopFirst(reconciler: ServiceReconciler): void {
   const status = reconciler.service.UpdateStatus;
   if (!status || hasReason(status, 'stop-first')) return;
-  const isUpdate = status.State === 'updating' && !status.Restart;
-  if (!isUpdate && !isEnabled('reasons', reconciler.context.view.cluster())) return;
   const note = stopFirstNote(reconciler);
-  if (note === undefined) return;
-  const { Message: plain } = isUpdate ? updateInProgress('') : status;
-  const Message = plain + note.text;
-  if (Message === status.Message || !reconciler.plan.mayWriteService()) return;
-  writeUpdateStatus(reconciler, { Message, Reasons: [...status.Reasons, ...note.reasons] });
+  if (note === undefined || !reconciler.plan.mayWriteService()) return;
+  const { Message } = status.State === 'updating' && !status.Restart ? updateInProgress('') : status;
+  writeUpdateStatus(reconciler, { Message: Message + note.text, Reasons: [...status.Reasons, ...note.reasons] });
 }

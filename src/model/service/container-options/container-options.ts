@@ -37,15 +37,13 @@ export interface ContainerOption extends LabelRow {
   readonly engineField: string;
   /** The oldest engine that knows it, by its major version; others would ignore it. */
   readonly engineMajor?: number;
-  /** The feature level that it needs of a node, where that is above the cluster's first one with options. */
-  readonly nodeLevel?: number;
   readonly toEngine: (text: string) => EngineOptions;
   /** Whether a valid value could take over the node, so that only admins set it, and only nodes that allow privileged containers run it. */
   readonly isPrivileged: (text: string) => boolean;
 }
 
 /** A flag has the name that `docker run` uses. */
-interface Description<T> extends LabelDescription<T>, Pick<ContainerOption, 'engineMajor' | 'nodeLevel'> {
+interface Description<T> extends LabelDescription<T>, Pick<ContainerOption, 'engineMajor'> {
   isPrivileged?: (value: T) => boolean;
 }
 
@@ -60,7 +58,6 @@ function option<T>(
 ): ContainerOption {
   const name = optionLabel(composeKey);
   const row = labelRow(name, read, {
-    level: 3,
     kind: described.keyOf ? 'list' : 'string',
     refusalOfName: (other) => (other.replaceAll('_', '-') === name ? `is not known; expected ${name}` : undefined),
     ...(isPrivileged && reachingNode(isPrivileged)),
@@ -135,8 +132,6 @@ export const containerOptions: readonly ContainerOption[] = [
     flag: 'tmpfs',
     help: 'Mount a tmpfs with options of mount(8) (/run:exec,uid=1000)',
     keyOf: pathOf,
-    level: 4,
-    nodeLevel: 4,
     conflict: tmpfsConflict,
   }),
   hostOption('network_mode', 'NetworkMode', sharedOr(ownNetwork), {
@@ -300,7 +295,6 @@ export const containerOptions: readonly ContainerOption[] = [
   agentOption('docker_socket', oneOf('cluster', 'engine'), {
     flag: 'docker-socket',
     help: `API that a mounted Docker socket serves: Shoal's ("cluster", the default) or the local Docker Engine's ("engine")`,
-    nodeLevel: 4,
   }),
   agentOption('pull_policy', parsePullPolicy, {
     flag: 'pull',
@@ -310,8 +304,6 @@ export const containerOptions: readonly ContainerOption[] = [
     flag: 'health-http',
     help: 'Check health with an HTTP GET request from the node to this path (/health, :8080/health)',
     example: '/health',
-    level: 5,
-    nodeLevel: 5,
     conflict: httpCheckConflict,
   }),
   agentOption('post_start', parseHooks, {

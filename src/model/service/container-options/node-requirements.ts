@@ -20,11 +20,9 @@ interface NodeRequirements {
   privileged: readonly string[];
   /** The oldest engine, by its major version, that knows all of them. */
   engineMajor: number;
-  /** The feature level of the oldest build that knows all of them. */
-  nodeLevel: number;
 }
 
-const none: NodeRequirements = { privileged: [], engineMajor: 0, nodeLevel: 0 };
+const none: NodeRequirements = { privileged: [], engineMajor: 0 };
 export const requirementsOfOptions = memoized(readRequirements); // specs are immutable and shared by many tasks
 
 function readRequirements({ ContainerSpec: container, Networks: networks }: TaskSpec): NodeRequirements {
@@ -34,7 +32,6 @@ function readRequirements({ ContainerSpec: container, Networks: networks }: Task
   const privileged = options.filter(([label, value]) => containerOptionOf(label)?.isPrivileged(value));
   return {
     privileged: privileged.map(([label]) => label).sort(),
-    nodeLevel: Math.max(0, ...options.map(([label]) => containerOptionOf(label)?.nodeLevel ?? 0)),
     engineMajor: Math.max(
       0,
       ...options.map(([label]) => containerOptionOf(label)?.engineMajor ?? 0),

@@ -20,7 +20,6 @@ describe('the reason for which a task waits', () => {
     });
     const filters = placementFilters(spec, {
       encryptedNetworks: new Set(['secret']),
-      perNodeNetworks: new Set(),
       announcesGPUs: true,
     });
     assert.ok(filters.length >= 9);
