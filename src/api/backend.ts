@@ -5,7 +5,6 @@ import type { EventHistory } from '../manager/event-store/event-history.js';
 import type { NodeImageNames } from '../manager/images/image-offers.js';
 import type { NodeConnections } from '../manager/runtime/node-connections.js';
 import type { ClusterUploads } from '../manager/uploads/cluster-uploads.js';
-import type { DefaultsVersion } from '../model/defaults/versions.js';
 import type { NetworkCheckResult } from '../model/network/network-check.js';
 import type { DiskReserve } from '../model/node/disks.js';
 import type { LocalStatus } from '../model/status/local-status.js';
@@ -97,7 +96,6 @@ export interface InitRequest {
   subnetSize: number;
   forceNewCluster: boolean;
   /** Undefined: the newest. */
-  defaults?: DefaultsVersion;
   availability: NodeAvailability;
   spec: import('../model/types.js').SwarmSpec;
 }

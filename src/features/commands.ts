@@ -1,7 +1,6 @@
 // The commands of features: `FeatureCommands` each.
 export { canaryCommands } from './canaries/commands.js';
 export { upgradeCommands } from './cluster-upgrade/commands.js';
-export { defaultsCommands } from './defaults/commands.js';
 export { diskCommands } from './disk-usage/commands.js';
 export { doctorCommands } from './doctor/commands.js';
 export { downtimeCommands } from './downtime/commands.js';
@@ -14,6 +13,7 @@ export { notifyCommands } from './notifications/commands.js';
 export { oneOffCommands } from './one-off/commands.js';
 export { scheduleCommands } from './schedules/commands.js';
 export { nodeSetupCommands, swarmSetupCommands } from './server-setup/commands.js';
+export { settingsCommands } from './settings/commands.js';
 export { projectCommands, stackCommands } from './stacks/commands.js';
 export { execCommands } from './task-access/commands.js';
 export { usageCommands } from './usage/commands.js';

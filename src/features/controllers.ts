@@ -2,7 +2,6 @@
 export { createAutoscalingController } from './autoscaling/controller.js';
 export { createCanaryController } from './canaries/controller.js';
 export { createClusterUpgradeController } from './cluster-upgrade/controller.js';
-export { createDefaultsController } from './defaults/controller.js';
 export { createDowntimeController } from './downtime/controller.js';
 export { createHostPathController } from './host-paths/controller.js';
 export { createAcmeController } from './https/acme/controller.js';

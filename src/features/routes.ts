@@ -2,7 +2,6 @@
 export { canaryRoutes } from './canaries/routes.js';
 export { upgradeRunRoutes } from './cluster-upgrade/run-routes.js';
 export { upgradeTransferRoutes } from './cluster-upgrade/transfer/routes.js';
-export { settingsRoutes } from './defaults/routes.js';
 export { diskRoutes } from './disk-usage/routes.js';
 export { doctorRoutes } from './doctor/routes.js';
 export { downtimeRoutes } from './downtime/routes.js';
@@ -15,6 +14,7 @@ export { migrationRoutes } from './migration/routes.js';
 export { receiverRoutes } from './notifications/routes.js';
 export { oneOffRoutes } from './one-off/routes.js';
 export { projectRoutes } from './project-files/routes.js';
+export { settingsRoutes } from './settings/routes.js';
 export { stackRoutes } from './stacks/routes.js';
 export { copyRoutes } from './task-access/copy/routes.js';
 export { portForwardRoutes } from './task-access/port-forward/routes.js';

@@ -58,7 +58,7 @@ export const formerSettings = {
 export type FormerSettingName = keyof typeof formerSettings;
 
 /** Releases before 0.5.0 stored no version, but each left a mark on the clusters that it created. */
-function versionOf({ Defaults, InitialFeatureLevel, RebalancesByDefault }: Cluster): string {
+export function versionOf({ Defaults, InitialFeatureLevel, RebalancesByDefault }: Cluster): string {
   if (Defaults) return Defaults.Version;
   if (InitialFeatureLevel) return '0.4';
   return RebalancesByDefault ? '0.3' : '0.1';

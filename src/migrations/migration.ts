@@ -1,5 +1,8 @@
-import type { ClusterInit, OperationInit, Service } from '../model/types.js';
+import { isDeepStrictEqual } from 'node:util';
+import { encode } from '../model/encoding/codec.js';
+import type { ClusterInit, Operation, OperationInit, Service, TransactionInit } from '../model/types.js';
 import { Store } from '../store/store.js';
+import { carriedObject } from '../store/transaction.js';
 import { encodeTransaction } from '../store/transaction-codec.js';
 import type { View } from '../store/view.js';
 
@@ -39,7 +42,9 @@ export class Migration {
   }
 
   updateCluster(fields: ClusterInit): void {
-    this.apply([{ Action: 'update', Cluster: { ...this.view.cluster(), ...fields } }]);
+    const Cluster = { ...this.view.cluster(), ...fields };
+    const [before, after] = [this.view.cluster()!, Cluster].map((one) => encode('Cluster', one));
+    if (!isDeepStrictEqual(before, after)) this.apply([{ Action: 'update', Cluster }]);
   }
 
   /** Stores the value as the owner's choice of a cluster setting. */
@@ -50,5 +55,23 @@ export class Migration {
 
   updateService(service: Service): void {
     this.apply([{ Action: 'update', Service: service }]);
+  }
+
+  /** The store rejects it if an object that it writes has changed since `stored`. The notes become an event. */
+  transaction(): TransactionInit {
+    const checks = this.operations.flatMap((operation): OperationInit[] => {
+      const { kind, id } = carriedObject(operation as Operation) ?? {};
+      const stored = kind && operation.Action === 'update' && this.stored.get(kind, id!);
+      return stored ? [{ Action: 'check', Kind: kind, ID: id, ExpectedVersion: stored.Version?.Index ?? 0 }] : [];
+    });
+    const Activity = {
+      ID: `migration-${this.stored.index}`,
+      Type: 'cluster',
+      Action: 'migrate',
+      ObjectID: this.stored.cluster()!.ID,
+      Attributes: { message: this.notes.join('\n') },
+    };
+    const Operations = [...checks, ...this.operations];
+    return { Origin: 'migration', Time: this.time, Operations, ...(this.notes.length > 0 && { Activity }) };
   }
 }

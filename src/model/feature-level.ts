@@ -18,6 +18,7 @@ const versions: ReadonlyMap<number, string> = new Map([
   [7, '0.6.0'],
 ]);
 export const oldestLevel = Math.min(...versions.keys());
+export const previousLevel = 6;
 export const newestLevel = Math.max(...versions.keys());
 
 /** What needs a level beyond fields that may be left out. */
@@ -125,10 +126,8 @@ const features = {
 } as const;
 
 /** The level of the cluster's state. A new cluster starts with the newest one. */
-export function featureLevelOf(cluster: Pick<Cluster, 'FeatureLevel' | 'LastAllocated'> | undefined): number {
-  if (cluster === undefined) return newestLevel;
-  // Early builds with level 3 did not record it.
-  return cluster.FeatureLevel || (cluster.LastAllocated === null ? oldestLevel : 3);
+export function featureLevelOf(cluster: Pick<Cluster, 'FeatureLevel'> | undefined): number {
+  return cluster?.FeatureLevel ?? newestLevel;
 }
 
 export function isEnabled(feature: keyof typeof features, cluster: Cluster | undefined): boolean {
@@ -140,10 +139,8 @@ export function levelOf(feature: keyof typeof features): number {
   return features[feature];
 }
 
-/** The first version that supports the level, which must be one of this build's. */
-export function versionOfLevel(level: number): string {
-  return versions.get(level)!;
-}
+/** The first version that supports the level, of those that work together with this one. */
+export const versionOfLevel = (level: number): string => versions.get(Math.max(level, previousLevel))!;
 
 /**
  * Labels of a node's engine, by which every node reports its build. The Docker API has them, so that managers that do not know these labels keep
@@ -179,24 +176,18 @@ export function managersBelow(nodes: Iterable<Node>, level: number): Node[] {
 
 /** What a manager tells about itself when it connects to another one, or asks to join. */
 export interface ManagerBuild {
-  /** The level of its state. Managers from before there were levels accept only their own one here. */
+  /** The level of its state. */
   level: number;
-  /** The highest level that it supports; 0 if it does not say, because it supports only `level`. */
+  /** The highest level that it supports. */
   newestLevel: number;
-  /** '' if it does not say. */
   version: string;
 }
 
 /** Why this build, with its state at `level`, cannot work with a manager of the other build; undefined if it can. */
 export function incompatibility(theirs: ManagerBuild, level: number): string | undefined {
-  const supported = theirs.newestLevel || theirs.level;
-  if (supported < level) {
-    const version = theirs.version || (versions.get(supported) ?? 'an older one');
-    return `FeatureLevel: the cluster is at feature level ${level}, which needs shoal ${versionOfLevel(level)} or newer; the caller has ${version}`;
-  }
-  if (theirs.level > newestLevel) {
-    const needed = theirs.version === '' ? 'a newer version of shoal' : `shoal ${theirs.version}`;
-    return `FeatureLevel: the caller's cluster is at feature level ${theirs.level}; upgrade this manager to ${needed}`;
-  }
+  if (theirs.newestLevel < Math.max(level, previousLevel))
+    return `FeatureLevel: the managers of this cluster need shoal ${versionOfLevel(level)} or newer; the caller has ${theirs.version || 'an older one'}`;
+  if (theirs.level > newestLevel)
+    return `FeatureLevel: the caller's cluster is at feature level ${theirs.level}; upgrade this manager to shoal ${theirs.version}`;
   return undefined;
 }

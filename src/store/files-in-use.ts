@@ -1,6 +1,5 @@
-import * as features from '../features/claims.js';
+import { rulesOf } from '../migrations/store-rules.js';
 import type { Secret, Service } from '../model/types.js';
-import type { FeatureClaims } from './feature-claims.js';
 import type { ObjectTypes } from './kinds.js';
 import { reject } from './rejection.js';
 import type { StagedChanges } from './staged-changes.js';
@@ -11,7 +10,7 @@ export function checkFileUnused(
   kind: 'Secret' | 'Config',
   file: ObjectTypes['Secret' | 'Config'],
 ): void {
-  const claims = kind === 'Secret' ? Object.values<FeatureClaims>(features) : [];
+  const claims = kind === 'Secret' ? rulesOf(staged.cluster()).claims : [];
   for (const one of claims) one.checkSecretUnused?.(staged, file as Secret);
   const users = [...staged.list('Service')].filter(
     (service) =>

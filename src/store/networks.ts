@@ -1,7 +1,7 @@
-import { isEnabled } from '../model/feature-level.js';
+import { rulesOf } from '../migrations/store-rules.js';
 import { type AddressFamily, familyOf, formatBlock, overlap, parseCIDR } from '../model/network/ip.js';
 import { subnetsOf } from '../model/network/subnets.js';
-import type { Cluster, LastAllocated, Network, Service } from '../model/types.js';
+import type { LastAllocated, Network, Service } from '../model/types.js';
 import { reject } from './rejection.js';
 import type { StagedChanges } from './staged-changes.js';
 
@@ -47,19 +47,14 @@ function firstOf(subnet: string): bigint | undefined {
 }
 
 function lastAllocated(staged: StagedChanges): LastAllocated {
-  return clusterOf(staged)?.LastAllocated ?? { NodeNumber: 0, NetworkNumber: 0, Subnets: [] };
+  return staged.cluster()?.LastAllocated ?? { NodeNumber: 0, NetworkNumber: 0, Subnets: [] };
 }
 
 /** Not an update of the cluster: it keeps its version, by which clients detect concurrent changes. */
 function recordAllocation(staged: StagedChanges, allocated: Partial<LastAllocated>): void {
-  const cluster = clusterOf(staged);
-  if (cluster === undefined || !isEnabled('allocation-records', cluster)) return;
+  const cluster = staged.cluster();
+  if (cluster === undefined || !rulesOf(cluster).recordsAllocations) return;
   staged.put('Cluster', { ...cluster, LastAllocated: { ...lastAllocated(staged), ...allocated } });
-}
-
-export function clusterOf(staged: StagedChanges): Cluster | undefined {
-  for (const cluster of staged.list('Cluster')) return cluster;
-  return undefined;
 }
 
 /** No two networks of the cluster share an address. */

@@ -1,5 +1,5 @@
 import { ingressPortKeys } from '../model/service/published-ports.js';
-import type { Service, Task, TaskSpec } from '../model/types.js';
+import type { Cluster, Service, Task, TaskSpec } from '../model/types.js';
 import { mapsByKind, type ObjectKind, type ObjectTypes } from './kinds.js';
 import { nameKey, type ObjectTables } from './tables.js';
 import type { Change } from './view.js';
@@ -27,6 +27,11 @@ export class StagedChanges {
     const pending = this.pending[kind];
     for (const object of this.tables.list(kind)) if (!pending.has(object.ID)) yield object;
     for (const { after } of pending.values()) if (after !== undefined) yield after as ObjectTypes[K];
+  }
+
+  cluster(): Cluster | undefined {
+    for (const cluster of this.list('Cluster')) return cluster;
+    return undefined;
   }
 
   /** Id of the object of the kind that has the name. */

@@ -1,6 +1,5 @@
 import type { Logger } from 'winston';
 import { messageOf } from '../model/errors.js';
-import { featureLevelOf, isEnabled, oldestLevel } from '../model/feature-level.js';
 import type { Metrics } from '../model/metrics/metrics.js';
 import type { Transaction } from '../model/types.js';
 import type { StateMachine } from '../raft/node.js';
@@ -42,8 +41,7 @@ export class Store implements View, StateMachine {
 
   /** See feature-level.ts. A manager that has no state yet can join a cluster of any level. */
   get featureLevel(): number {
-    const cluster = this.cluster();
-    return cluster === undefined ? oldestLevel : featureLevelOf(cluster);
+    return this.cluster()?.FeatureLevel ?? 0;
   }
 
   get index(): number {
@@ -110,7 +108,7 @@ export class Store implements View, StateMachine {
   }
 
   /** Chunks of the current state; later writes have no effect on them, however long the reader takes. */
-  snapshot({ withJournal = isEnabled('event-history', this.cluster()) } = {}): AsyncIterable<Uint8Array> {
+  snapshot({ withJournal = true } = {}): AsyncIterable<Uint8Array> {
     return encodeSnapshot(this.tables, withJournal ? this.journal?.save() : []);
   }
 

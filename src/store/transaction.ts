@@ -1,16 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
-import * as features from '../features/claims.js';
+import { rulesOf } from '../migrations/store-rules.js';
 import { messageOf, outOfSequenceText } from '../model/errors.js';
-import { isEnabled } from '../model/feature-level.js';
 import { isUnexplainedLoss, wasSilenced } from '../model/node/mass-silence.js';
 import { withReturn } from '../model/node/probation.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Node, Operation, Service, Transaction } from '../model/types.js';
-import type { FeatureClaims } from './feature-claims.js';
 import { checkFileUnused } from './files-in-use.js';
 import { type ObjectKind, type ObjectTypes, objectKinds } from './kinds.js';
 import { mergeNodeReport, mergeTaskStatus } from './merge-status.js';
-import { allocateNumber, checkNetworkUnused, checkSubnetFree, clusterOf, recordSubnets } from './networks.js';
+import { allocateNumber, checkNetworkUnused, checkSubnetFree, recordSubnets } from './networks.js';
 import { type Rejection, reject, TransactionRejected } from './rejection.js';
 import { StagedChanges } from './staged-changes.js';
 import type { ObjectTables } from './tables.js';
@@ -233,12 +231,12 @@ function observe(staged: StagedChanges, index: number, time: string, { kind, id,
 /** Records that the node has gone down, or is back. */
 function withOutage(staged: StagedChanges, was: Node, is: Node, time: string): Node {
   const [from, to] = [was.Status?.State, is.Status?.State];
-  if (from === 'down' && to === 'ready' && isEnabled('node-returns', clusterOf(staged))) {
-    const cluster = clusterOf(staged);
+  const cluster = staged.cluster();
+  if (from === 'down' && to === 'ready' && rulesOf(cluster).recordsReturns) {
     const isBlameless = wasSilenced(cluster, was) && !cluster?.MassSilence?.IsSingleNode;
     return { ...is, Returns: withReturn(isBlameless ? undefined : was.Returns, time) };
   }
-  if (from === 'down' || to !== 'down' || !isEnabled('mass-silence', clusterOf(staged))) return is;
+  if (from === 'down' || to !== 'down' || !rulesOf(cluster).recordsSilence) return is;
   return { ...is, SilentAt: isUnexplainedLoss(is, staged.get('Node', is.Status!.SessionManager)) ? time : '' };
 }
 
@@ -273,7 +271,7 @@ function checkUnique(staged: StagedChanges, kind: ObjectKind, object: ObjectType
     );
   }
   if (kind !== 'Service') return;
-  for (const claims of Object.values<FeatureClaims>(features)) claims.checkService?.(staged, object as Service);
+  for (const claims of rulesOf(staged.cluster()).claims) claims.checkService?.(staged, object as Service);
   for (const port of ingressPortKeys(object as Service)) {
     const owner = staged.ownerOfPort(port);
     if (owner === undefined || owner === object.ID) continue;

@@ -13,7 +13,6 @@ import { packageRoot } from '../../src/model/package-root.js';
 import { compatibilityPage } from './compatibility.js';
 import { composePage } from './compose-page.js';
 import { containerOptionsPage } from './container-options-page.js';
-import { defaultsPage } from './defaults-page.js';
 import { enginesPage } from './engine-results.js';
 import { labelsPage } from './labels-page.js';
 import { limitationsPage } from './limitations-page.js';
@@ -153,7 +152,6 @@ export async function generatedPages(): Promise<Record<string, string>> {
     'docs/reference/compatibility.md': compatibilityPage(),
     'docs/reference/container-options.md': containerOptionsPage(),
     'docs/reference/daemon.md': daemonPage(),
-    'docs/reference/defaults.md': defaultsPage(),
     'docs/reference/engines.md': enginesPage(),
     'docs/reference/labels.md': labelsPage(),
     'docs/reference/limitations.md': limitationsPage(),

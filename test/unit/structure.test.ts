@@ -113,6 +113,9 @@ function exportsOf(file: string): string[] {
   return [...new Set([...readFileSync(file, 'utf8').matchAll(declared)].map((match) => match[1] as string))];
 }
 
+/** The one folder that knows earlier releases. Its steps cut across layers and features, and the core has a few entries to it. */
+const isMigration = (path: string) => folderOf(path) === 'migrations';
+
 const fromRoot = (path: string) => relative(root, path);
 const folderOf = (path: string) => relative(src, path).split('/')[0] as string;
 
@@ -149,14 +152,15 @@ const listsOf = (layer: string) => Object.keys(layerOfList).filter((list) => lay
 /** What the file imports although its layer may not. */
 function importsFromAbove(file: string, layer: string): string[] {
   return importsOf(file)
-    .filter((target) => !featureOf(target) && ![layer, ...(mayImport[layer] ?? [])].includes(layerOf(target)))
+    .filter((target) => !featureOf(target) && !isMigration(target))
+    .filter((target) => ![layer, ...(mayImport[layer] ?? [])].includes(layerOf(target)))
     .map((target) => `${fromRoot(file)} (${layer}) imports ${fromRoot(target)}`);
 }
 
 describe('the structure of the sources', () => {
   const files = sourcesBelow(src);
 
-  const core = files.filter((file) => !featureOf(file));
+  const core = files.filter((file) => !featureOf(file) && !isMigration(file));
 
   it('has only folders and lists of features that the layout knows', () => {
     const unknown = core.filter((file) => mayImport[layerOf(file)] === undefined);
@@ -168,6 +172,18 @@ describe('the structure of the sources', () => {
       core.flatMap((file) => importsFromAbove(file, layerOf(file))),
       [],
     );
+  });
+
+  it('reaches the migrations only where state is opened, replayed or upgraded', () => {
+    const entries = files.filter((file) => !isMigration(file) && importsOf(file).some(isMigration));
+    assert.deepEqual(entries.map(fromRoot).sort(), [
+      'src/manager/backup/open-backup.ts',
+      'src/manager/controllers/feature-level.ts',
+      'src/manager/runtime/manager-runtime.ts',
+      'src/store/files-in-use.ts',
+      'src/store/networks.ts',
+      'src/store/transaction.ts',
+    ]);
   });
 
   it('does so in features', () => {

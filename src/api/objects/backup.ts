@@ -26,7 +26,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
 
 /** Opens a backup completely, and responds with what is in it. */
 async function check(_api: Api, context: RequestContext): Promise<void> {
-  const { header, store } = await openBackup(context.request, passphraseOf(context), { keepsUploads: false });
+  const { header, store, notes } = await openBackup(context.request, passphraseOf(context), { keepsUploads: false });
   sendJSON(context, 200, {
     Version: header.version,
     ClusterID: header.clusterID,
@@ -36,6 +36,7 @@ async function check(_api: Api, context: RequestContext): Promise<void> {
     Secrets: store.count('Secret'),
     Configs: store.count('Config'),
     Nodes: store.count('Node'),
+    Warnings: notes,
   });
 }
 

@@ -2,7 +2,6 @@ import { networkInterfaces } from 'node:os';
 import * as clusterWrites from '../../features/cluster-writes.js';
 import { specChanges } from '../../manager/dry-run/spec-changes.js';
 import { hostCollision, tunnelCollision } from '../../manager/ipam/tunnel-collisions.js';
-import { adoptCommand, parseDefaultsVersion } from '../../model/defaults/versions.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
@@ -58,20 +57,12 @@ async function init(api: Api, context: RequestContext): Promise<void> {
   if (body.boolean('AutoLockManagers')) given.EncryptionConfig = { AutoLockManagers: true };
   validateSwarmSpec(given);
   checkTunnelSubnetFree(given, (subnet) => hostCollision(subnet, networkInterfaces()));
-  const defaults = body.string('Defaults');
-  if (defaults && forceNewCluster) {
-    throw new ShoalError(
-      'invalid-argument',
-      `a forced new cluster keeps its defaults: change them afterwards with "${adoptCommand}" (Defaults)`,
-    );
-  }
   const request: InitRequest = {
     ...readNodeAddresses(body),
     dataPathPort: dataPathPort(body),
     defaultAddressPool: body.strings('DefaultAddrPool').map((pool, at) => validatePool(`DefaultAddrPool[${at}]`, pool)),
     subnetSize: body.integer('SubnetSize', 0, 29) || 24,
     forceNewCluster,
-    ...(defaults && { defaults: parseDefaultsVersion(defaults) }),
     availability: availability(body),
     spec: withSwarmDefaults(given),
   };

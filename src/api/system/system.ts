@@ -7,9 +7,8 @@ import type { View } from '../../store/view.js';
 import { getJSON } from '../engine/engine-request.js';
 import { patience_ms } from '../engine/engine-watch.js';
 import { apiVersion, apiVersionMin, minimumVersion, supportedMinor } from '../http/api-version.js';
-import { readBody } from '../http/request-body.js';
 import type { Api, RequestContext } from '../http/request-context.js';
-import { sendEmpty, sendJSON, setEngineHeaders } from '../http/response.js';
+import { sendJSON, setEngineHeaders } from '../http/response.js';
 import type { Route } from '../http/router.js';
 
 export const systemRoutes: readonly Route[] = [
@@ -19,7 +18,6 @@ export const systemRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/version', access: 'viewers', handle: version },
   // not in Docker's API
   { method: 'GET', pattern: '/shoal/daemon', access: 'viewersOfAll', handle: daemon },
-  { method: 'POST', pattern: '/shoal/command', access: 'admins', handle: command },
 ];
 
 /** How long a ping waits for the engine's response. */
@@ -125,12 +123,6 @@ async function daemon({ backend }: Api, context: RequestContext): Promise<void> 
     PendingReason: pendingReason,
     Tasks: { Assigned: tasks.assigned, Adopted: tasks.adopted },
   });
-}
-
-/** The launcher of 0.2.0 asks whether the daemon runs a command for it. 204: it must run the command itself. */
-async function command(api: Api, context: RequestContext): Promise<void> {
-  await readBody(api, context);
-  sendEmpty(context, 204);
 }
 
 async function version(api: Api, context: RequestContext): Promise<void> {

@@ -205,7 +205,6 @@ export const commandExamples: Readonly<Record<string, Readonly<Record<string, st
   },
   'shoal swarm settings': { 'Show what each setting does': "shoal swarm settings --format '{{.Name}}: {{.Effect}}'" },
   'shoal swarm update': {
-    'Review and adopt the newest defaults after an upgrade': 'shoal swarm update --defaults latest',
     'Back up to S3 every night; "restic-password" and "s3-keys" are secrets':
       'shoal swarm update --backup "0 3 * * *" \\\n    --backup-repository s3:https://s3.example.com/backups \\\n    --backup-password restic-password --backup-credentials s3-keys',
     'Use DNS-01 challenges, with credentials from the secret "dns"':

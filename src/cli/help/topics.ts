@@ -39,19 +39,17 @@ export const serviceTopics: HelpTopics = {
 };
 
 export const swarmTopics: HelpTopics = {
-  'Common options':
-    'advertise-addr listen-addr availability allow-existing force-new-cluster defaults confirm yes dry-run',
+  'Common options': 'advertise-addr listen-addr availability allow-existing force-new-cluster confirm dry-run',
   Backups: 'backup* volume-backup-*',
   "HTTPS certificates (Let's Encrypt, ACME)": 'acme-email acme-* http-orders-per-token',
   'HTTP proxy': 'http-access-log http-trusted-proxies http-* http-labels http-traefik-*',
   Deployments: 'connection-hold rebalance task-history-limit',
   Volumes: 'volume-* accept-data-loss',
+  'Logs and images': 'log-* image-expiry',
   Networking: 'data-path-* default-addr-pool* node-encryption tunnel-subnet',
   Security: 'autolock cert-expiry ca-* external-ca',
-  'Node failures': 'dispatcher-heartbeat mass-silence-period confirm-outage',
+  'Node failures': 'dispatcher-heartbeat local-restarts mass-silence-period confirm-outage',
   Raft: 'snapshot-interval max-snapshots',
-  'Behaviour of earlier versions':
-    'on-listen-timeout rollback-target volume-on-loss volume-anonymous volume-missing-external task-ports firewall-match outbound-proxy http-default-port http-breaking-changes log-rotation image-expiry local-restarts adaptive-heartbeat image-lookup',
 };
 
 export const daemonTopics: HelpTopics = {
@@ -77,7 +75,7 @@ export const flagTopics: Readonly<Record<string, HelpTopics>> = {
     ...deployTopics,
   },
   'shoal lab up': {
-    'Common options': 'init defaults name disks',
+    'Common options': 'init name disks',
     Software: 'engine* shared-engine userns installation daemon-flag no-daemon clock',
     Networking: 'nat mtu path-mtu host-address uplink legacy-firewall',
   },

@@ -13,7 +13,6 @@ import { booleanFlag, type Flag, listFlag, textFlag, valueFlag } from '../base/c
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { parseInteger } from '../base/output/units.js';
-import { defaultsFlag } from '../swarm/defaults-flag.js';
 import { labName, nameArguments, nameFlag, writeStatus } from './common.js';
 import { parsePerHost, perHostOptions } from './per-host-option.js';
 
@@ -74,7 +73,6 @@ export const labUp: CommandSpec = {
   flags: [
     nameFlag,
     initFlag,
-    { ...defaultsFlag, usage: 'With --init, the defaults version of the cluster', isShoalOnly: false },
     noDaemonFlag,
     sharedFlag,
     versionFlag,
@@ -101,8 +99,6 @@ export const labUp: CommandSpec = {
     const isInit = values.get(initFlag) ?? false;
     const isEngineOnly = values.get(noDaemonFlag) ?? false;
     if (isInit && isEngineOnly) throw new CliError('--init needs daemons: it cannot be used with --no-daemon');
-    const defaults = values.get(defaultsFlag);
-    if (defaults && !isInit) throw new CliError('--defaults needs --init');
     const engines = perHostOptions(values.get(versionFlag));
     const installations = perHostOptions(values.get(installationFlag));
     const nats = perHostOptions(values.get(natFlag));
@@ -127,7 +123,7 @@ export const labUp: CommandSpec = {
       clock: values.get(clockFlag),
       disks: values.get(disksFlag),
     });
-    if (isInit) await formCluster(lab.hosts, defaults);
+    if (isInit) await formCluster(lab.hosts);
     await writeStatus(context, lab);
     context.out.write(nextSteps(context, lab, { name, isInit, isEngineOnly }));
   },
@@ -168,7 +164,7 @@ function nextSteps({ env }: CommandContext, lab: Lab, { name, isInit, isEngineOn
 }
 
 /** Runs `shoal swarm init` on the first host and `shoal swarm join` on the others. */
-async function formCluster(hosts: readonly Host[], defaults: string | undefined): Promise<void> {
+async function formCluster(hosts: readonly Host[]): Promise<void> {
   const [first, ...others] = hosts as [Host, ...Host[]];
   const shoal = async (host: Host, ...args: string[]) => {
     const [program, ...rest] = shoalCommand('-H', `unix://${host.apiSocket}`, ...args) as [string, ...string[]];
@@ -176,7 +172,7 @@ async function formCluster(hosts: readonly Host[], defaults: string | undefined)
     if (output.code !== 0) throw new CliError(`${host.name}: shoal ${args.join(' ')}: ${output.stderr.trim()}`);
     return output.stdout.trim();
   };
-  await shoal(first, 'swarm', 'init', ...(defaults ? ['--defaults', defaults] : []));
+  await shoal(first, 'swarm', 'init');
   for (const [at, host] of others.entries()) {
     const token = await shoal(first, 'swarm', 'join-token', '-q', at + 1 < managers_max ? 'manager' : 'worker');
     await shoal(host, 'swarm', 'join', '--token', token, `${first.address}:2377`);

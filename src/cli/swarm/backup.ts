@@ -9,6 +9,7 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { type FlagValues, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
+import { printWarnings } from '../base/output/warnings.js';
 import { isTerminal, readSecrets } from '../base/prompt.js';
 import { advertiseFlag, dataPathFlag, defaultListenAddress, listenFlag, withPort } from './flags.js';
 
@@ -26,6 +27,7 @@ interface Content {
   Secrets: number;
   Configs: number;
   Nodes: number;
+  Warnings?: string[];
 }
 
 export const backUpToFile: CommandSpec = {
@@ -112,6 +114,7 @@ export const restoreFromFile: CommandSpec = {
         'The file contains no volume data: `shoal status` shows how to restore the volumes of lost nodes.\n' +
         'Restore them before you remove the nodes with `shoal node rm`.\n',
     );
+    printWarnings(context, content);
   },
 };
 

@@ -2,7 +2,6 @@ import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, integerFlag, listFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
-import { defaultsFlag, requireDefaultsVersions } from './defaults-flag.js';
 import {
   advertiseFlag,
   autolockFlag,
@@ -47,7 +46,6 @@ export const swarmInit: CommandSpec = {
     dataPathFlag,
     dataPathPortFlag,
     forceFlag,
-    defaultsFlag,
     availabilityFlag,
     poolFlag,
     maskFlag,
@@ -83,14 +81,12 @@ export async function readInitRequest(context: CommandContext, values: FlagValue
     DefaultAddrPool: values.get(poolFlag) ?? [],
     SubnetSize: values.get(maskFlag) ?? defaultSubnetSize,
     ForceNewCluster: values.get(forceFlag) ?? false,
-    Defaults: values.get(defaultsFlag),
     AutoLockManagers: values.get(autolockFlag) ?? false,
     Spec: hasOwnRoot ? { ...spec, CAConfig: { ...spec.CAConfig, ...root } } : spec,
   };
 }
 
 export async function initSwarm(context: CommandContext, body: SwarmInitBody): Promise<void> {
-  if (body.Defaults !== undefined) await requireDefaultsVersions(context);
   const id = await context.client.post<string>('/swarm/init', { body }).catch((thrown: unknown) => {
     const message = thrown instanceof Error ? thrown.message : '';
     if (!/could not (choose|find) (an )?.*address/i.test(message) || message.includes('--advertise-addr')) throw thrown;

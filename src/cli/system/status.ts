@@ -3,10 +3,9 @@ import type { ClusterSummary, StatusReport } from '../../model/status/report.js'
 import { countOf } from '../../model/wording.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
-import { CliError, DaemonError, isUnknownToDaemon } from '../base/errors.js';
+import { CliError, DaemonError } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
-import { describeOldDefaults } from '../base/output/old-defaults.js';
 import { describeProblem } from '../base/output/problem.js';
 import { oneLine } from '../base/output/table.js';
 import { ago } from '../base/output/units.js';
@@ -34,14 +33,11 @@ export const status: CommandSpec = {
       const isWorker = thrown instanceof DaemonError && thrown.code === 'not-a-manager';
       if (isWorker && (await printStatusWithoutManager(context, format)))
         throw new CliError('this node has no manager');
-      if (!isUnknownToDaemon(thrown)) throw thrown;
-      throw new CliError('the daemon cannot report its status: it needs Shoal 0.3.0 or newer', { cause: thrown });
+      throw thrown;
     });
     context.out.write(`${render(report)}\n`);
     if (format === '' && lacksLeader(report.Problems))
       await printStatusWithoutManager(context, format, { isAppended: true });
-    if (query.singlePointsOfFailure && !report.SinglePointsOfFailure)
-      throw new CliError('single points of failure are known only to a manager with Shoal 0.4.0 or newer');
     const { length } = report.Problems;
     if (length > 0) throw new CliError(`${countOf(length, 'problem needs', 'problems need')} your attention`);
   },
@@ -64,7 +60,6 @@ function describe(
     ...(Summary.VolumeBackups ? [`Backups:   ${describeBackups(Summary.VolumeBackups, now_ms)}`] : []),
     ...(Summary.BackupChecks ? [`Verified:  ${describeChecks(Summary.BackupChecks, now_ms)}`] : []),
     ...(Summary.Upgrade ? [`Upgrade:   ${describeUpgrade(Summary.Upgrade)}`] : []),
-    ...(Summary.Defaults ? [describeOldDefaults(Summary.Defaults)] : []),
   ].join('\n');
   const starting = Services.filter(({ IsUp, State }) => !IsUp && State === 'starting').map(({ Name }) => Name);
   const caveat = starting.length === 0 ? '' : ` yet; still starting: ${abbreviatedList(starting)}`;
@@ -72,10 +67,7 @@ function describe(
     Problems.length === 0 ? [`Nothing needs your attention${caveat}`] : Problems.map((one) => describeProblem(one));
   return [
     summary,
-    // The line about old defaults covers that notice.
-    ...Notices.filter(({ Code }) => !Summary.Defaults || Code !== 'disk-use-unlimited').map((one) =>
-      describeProblem(one, 'note'),
-    ),
+    ...Notices.map((one) => describeProblem(one, 'note')),
     ...problems,
     ...describeSinglePoints(SinglePointsOfFailure),
   ].join('\n\n');

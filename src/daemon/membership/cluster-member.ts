@@ -3,7 +3,6 @@ import { engineTunnelHandlers } from '../../manager/engine-tunnel/server.js';
 import type { ManagerRuntime } from '../../manager/runtime/manager-runtime.js';
 import { serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { oldestLevel } from '../../model/feature-level.js';
 import type { NetworkCheckResult } from '../../model/network/network-check.js';
 import { machineShutdown } from '../../model/node/restart-window.js';
 import type { AnnounceResponseInit, ManagerPeer } from '../../model/types.js';
@@ -303,7 +302,7 @@ export class ClusterMember {
   }
 
   #recordFeatureLevel(level: number): void {
-    if (level <= (this.state.featureLevel ?? oldestLevel)) return;
+    if (level <= (this.state.featureLevel ?? 0)) return;
     this.#stateFile.update({ featureLevel: level }).catch((error: unknown) => {
       this.#log.warn('the feature level of the state could not be saved', { level, reason: messageOf(error) });
     });

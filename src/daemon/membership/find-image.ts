@@ -1,5 +1,5 @@
 import { Limiter } from '../../model/async/limiter.js';
-import { codeOf, type ErrorCode, ShoalError } from '../../model/errors.js';
+import { codeOf } from '../../model/errors.js';
 import { callOnce } from '../../security/grpc-calls.js';
 import type { Dialer } from '../../security/identity.js';
 import type { NodeImagesOptions } from '../../worker/images/node-images.js';
@@ -31,27 +31,17 @@ export function createImageDirectoryClient(
   };
 }
 
-/**
- * Asks managers which nodes have an image. When none answers, throws `no-leader` if that is why, and `not-supported` if one does not know the call: those of
- * release 0.1.0 do not. `callManager` throws the last error, but the reason may be in an earlier one.
- */
+/** Asks managers which nodes have an image. When none answers, throws `no-leader` if any gave that reason: `callManager` throws only the last error. */
 export async function callForImage<T>(callManager: CallManager, call: (manager: string) => Promise<T>): Promise<T> {
-  const failures = new Map<ErrorCode, unknown>();
+  let noLeader: unknown;
   try {
-    return await callManager(async (manager) => {
-      try {
-        return await call(manager);
-      } catch (error) {
-        failures.set(codeOf(error), error);
+    return await callManager((manager) =>
+      call(manager).catch((error: unknown) => {
+        if (codeOf(error) === 'no-leader') noLeader = error;
         throw error;
-      }
-    });
+      }),
+    );
   } catch (error) {
-    const cause = failures.get('not-a-manager');
-    if (failures.has('no-leader')) throw failures.get('no-leader');
-    if (cause === undefined) throw error;
-    throw new ShoalError('not-supported', 'managers of this version do not support copying images from other nodes', {
-      cause,
-    });
+    throw noLeader ?? error;
   }
 }

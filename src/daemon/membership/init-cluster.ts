@@ -64,7 +64,6 @@ export async function initCluster(
       dataPathPort: request.dataPathPort,
       defaultAddressPool: request.defaultAddressPool,
       subnetSize: request.subnetSize,
-      defaults: request.defaults,
     };
     await manager.propose(bootstrapTransaction(bootstrap, clock));
     await directory.save(state); // after a restart the node is this manager from now on

@@ -1,6 +1,6 @@
 import type { Logger } from 'winston';
 import { ShoalError } from '../../model/errors.js';
-import { newestLevel, oldestLevel } from '../../model/feature-level.js';
+import { newestLevel } from '../../model/feature-level.js';
 import type { NodeRole } from '../../model/types.js';
 import { shoalVersion } from '../../model/version.js';
 import { callOnce } from '../../security/grpc-calls.js';
@@ -113,7 +113,7 @@ export class RoleChanges {
   /** Asks to be a member of the Raft group, at the current address. */
   #requestMembership() {
     const { advertiseAddress: Addr, previousRaftID: PreviousRaftID, raftID: CurrentRaftID } = this.#state;
-    const build = { FeatureLevel: oldestLevel, NewestLevel: newestLevel, Version: shoalVersion() };
+    const build = { NewestLevel: newestLevel, Version: shoalVersion() };
     const request = { Addr, PreviousRaftID, CurrentRaftID, ...build };
     const credentials = this.parts.certificate.credentials.credentials({ role: 'manager' });
     return this.parts.managers.callAny((address) =>

@@ -30,7 +30,7 @@ function replace(path: string, make: (temporary: string) => void): void {
 const pointTo = (target: string, link: string) =>
   replace(link, (temporary) => symlinkSync(relative(dirname(link), target), temporary));
 
-/** The drop-in of 0.2.0 makes the engine listen at the other path. That cannot change while the engine runs, so only its link does. */
+/** A drop-in with `ListenStream` makes the engine listen at the other path. That cannot change while the engine runs, so only its link does. */
 function editEarlierDropIn({ docker, dropIn }: DockerSocketPaths, target: string): boolean {
   const text = dropIn !== undefined && exists(dropIn) ? readFileSync(dropIn, 'utf8') : '';
   if (dropIn === undefined || !/^ListenStream=/m.test(text)) return false;

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { newestLevel, oldestLevel, versionOfLevel } from '../../model/feature-level.js';
+import { newestLevel, versionOfLevel } from '../../model/feature-level.js';
 import { isID } from '../../model/ids.js';
 import type { NodeRole } from '../../model/types.js';
 import { shoalVersion } from '../../model/version.js';
@@ -16,7 +16,7 @@ export interface NodeState {
   role: NodeRole;
   /** host:port of its own cluster port. */
   listenAddress: string;
-  /** The host in the daemon's --listen-addr that is no reason to leave `listenAddress`. Absent in the state of 0.4.0. */
+  /** The host in the daemon's --listen-addr that is no reason to leave `listenAddress`. */
   configuredListenHost?: string;
   /** host:port other nodes reach it at. */
   advertiseAddress: string;
@@ -43,9 +43,8 @@ export interface NodeState {
   featureLevel?: number | undefined;
 }
 
+/** The file's `format` is this without a feature level, and the next number with one, so that no build opens a state whose level it cannot check. */
 const formatVersion = 1;
-/** Builds without feature levels refuse any other format, and print it: `format: 2, which needs shoal 0.2.0 or newer, is not 1`. */
-const formatOfLevel = (version: string) => `2, which needs shoal ${version} or newer,`;
 
 /** Paths within the state directory. */
 export class StateDirectory {
@@ -94,12 +93,10 @@ export class StateDirectory {
   }
 
   /** Resolves once the state is on disk. */
-  async save({ previousRaftID, featureLevel = oldestLevel, ...state }: NodeState): Promise<void> {
-    const neededVersion = versionOfLevel(featureLevel);
-    const isRestricted = featureLevel > oldestLevel;
+  async save({ previousRaftID, featureLevel, ...state }: NodeState): Promise<void> {
     const content = {
-      format: isRestricted ? formatOfLevel(neededVersion) : formatVersion,
-      ...(isRestricted && { featureLevel, neededVersion }),
+      format: featureLevel ? formatVersion + 1 : formatVersion,
+      ...(featureLevel && { featureLevel, neededVersion: versionOfLevel(featureLevel) }),
       ...state,
       forgottenRaftID: previousRaftID, // its name in the file
     };

@@ -1,10 +1,7 @@
-import { isEnabled } from '../../model/feature-level.js';
 import type { Service } from '../../model/types.js';
 import type { FeatureClaims, HeldClaim } from '../../store/feature-claims.js';
-import { clusterOf } from '../../store/networks.js';
 import { reject } from '../../store/rejection.js';
 import type { StagedChanges } from '../../store/staged-changes.js';
-import { resolverRows } from './acme/labels.js';
 import { resolverSecrets } from './acme/resolver-secrets.js';
 import { hostsOf, literalHttpAddressesOf, takenAddressText, takenHttpAddress } from './routes/claims.js';
 import { declaredRoutes, namedSecrets } from './routes/declared-routes.js';
@@ -25,20 +22,17 @@ export const httpClaims: FeatureClaims = {
     ...resolverSecrets(view.cluster()?.Spec?.Labels ?? {}, (name) => view.byName('Secret', name)).keys(),
   ],
   checkSecretUnused(staged, { ID, Spec }) {
-    const cluster = clusterOf(staged);
+    const cluster = staged.cluster();
     if (cluster?.Traefik?.IsPinned && Object.values(cluster.Traefik.SecretIDs).includes(ID))
       reject('invalid-argument', `secret '${Spec?.Name}' is in use by the swarm; see "swarm update --http-labels"`);
     const labels = cluster?.Spec?.Labels ?? {};
     const secretByName = (name: string) => [...staged.list('Secret')].find((one) => one.Spec?.Name === name);
     const flag = resolverSecrets(labels, secretByName).get(Spec?.Name ?? '');
-    const feature = resolverRows.secret.read(labels) === Spec?.Name ? 'http-routes' : 'http-proxy-options';
-    if (flag && isEnabled(feature, cluster))
-      reject('invalid-argument', `secret '${Spec?.Name}' is in use by the swarm; see "swarm update ${flag}"`);
+    if (flag) reject('invalid-argument', `secret '${Spec?.Name}' is in use by the swarm; see "swarm update ${flag}"`);
   },
   usesSecret(staged, { Spec }, secret) {
-    if (!isEnabled('http-routes', clusterOf(staged))) return false;
     const byName = (name: string) => [...staged.list('Secret')].find((one) => one.Spec?.Name === name);
-    const ofRouters = isEnabled('http-proxy-options', clusterOf(staged)) && certificateOfRouters(Spec?.Labels)?.secret;
+    const ofRouters = certificateOfRouters(Spec?.Labels)?.secret;
     if (ofRouters) return secretFor(Spec!.Labels, ofRouters, byName)?.ID === secret.ID;
     return httpSecretsOf(Spec?.Labels ?? {}, byName).some(({ ID }) => ID === secret.ID);
   },
@@ -47,7 +41,7 @@ export const httpClaims: FeatureClaims = {
 /** A host and path belong to one service. Other services are looked at only when this one gains such. */
 function checkHttpAddressesFree(staged: StagedChanges, { ID, Spec }: Service): void {
   const taken = takenHttpAddress(staged.list('Service'), staged.get('Service', ID), Spec, literalHttpAddressesOf);
-  if (taken === undefined || !isEnabled('http-routes', clusterOf(staged))) return;
+  if (taken === undefined) return;
   const { address, owner } = taken;
   const by = (whom: string) => takenAddressText(address, whom);
   reject('invalid-argument', by(`the service ${owner.Spec?.Name}`), {

@@ -1,9 +1,10 @@
+import { mayNeedMigration, planMigration } from '../../migrations/plan-migration.js';
 import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
 import { decode } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { newestLevel } from '../../model/feature-level.js';
-import type { BlobBatch, Cluster, OperationInit } from '../../model/types.js';
+import type { BlobBatch, Cluster, OperationInit, TransactionInit } from '../../model/types.js';
 import { Store } from '../../store/store.js';
 import { encodeTransaction } from '../../store/transaction-codec.js';
 import { demotions } from '../membership/demote-lost-managers.js';
@@ -23,9 +24,11 @@ export interface BackedUpState {
   store: Store;
   uploads: BlobBatch[];
   cluster: Cluster;
+  /** What has changed, if an earlier release made the backup. */
+  notes: string[];
 }
 
-/** Reads a whole backup, and so proves that it opens. Throws `invalid-argument` or `failed-precondition` with the cause. */
+/** Reads a whole backup into today's form, and so proves that it opens. Throws `invalid-argument` or `failed-precondition` with the cause. */
 export async function openBackup(
   stream: AsyncIterable<Uint8Array>,
   passphrase: string,
@@ -45,9 +48,11 @@ export async function openBackup(
     }
   }
   await store.restore(header.index, stateFrames());
+  const migration = mayNeedMigration(store) ? planMigration(store, header.createdAt) : undefined;
+  if (migration) applyOrThrow(store, store.index + 1, migration.transaction());
   const cluster = store.cluster();
   if (cluster === undefined) throw new ShoalError('invalid-argument', 'the backup contains no cluster');
-  return { header, store, cluster, uploads: store.uploads };
+  return { header, store, cluster, uploads: store.uploads, notes: migration?.notes ?? [] };
 }
 
 /**
@@ -70,9 +75,12 @@ export function replaceManagers({ store }: BackedUpState, manager: FirstManager,
     ...forgetMoves(store),
   ];
   const index = indexAfterRestore(store.index, clock.now());
-  const transaction = { Origin: 'restore', Time: timestamp(clock), Operations };
-  const result = store.apply(index, encodeTransaction(transaction, store.featureLevel));
+  applyOrThrow(store, index, { Origin: 'restore', Time: timestamp(clock), Operations });
+  return index;
+}
+
+function applyOrThrow(store: Store, index: number, transaction: TransactionInit): void {
+  const result = store.apply(index, encodeTransaction(transaction));
   if (!result.ok)
     throw new ShoalError('internal', `the cluster state in the backup is inconsistent: ${result.message}`);
-  return index;
 }

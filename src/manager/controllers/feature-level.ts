@@ -1,37 +1,29 @@
-import {
-  managersBelow,
-  oldestLevel,
-  shoalVersionOf,
-  supportedLevelOf,
-  versionOfLevel,
-} from '../../model/feature-level.js';
+import { planMigration } from '../../migrations/plan-migration.js';
+import { managersBelow, shoalVersionOf, versionOfLevel } from '../../model/feature-level.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { Node } from '../../model/types.js';
 import type { Change } from '../../store/view.js';
-import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { Controller, ControllerPlan } from './controller.js';
 
-/** Raises the cluster's feature level once every manager supports the next one. `newestLevel`: of this manager. */
-export const featureLevelController = (newestLevel: number): Controller => ({
+/** Raises the cluster's feature level once every manager supports it, and migrates what older ones have written meanwhile. `level`: of this manager. */
+export const featureLevelController = (level: number): Controller => ({
   name: 'feature-level',
   concerns,
   plan(view, now): ControllerPlan {
-    const cluster = view.cluster();
-    if (cluster === undefined) return { transactions: [] };
-    const below = managersBelow(view.list('Node'), newestLevel);
-    const level = Math.min(newestLevel, ...below.map(supportedLevelOf));
-    const older = below.filter((node) => shoalVersionOf(node) !== ''); // others have not reported yet
-    const notes = older.length === 0 ? [] : [{ level: 'info', message: heldBackMessage(older, newestLevel) } as const];
-    if (level <= Math.max(cluster.FeatureLevel, oldestLevel)) return { transactions: [], notes };
-    const Operations = [updateIfUnchanged('Cluster', { ...cluster, FeatureLevel: level })];
+    if ((view.cluster()?.FeatureLevel ?? level) >= level) return { transactions: [] };
+    const below = managersBelow(view.list('Node'), level);
+    if (below.length > 0) {
+      const older = below.filter((node) => shoalVersionOf(node) !== ''); // others have not reported yet
+      const notes = older.length === 0 ? [] : [{ level: 'info', message: heldBackMessage(older, level) } as const];
+      return { transactions: [], notes };
+    }
     return {
-      transactions: [{ Origin: 'membership', Time: new Date(now).toISOString(), Operations }],
+      transactions: [planMigration(view, new Date(now).toISOString(), level).transaction()],
       featureLevel: level,
       outcome: {
         message: 'feature level raised: older versions can no longer be managers',
         details: { level, needs: versionOfLevel(level) },
       },
-      notes,
     };
   },
 });

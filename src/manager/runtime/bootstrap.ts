@@ -1,6 +1,5 @@
 import type { Clock } from '../../model/async/clock.js';
 import { timestamp } from '../../model/async/clock.js';
-import { type DefaultsVersion, defaultsFields } from '../../model/defaults/versions.js';
 import { newestLevel } from '../../model/feature-level.js';
 import { dataPathPort_default } from '../../model/network/data-path.js';
 import { requestedTunnelSubnet, tunnelSubnetCandidates } from '../../model/network/tunnel-subnet.js';
@@ -23,7 +22,6 @@ export interface BootstrapOptions {
   dataPathPort: number;
   defaultAddressPool: readonly string[];
   subnetSize: number;
-  defaults?: DefaultsVersion;
 }
 
 /** The first manager's Raft id; later ones come from Cluster.NextRaftID. */
@@ -55,7 +53,6 @@ export function bootstrapTransaction(options: BootstrapOptions, clock: Clock): T
           RootCA: root,
           NextRaftID: firstRaftID + 1,
           FeatureLevel: newestLevel,
-          ...defaultsFields(options.defaults),
           UnlockKey: options.spec.EncryptionConfig?.AutoLockManagers ? newUnlockKey() : '',
         },
       },

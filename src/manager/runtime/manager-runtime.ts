@@ -1,3 +1,4 @@
+import { MigratingStore } from '../../migrations/migrating-store.js';
 import { type RPCServices, type ServiceName, serviceDefinition } from '../../model/encoding/rpc.js';
 import { messageOf } from '../../model/errors.js';
 import { runtimeOf } from '../../model/runtime.js';
@@ -34,6 +35,7 @@ import { checkRoleChange } from '../membership/role-change-checks.js';
 import { membershipHandlers } from '../membership/rpc-handlers.js';
 import { waitForRaftStatus } from '../membership/wait-for-raft-status.js';
 import { RaftStore } from '../replicated-store/raft-store.js';
+import type { ReplicatedStore } from '../replicated-store/replicated-store.js';
 import { StateCopy, stateCopyHandlers } from '../replicated-store/state-copy.js';
 import { ClusterUploads } from '../uploads/cluster-uploads.js';
 import type { UploadStore } from '../uploads/upload-store.js';
@@ -105,7 +107,7 @@ export class ManagerRuntime {
   readonly uploads: ClusterUploads | undefined;
   readonly #options: ManagerOptions;
   readonly #store: Store;
-  readonly #replicated: RaftStore;
+  readonly #replicated: ReplicatedStore;
   readonly #closeRaft: () => Promise<void>;
   readonly #supportsLevel: (level: number) => boolean;
   /** Whether managers may be added to the Raft group, and removed. */
@@ -127,7 +129,7 @@ export class ManagerRuntime {
     this.raft = node;
     this.#closeRaft = close;
     this.#supportsLevel = supportsLevel;
-    this.#replicated = new RaftStore(node, store, options.metrics);
+    this.#replicated = new MigratingStore(new RaftStore(node, store, options.metrics), store, options);
     this.nodes = new NodeConnections(options, store);
     const reportedSilence_ms = (nodeID: string) => this.#dispatcher?.raftLiveness.reportedSilence_ms.get(nodeID);
     const lostLeader = new LostLeader(() => node.status(), reportedSilence_ms, options.clock);

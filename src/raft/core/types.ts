@@ -71,7 +71,7 @@ export type Message = Envelope &
         readonly hintIndex: number;
         readonly hintTerm: number;
       }
-    /** `idle`: the next one may take a whole election timeout, if the answer has it too. Members of 0.1.0 do not know it. */
+    /** `idle`: the next one may take a whole election timeout, if the answer has it too. */
     | { readonly type: 'heartbeat'; readonly commit: number; readonly readSequence: number; readonly idle?: true }
     /** Tells the commit index, limited to entries that the member has; needs no answer. */
     | { readonly type: 'commit'; readonly commit: number }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createReadStream, readFileSync } from 'node:fs';
 import { openBackup } from '../../../src/manager/backup/open-backup.js';
 import { EventHistory } from '../../../src/manager/event-store/event-history.js';
-import { featureLevelOf, levelOf } from '../../../src/model/feature-level.js';
+import { storedLevelOf } from '../../../src/migrations/store-rules.js';
 import { Store } from '../../../src/store/store.js';
 import {
   backupFileOf,
@@ -31,7 +31,7 @@ for (const release of recordedVersions) {
     it('has every kind of object that the release can store', async () => {
       for (const source of ['snapshot', 'log'] as const) {
         const store = await loadStore(fixtureOf(release), source);
-        assert.equal(featureLevelOf(store.cluster()), release.featureLevel);
+        assert.equal(storedLevelOf(store.cluster()!), release.featureLevel);
         assert.deepEqual(missingKinds(store, release), []);
       }
     });
@@ -50,7 +50,7 @@ for (const release of recordedVersions) {
       });
     }
 
-    if (release.featureLevel < levelOf('event-history')) return;
+    if (release.featureLevel < 5) return; // it stored no events
 
     it('gives every event as the release reads it', async () => {
       const recorded = readFileSync(eventsFileOf(release), 'utf8').trimEnd().split('\n');

@@ -1,4 +1,3 @@
-import { helpOf } from '../../../model/labels/cluster-setting.js';
 import type { LabelMap, LabelPlace, LabelRow } from '../../../model/labels/label-row.js';
 import { rowsOn } from '../../../model/labels/label-table.js';
 import { booleanFlag, type Flag, type FlagValues, parseBoolean, valueFlag } from './flag.js';
@@ -13,8 +12,8 @@ export function labelFlagsOn(place: LabelPlace): LabelFlags {
 }
 
 function flagOf(row: LabelRow): Flag<string> {
-  const { flag = '', kind, parse, isJoined, unset } = row;
-  const [help, shown] = [helpOf(row), row.default ?? unset];
+  const { flag = '', help, kind, parse, isJoined, unset } = row;
+  const shown = row.default ?? unset;
   if (kind === '') return { ...booleanFlag(flag, help), parse: (text) => (parseBoolean(text) ? 'true' : '') };
   const read = (text: string, before: string | undefined) => {
     if (text === '' || text === unset) return '';

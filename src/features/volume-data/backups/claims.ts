@@ -1,6 +1,4 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import type { FeatureClaims } from '../../../store/feature-claims.js';
-import { clusterOf } from '../../../store/networks.js';
 import { reject } from '../../../store/rejection.js';
 import { clusterSecretNames } from './cluster-labels.js';
 import { backupLabels, backupSecretNames } from './labels.js';
@@ -17,8 +15,7 @@ export const backupClaims: FeatureClaims = {
       })),
   clusterCredentials: (view) => [...view.list('Secret')].map(({ Spec }) => Spec?.Name ?? '').filter(isOldPassword),
   checkSecretUnused(staged, { Spec }) {
-    const cluster = clusterOf(staged);
-    if (isEnabled('volume-recovery', cluster) && clusterSecretNames(cluster?.Spec?.Labels).includes(Spec?.Name ?? ''))
+    if (clusterSecretNames(staged.cluster()?.Spec?.Labels).includes(Spec?.Name ?? ''))
       reject(
         'invalid-argument',
         `secret '${Spec?.Name}' is in use by the cluster's backups. To replace it, create a secret with a new name, and select that with "shoal swarm update". That does not change the password of a repository: see "shoal volume rotate-password --help"`,
@@ -27,6 +24,6 @@ export const backupClaims: FeatureClaims = {
   usesSecret(staged, { Spec }, secret) {
     const exists = (name: string) => [...staged.list('Secret')].some((one) => one.Spec?.Name === name);
     const names = backupSecretNames(Spec?.Labels ?? {}, exists);
-    return names.includes(secret.Spec?.Name ?? '') && isEnabled('volume-data', clusterOf(staged));
+    return names.includes(secret.Spec?.Name ?? '');
   },
 };

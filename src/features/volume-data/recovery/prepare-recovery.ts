@@ -29,7 +29,11 @@ export async function prepareRecovery(
   now: number,
   random: Random,
 ): Promise<Store> {
-  const { snapshot: State, store } = await reader.openState(request.location, request.access, request.snapshotID);
+  const {
+    snapshot: State,
+    store,
+    notes,
+  } = await reader.openState(request.location, request.access, request.snapshotID);
   const apply = (Operations: OperationInit[]) => {
     const transaction = { Origin: 'restore', Time: new Date(now).toISOString(), Operations };
     const result = store.apply(store.index + 1, encodeTransaction(transaction, store.featureLevel));
@@ -51,6 +55,6 @@ export async function prepareRecovery(
   }
   if (State.Images.length > 0)
     recovery.Images = findSavedImages(store, await reader.list(request.location, request.access), State);
-  apply([{ Action: 'create', Recovery: { ...recovery, Warnings } }]);
+  apply([{ Action: 'create', Recovery: { ...recovery, Warnings: [...Warnings, ...notes] } }]);
   return store;
 }

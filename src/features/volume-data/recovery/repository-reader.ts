@@ -43,7 +43,8 @@ export class RepositoryReader {
     try {
       const file = await this.machine.readDump(this.use(location, access), snapshot.ID, stateName);
       const passphrase = passphraseOf(access.Passphrase.length > 0 ? access.Passphrase : access.Password);
-      return { snapshot, store: (await openBackup(Readable.from([file]), passphrase)).store };
+      const { store, notes } = await openBackup(Readable.from([file]), passphrase);
+      return { snapshot, store, notes };
     } catch (cause) {
       const lacksPassphrase = codeOf(cause) === 'invalid-argument' && access.Passphrase.length === 0;
       const lines = [

@@ -22,32 +22,11 @@ const installation = {
 const run = 'ID of the upgrade run, chosen by the client';
 
 export const clusterOperations: OperationGroups = {
-  'Settings and defaults': {
+  Settings: {
     'GET /shoal/settings': {
       id: 'listSettings',
-      summary: 'List the settings that depend on the defaults version',
+      summary: 'List the cluster settings, with their values and defaults',
       responses: ok(typed('ClusterSettings')),
-    },
-    'POST /shoal/settings/plan': {
-      id: 'planSettings',
-      summary: 'Preview a change of the defaults version',
-      details: 'Changes nothing. It takes the body of `POST /swarm/update`, which applies the change.',
-      body: json(
-        object(
-          {},
-          {
-            Defaults: text('A defaults version, or `latest`'),
-            Labels: {
-              type: 'object',
-              additionalProperties: text(),
-              description: 'All labels of the cluster after the change',
-            },
-            Confirm: list(text('Name of a setting')),
-          },
-        ),
-      ),
-      required: ['body'],
-      responses: ok(typed('SettingsPlan')),
     },
   },
   'Access tokens and sessions': {
@@ -261,12 +240,6 @@ export const clusterOperations: OperationGroups = {
       body: json(input('InstallPackageRequest')),
       required: ['body'],
       ...installation,
-    },
-    'POST /shoal/command': {
-      id: 'declineCommand',
-      summary: 'Tell the CLI of 0.2.0 to run its command itself',
-      details: 'Exists only for compatibility.',
-      responses: noContent,
     },
   },
 };

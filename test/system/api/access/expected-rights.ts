@@ -42,7 +42,7 @@ export const expectedAccess: Record<RouteAccess, string> = {
     GET /shoal/receivers, POST /shoal/receivers/create, GET /shoal/receivers/{id}, POST /shoal/receivers/{id}/update, DELETE /shoal/receivers/{id},
     POST /shoal/receivers/{id}/test,
     GET /shoal/upgrade/nodes/{id}, POST /shoal/upgrade/nodes/{id}/package, POST /shoal/upgrade/nodes/{id}/install,
-    POST /shoal/command, GET /shoal/tokens, POST /shoal/tokens/create, GET /shoal/tokens/{id}, DELETE /shoal/tokens/{id}, POST /networks/prune,
+    GET /shoal/tokens, POST /shoal/tokens/create, GET /shoal/tokens/{id}, DELETE /shoal/tokens/{id}, POST /networks/prune,
     POST /shoal/certificate-authority/rotate,
     POST /networks/{id}/connect, POST /networks/{id}/disconnect, POST /containers/create, POST /containers/{id}/start,
     POST /containers/{id}/restart, POST /shoal/certificates/{name}/renew, POST /shoal/certificates/import`,

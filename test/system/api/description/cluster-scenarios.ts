@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { createAuthority } from '../../../../src/security/certificates/authority.js';
 import { describeEndpoints, keyOf } from '../../../helpers/api-description/endpoints.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
-import { UpgradedCluster } from '../../../helpers/deployments/upgraded-cluster.js';
 import { VolumeCluster } from '../../../helpers/reported-volumes.js';
 import { issueServerCertificate } from '../../../helpers/security/simulated-external-ca.js';
 import type { Scenarios } from './scenario.js';
@@ -18,17 +17,10 @@ export const clusterScenarios: Scenarios = {
     cluster.backend.unreachablePeers = [{ nodeID: 'n2', address: '10.0.0.2' }];
     await call('GET /shoal/networks/verify');
     await call('GET /shoal/daemon');
-    await call('POST /shoal/command');
   },
 
-  async 'settings and defaults'({ use }) {
-    const cluster = await UpgradedCluster.from('0.3');
-    const call = use(cluster.api);
-    await cluster.create('web', '-p 8080:80 --http-host shop.internal');
-    const Labels = { 'shoal.http.proxy-subnet': '192.168.83.0/24' };
-    await call('POST /shoal/settings/plan', { Defaults: 'latest', Confirm: ['outbound-proxy'], Labels });
-    await cluster.adopt();
-    await call('GET /shoal/settings');
+  async settings({ use }) {
+    await use(await new VolumeCluster().start())('GET /shoal/settings');
   },
 
   async 'the names of filters'({ use }) {

@@ -554,10 +554,6 @@ describe('a request for the engine', () => {
       );
     });
 
-    it('tells the launcher of 0.2.0 to run its command by itself', async () => {
-      assert.equal((await api.call('POST', '/shoal/command', 'service\0ls')).status, 204);
-    });
-
     it('makes networks that are not for the cluster at the engine', async () => {
       await api.call('POST', '/v1.47/networks/create', { Name: 'a', Driver: 'bridge' });
       assert.deepEqual(

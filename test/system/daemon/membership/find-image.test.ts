@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
-import { callForImage, createImageDirectoryClient } from '../../../../src/daemon/membership/find-image.js';
+import { callForImage } from '../../../../src/daemon/membership/find-image.js';
 import { KnownManagers } from '../../../../src/daemon/membership/known-managers.js';
 import { type ErrorCode, ShoalError } from '../../../../src/model/errors.js';
-import { createAuthority } from '../../../../src/security/certificates/authority.js';
-import { ImageNode } from '../../../helpers/worker/image-node.js';
 
 describe('the search for an image', () => {
   /** What the caller gets from managers that fail with these codes. */
@@ -20,17 +18,6 @@ describe('the search for an image', () => {
 
   it('fails with what matters most of what managers answered', async () => {
     assert.equal(await failure('unavailable'), 'unavailable');
-    assert.equal(await failure('not-a-manager', 'unavailable'), 'not-supported');
     assert.equal(await failure('no-leader', 'not-a-manager'), 'no-leader');
-  });
-
-  it('is not supported by a manager that lacks the service', async () => {
-    const manager = await ImageNode.start(await createAuthority(Date.now()), 1);
-    try {
-      const { find } = createImageDirectoryClient((call) => call(manager.address), manager.credentials);
-      await assert.rejects(find({ Image: 'app', RegistryFailed: false }), { code: 'not-supported' });
-    } finally {
-      await manager.stop();
-    }
   });
 });

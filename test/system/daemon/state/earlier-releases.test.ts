@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { featureLevelOf } from '../../../../src/model/feature-level.js';
+import { storedLevelOf } from '../../../../src/migrations/store-rules.js';
+import { previousLevel } from '../../../../src/model/feature-level.js';
 import { subnetsOf } from '../../../../src/model/network/subnets.js';
 import { Daemons } from '../../../helpers/daemons.js';
 import { eventually } from '../../../helpers/eventually.js';
@@ -15,7 +16,7 @@ describe('a state directory of an earlier release', () => {
     it(`opens whole: ${format}`, async () => {
       const level = Number(format.split('-')[1]);
       const stored = await loadStore(join(fixturesDirectory, format), 'snapshot and log');
-      assert.equal(featureLevelOf(stored.cluster()), level); // the manager will raise it
+      assert.equal(storedLevelOf(stored.cluster()!), level);
       const options = await daemons.options();
       const { stateDirectory, listenAddress } = options;
       cpSync(join(fixturesDirectory, format), stateDirectory, { recursive: true });
@@ -26,6 +27,8 @@ describe('a state directory of an earlier release', () => {
       const daemon = await daemons.start(options);
       await eventually(() => daemon.local().state === 'active', `the manager serves (${daemon.local().error})`);
       const view = await daemon.manager()!.read();
+      assert.equal(view.cluster()!.Spec!.Labels['shoal.task-ports'], undefined, 'the first read is migrated');
+      assert.ok(view.cluster()!.FeatureLevel >= previousLevel);
       const named = <T extends { Spec: { Name: string } | null }>(objects: Iterable<T>) =>
         new Map([...objects].map((object) => [object.Spec!.Name, object]));
 

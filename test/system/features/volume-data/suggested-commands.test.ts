@@ -267,7 +267,11 @@ describe('the command that a message about volumes suggests', () => {
       { list: () => assert.fail(), readDump: () => assert.fail() },
       { workID: '', signal: new AbortController().signal },
     );
-    reader.openState = async () => ({ snapshot: complete('BackupSnapshot', {}), store: Store.copyOf(store) });
+    reader.openState = async () => ({
+      snapshot: complete('BackupSnapshot', {}),
+      store: Store.copyOf(store),
+      notes: [],
+    });
     const source = { location: bucket, access: complete('BackupAccess', {}), isRehearsal: false, snapshotID: '' };
     const request = { ...source, isStateOnly: true, hostname: 'new', replacements: [] };
     const restored = await prepareRecovery(reader, request, now, random);

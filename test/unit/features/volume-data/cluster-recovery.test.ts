@@ -66,7 +66,11 @@ class RecoveringCluster extends VolumeHarness {
 
   /** Loses all nodes, and restores on new1. */
   async recover(fields: Partial<RecoveryRequest> = {}): Promise<void> {
-    this.reader.openState = async () => ({ snapshot: complete('BackupSnapshot', {}), store: Store.copyOf(this.store) });
+    this.reader.openState = async () => ({
+      snapshot: complete('BackupSnapshot', {}),
+      store: Store.copyOf(this.store),
+      notes: [],
+    });
     const usual = {
       location: '/backups',
       access,

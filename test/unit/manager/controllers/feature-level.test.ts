@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { featureLevelController } from '../../../../src/manager/controllers/feature-level.js';
-import { buildLabels, featureLevelOf, newestLevel } from '../../../../src/model/feature-level.js';
+import { buildLabels, featureLevelOf, newestLevel, previousLevel } from '../../../../src/model/feature-level.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import type { NodeRole, TransactionInit } from '../../../../src/model/types.js';
 import { LocalProposer } from '../../../helpers/local-proposer.js';
@@ -9,28 +9,28 @@ describe("the cluster's feature level", () => {
   let local: LocalProposer;
   beforeEach(() => {
     local = new LocalProposer();
-    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c' } }] }, 2);
+    local.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'c', FeatureLevel: previousLevel } }] });
   });
 
   const report = (ID: string, Labels: Record<string, string>, Role: NodeRole = 'manager') => {
     if (local.store.get('Node', ID) === undefined)
-      local.commit({ Operations: [{ Action: 'create', Node: { ID, Spec: { Role } } }] }, 2);
+      local.commit({ Operations: [{ Action: 'create', Node: { ID, Spec: { Role } } }] });
     const Node = { ID, Description: { Hostname: ID, Engine: { EngineVersion: '28.0', Labels } } };
-    local.commit({ Operations: [{ Action: 'observe', Node }] }, 2);
+    local.commit({ Operations: [{ Action: 'observe', Node }] });
   };
   const plan = () => featureLevelController(newestLevel).plan(local.store, 0, seededRandom(1));
 
   it('rises once every manager supports the next one, whatever workers have', () => {
     report('a', buildLabels());
-    report('b', { other: 'x' });
+    report('b', { ...buildLabels(previousLevel), 'shoal.version': '0.5.0' });
     report('w', {}, 'worker');
     const waiting = plan();
     assert.deepEqual(waiting.transactions, []);
     assert.match(
       waiting.notes![0]!.message,
-      /wait until all managers run shoal \d+\.\d+\.\d+ or newer: b \(before 0\.2\.0\)$/,
+      /wait until all managers run shoal \d+\.\d+\.\d+ or newer: b \(0\.5\.0\)$/,
     );
-    assert.equal(featureLevelOf(local.store.cluster()), 2);
+    assert.equal(featureLevelOf(local.store.cluster()), previousLevel);
 
     report('b', buildLabels());
     const { transactions, featureLevel } = plan();
@@ -46,28 +46,5 @@ describe("the cluster's feature level", () => {
     assert.deepEqual(plan().transactions, []);
     local.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'c', FeatureLevel: 2 } }] });
     assert.equal(featureLevelOf(local.store.cluster()), newestLevel);
-  });
-
-  it('decides what is written into the log and remembered by the store', () => {
-    const create = (ID: string) => {
-      const port = { TargetPort: 80, PublishedPort: 80, HostIPs: ['127.0.0.1'] };
-      const Spec = { Name: ID, EndpointSpec: { Ports: [port] } };
-      const Operations = [
-        { Action: 'create', Service: { ID, Spec } },
-        { Action: 'create', Network: { ID, Spec: { Name: ID } } },
-      ];
-      local.commit({ Operations }, featureLevelOf(local.store.cluster()));
-      return local.store.get('Service', ID)!.Spec!.EndpointSpec!.Ports[0]!.HostIPs;
-    };
-    assert.deepEqual(create('x'), []);
-    assert.equal(local.store.cluster()!.LastAllocated, null);
-    local.commit({
-      Operations: [
-        { Action: 'remove', Kind: 'Service', ID: 'x' },
-        { Action: 'update', Cluster: { ID: 'c', FeatureLevel: newestLevel } },
-      ],
-    });
-    assert.deepEqual(create('y'), ['127.0.0.1']);
-    assert.equal(local.store.cluster()!.LastAllocated!.NetworkNumber, 2);
   });
 });
