@@ -262,7 +262,7 @@ for (const agreement of hasAllCases ? ['Raft', 'agreement without Raft'] : ['Raf
       assert.match(await tunnel(addresses[2]!), /no socket/, 'as a manager it gets as far as the engine');
       await assert.rejects(joinRaft(addresses[0]!), {
         code: 'failed-precondition',
-        message: /^FeatureLevel: .* needs shoal .*; the caller has an older one/,
+        message: /^FeatureLevel: .* need shoal .*; the caller has an older one/,
       });
       await setRole(founder, second, 'worker');
       await eventually(() => second.manager() === undefined, 'it is a worker');

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type NodeState, StateDirectory } from '../../../../src/daemon/state/state-directory.js';
 import { lockStateDirectory } from '../../../../src/daemon/state/state-lock.js';
-import { newestLevel, oldestLevel } from '../../../../src/model/feature-level.js';
+import { newestLevel } from '../../../../src/model/feature-level.js';
 import { Daemons, initRequest } from '../../../helpers/daemons.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { recordingSyncs } from '../../../helpers/synced-files.js';
@@ -35,15 +35,11 @@ describe('the state directory', () => {
   it('keeps builds away from state that they would misread, with the version that it needs', async () => {
     const directory = new StateDirectory(path);
     const read = async () => JSON.parse(await readFile(directory.nodeFile, 'utf8')) as Record<string, unknown>;
-    await directory.save({ ...state, featureLevel: oldestLevel });
-    assert.equal((await read()).format, 1, 'what 0.1.0 can open');
-
     const newer = { ...state, featureLevel: newestLevel };
     await directory.save(newer);
     assert.deepEqual(await directory.load(), newer);
     const file = await read();
-    // 0.1.0 says: format: … is not 1
-    assert.equal(file.format, '2, which needs shoal 0.5.0 or newer,');
+    assert.deepEqual([file.format, file.featureLevel, file.neededVersion], [2, newestLevel, '0.6.0']);
 
     const later = JSON.stringify({ ...file, featureLevel: newestLevel + 1, neededVersion: '7.0.0' });
     await writeFile(directory.nodeFile, later);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { checkRemoval, checkRoleChange } from '../../../../src/manager/membership/role-change-checks.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
-import { buildLabels } from '../../../../src/model/feature-level.js';
+import { buildLabels, newestLevel, previousLevel } from '../../../../src/model/feature-level.js';
 import type { Node, NodeRole, NodeState } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 
@@ -32,12 +32,12 @@ describe('a node that is to be promoted', () => {
 
   it('is refused while its version cannot read the state, and told which one can', () => {
     assert.throws(
-      () => promote({}, 3),
-      /^ShoalError: n cannot be a manager until it is upgraded: .* need shoal 0\.2\.0/,
+      () => promote(buildLabels(previousLevel), newestLevel),
+      /^ShoalError: n cannot be a manager until it is upgraded: .* need shoal 0\.6\.0/,
     );
-    promote({}, 2);
-    promote(buildLabels(3), 3);
-    promote(undefined, 3); // it has not reported its version yet
+    promote(buildLabels(previousLevel), previousLevel);
+    promote(buildLabels(), newestLevel);
+    promote(undefined, newestLevel); // it has not reported its version yet
   });
 });
 

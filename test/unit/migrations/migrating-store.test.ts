@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict';
+import { createLogger } from 'winston';
+import { MigratingStore } from '../../../src/migrations/migrating-store.js';
+import { planMigration } from '../../../src/migrations/plan-migration.js';
+import { systemClock } from '../../../src/model/async/clock.js';
+import { newestLevel, previousLevel } from '../../../src/model/feature-level.js';
+import type { ClusterInit, TransactionInit } from '../../../src/model/types.js';
+import { LocalProposer } from '../../helpers/local-proposer.js';
+
+describe('the first upgraded manager', () => {
+  let local: LocalProposer;
+  let proposed: TransactionInit[];
+  let store: MigratingStore;
+  /** Runs while the next entry is on its way to the leader. */
+  let meanwhile: (() => void) | undefined;
+  const setCluster = (fields: ClusterInit) => {
+    const Action = local.store.cluster() ? 'update' : 'create';
+    local.commit({ Operations: [{ Action, Cluster: { ID: 'c', ...local.store.cluster(), ...fields } }] });
+  };
+  const oldDefaults = { FeatureLevel: previousLevel, Defaults: { Version: '0.3' } };
+  const origins = () => proposed.map(({ Origin }) => Origin);
+  const plan = () => store.propose({ Origin: 'reconcile', Operations: [] });
+  beforeEach(() => {
+    [local, proposed] = [new LocalProposer(), []];
+    const propose = (transaction: TransactionInit) => {
+      meanwhile?.();
+      meanwhile = undefined;
+      proposed.push(transaction);
+      return local.propose(transaction);
+    };
+    store = new MigratingStore({ propose, read: async () => local.store }, local.store, {
+      clock: systemClock,
+      log: createLogger({ silent: true }),
+    });
+  });
+
+  it('migrates in one entry before any of its own, and tells the other managers to behave alike', async () => {
+    setCluster(oldDefaults);
+    await Promise.all([plan(), plan(), store.read()]);
+    await plan();
+    assert.deepEqual(origins(), ['migration', 'reconcile', 'reconcile', 'reconcile']);
+    const { FeatureLevel, Defaults } = local.store.cluster()!;
+    assert.deepEqual([FeatureLevel, Defaults], [previousLevel, { Version: '0.5', Kept: [] }]);
+    assert.match(
+      proposed[0]!.Activity!.Attributes!.message!,
+      /defaults of Shoal 0\.3.*connection-hold from "0s" to "2m".*DOCKER-USER/s,
+    );
+  });
+
+  it('migrates again if a manager of the previous release goes back to old defaults', async () => {
+    setCluster(oldDefaults);
+    await plan();
+    setCluster(oldDefaults);
+    await plan();
+    assert.deepEqual(origins(), ['migration', 'reconcile', 'migration', 'reconcile']);
+  });
+
+  it("keeps the owner's choices, also one that is made during the migration, and names those of removed settings", async () => {
+    setCluster({ ...oldDefaults, Spec: { Labels: { 'shoal.rollback.target': 'previous', team: 'a' } } });
+    meanwhile = () =>
+      setCluster({ Spec: { Labels: { ...local.store.cluster()!.Spec!.Labels, 'shoal.log-rotation': 'off' } } });
+    await store.read();
+    assert.deepEqual(local.store.cluster()!.Spec!.Labels, { team: 'a', 'shoal.log-rotation': 'off' });
+    const message = proposed.at(-1)!.Activity!.Attributes!.message!;
+    assert.match(message, /rollback-target from "previous", which was your choice, to "working"/);
+    assert.doesNotMatch(message, /log-rotation/);
+  });
+
+  it('leaves no trace of the defaults once all managers are upgraded', async () => {
+    setCluster(oldDefaults);
+    await store.read();
+    local.commit(planMigration(local.store, '').transaction());
+    const { FeatureLevel, Defaults, InitialFeatureLevel, RebalancesByDefault } = local.store.cluster()!;
+    assert.deepEqual(
+      [FeatureLevel, Defaults, InitialFeatureLevel, RebalancesByDefault],
+      [newestLevel, undefined, 0, false],
+    );
+    await plan();
+    assert.deepEqual(origins(), ['migration', 'reconcile']);
+  });
+});
