@@ -5,4 +5,3 @@ export { traefikEffects } from './https/traefik/cluster-writes.js';
 export { nodeEncryptionEffects } from './node-encryption/cluster-writes.js';
 export { settingsEffects } from './settings/cluster-writes.js';
 export { backupEffects } from './volume-data/backups/cluster-writes.js';
-export { saferDefaultsEffects } from './volume-data/backups/safer-defaults.js';

@@ -1,5 +1,5 @@
 import { currentData, type ReplicaData, volumeOfData } from '../../manager/volumes/replica-data.js';
-import { namedMountsOf, namedVolumesOf, reportsVolumes } from '../../manager/volumes/task-volumes.js';
+import { namedMountsOf, namedVolumesOf } from '../../manager/volumes/task-volumes.js';
 import { concealMountOptions } from '../../model/access/conceal.js';
 import { maskedVolumeLabel } from '../../model/access/masked-settings.js';
 import { complete } from '../../model/encoding/codec.js';
@@ -129,7 +129,7 @@ class MountCheck {
     const nodes = new Set<Node>();
     for (const task of current === undefined ? [] : this.view.tasksOfService(current.ID)) {
       const node = this.#nodes.get(task.NodeID);
-      if (node === undefined || (reportsVolumes(this.view, node) && task.Status?.State !== 'running')) continue;
+      if (node === undefined || task.Status?.State !== 'running') continue;
       const isChanged = task.Spec?.ContainerSpec?.Mounts.some(
         (mount) => mount.Source === this.#name && !isSameDriver(requestedDriverOf(mount), requested),
       );
@@ -147,18 +147,13 @@ class MountCheck {
     const needsAll = this.#isGlobal || !this.#followsVolumes;
     if (without.length === 0 || (!needsAll && without.length < this.#nodes.size)) return undefined;
     const subject = `the external volume ${this.#name}`;
-    const lacking = without.filter((node) => reportsVolumes(this.view, node));
-    const silent = without.filter((node) => !lacking.includes(node));
-    const unknown = `${abbreviatedNodeList(silent)} cannot report volumes before the upgrade is finished: a task gets an empty one there if it does not exist`;
-    if (lacking.length === 0) return `${subject} was not checked, as ${unknown}`;
     const others = this.#volumes.filter(({ NodeID }) => !this.#nodes.has(NodeID));
     return [
-      `${subject} does not exist on ${abbreviatedNodeList(lacking)}`,
+      `${subject} does not exist on ${abbreviatedNodeList(without)}`,
       others.length > 0 ? ` (the constraints exclude ${this.#placesOf(others)}, where it does)` : '',
       this.#followsVolumes
         ? `: no task of ${this.#service} starts there until you create it (docker volume create ${this.#name})`
         : `: tasks of ${this.#service} get an empty one there`,
-      silent.length > 0 ? `; ${unknown}` : '',
     ].join('');
   }
 

@@ -1,4 +1,3 @@
-import { settingOf } from '../../model/defaults/settings.js';
 import { ShoalError } from '../../model/errors.js';
 import { isSchedulable } from '../../model/node/availability.js';
 import { unmetConstraints } from '../../model/node/constraints.js';
@@ -8,8 +7,8 @@ import type { Service } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 
 /**
- * Refuses `--start-empty` if constraints exclude every node that takes tasks (without any, every node that is up): it would give up the data and start nothing. Only warns with older
- * defaults, or if the caller accepts the loss. `service`: after the update.
+ * Refuses `--start-empty` if constraints exclude every node that takes tasks (without any, every node that is up): it would give up the data and start nothing. Only
+ * warns if the caller accepts the loss. `service`: after the update.
  */
 export function checkEmptyStart(view: View, service: Service, acceptsLoss: boolean): string[] {
   // A task that has its node starts there, even if the node is paused.
@@ -22,7 +21,7 @@ export function checkEmptyStart(view: View, service: Service, acceptsLoss: boole
   if (fewestUnmet.length === 0) return [];
   const cause = `no available node satisfies the placement constraints of ${spec.Name}`;
   const flags = fewestUnmet.map((constraint) => `--constraint-rm ${quoteShellWord(constraint)}`).join(' ');
-  if (acceptsLoss || settingOf('data-loss', view.cluster()) === 'warn')
+  if (acceptsLoss)
     return [
       `${cause}, so its tasks still wait. To start them on another node: shoal service update ${flags} ${spec.Name}`,
     ];

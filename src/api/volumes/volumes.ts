@@ -1,5 +1,4 @@
 import { removedNodes } from '../../manager/volumes/removed-nodes.js';
-import { reportsVolumes } from '../../manager/volumes/task-volumes.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
@@ -48,9 +47,6 @@ async function list(api: Api, context: RequestContext): Promise<void> {
     .flatMap(({ ID }) => listedVolumesOf(view, ID))
     .filter((one) => matches(filters, one));
   const { Volumes, Warnings } = await describe(api, context, view, found);
-  const silent = [...nodes].filter((node) => !node.SuccessorID && !reportsVolumes(view, node));
-  if (silent.length > 0)
-    Warnings.push(`the volumes of ${abbreviatedNodeList(silent)} are not known before the upgrade is finished`);
   const shown = Volumes.filter(
     ({ State, DiffersFor, Services }) =>
       (filters.matches('state', State) || (DiffersFor.length > 0 && filters.matches('state', 'differs'))) &&

@@ -7,7 +7,6 @@ import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, DaemonError } from '../base/errors.js';
 import { inspectFormatFlag, inspectObjects } from '../base/output/inspect.js';
 import { labelColumns } from '../base/output/labels.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';
@@ -100,12 +99,7 @@ const listingAt = (now_ms: number): ListFormat<Volume> => ({
 /** By name, then by node. Prints what the daemon could not find out. */
 async function listVolumes(context: CommandContext, filters: readonly Filter[], usage: boolean): Promise<Volume[]> {
   const query = { filters: encodeFilters(filters), usage: String(usage) };
-  const { Volumes = [], Warnings = [] } = await context.client
-    .get<ApiType<VolumeList>>('/shoal/volumes', { query })
-    .catch((thrown) => {
-      if (!(thrown instanceof DaemonError && thrown.status === 404 && thrown.code === undefined)) throw thrown;
-      throw new CliError(`${context.client.host} does not list the volumes of a cluster: that needs Shoal 0.3.0`);
-    });
+  const { Volumes = [], Warnings = [] } = await context.client.get<ApiType<VolumeList>>('/shoal/volumes', { query });
   for (const warning of Warnings) context.err.write(`Warning: ${oneLine(warning)}\n`);
   const nameOf = ({ CopyOf, Name = '' }: Volume) => CopyOf || Name;
   return Volumes.sort((a, b) => compareNames(nameOf(a), nameOf(b)) || compareNames(a.Node ?? '', b.Node ?? ''));

@@ -1,14 +1,7 @@
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
-import {
-  anonymousLocationOf,
-  hasOtherMountAt,
-  supportsAliases,
-  tracksData,
-} from '../../manager/volumes/implicit-mounts.js';
+import { anonymousLocationOf, hasOtherMountAt, tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { hasNamedSuccessor } from '../../manager/volumes/named-successors.js';
 import { groupBy } from '../../model/collections.js';
-import { adoptCommand } from '../../model/defaults/versions.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { isStopped } from '../../model/service/downtime.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -32,19 +25,13 @@ import { nameOfVolume } from '../../model/volume/storage.js';
 import type { View } from '../../store/view.js';
 import { backupLabels, optedOut } from '../volume-data/backups/labels.js';
 import { isDeletedWithService, retired_days } from '../volume-data/mounts/retire-volumes.js';
-import { engineNameOf, hasBackupsOrCopies, isTrackable, volumeAt } from '../volume-data/mounts/track-mounts.js';
-import {
-  contentsOfVolume,
-  isDisposable,
-  keepsByContents,
-  type WritableMount,
-  writableMountsOf,
-} from '../volume-data/mounts/writable-mounts.js';
+import { hasBackupsOrCopies, isTrackable, volumeAt } from '../volume-data/mounts/track-mounts.js';
+import { contentsOfVolume, type WritableMount, writableMountsOf } from '../volume-data/mounts/writable-mounts.js';
 import type { DataChange, DataLoss } from './data-change.js';
 
 interface LostVolume {
   target: string;
-  /** Undefined with older defaults or nodes. */
+  /** Undefined if its node has not reported them. */
   contents: VolumeContents | undefined;
 }
 
@@ -65,14 +52,12 @@ export function lostAnonymousVolumes(view: View, service: Service, task: Task): 
 
 /** Foresees what volume-data/mounts/ records before the successor is planned. */
 function isHandedOn(view: View, service: Service, task: Task, mount: WritableMount): boolean {
-  const { Name, Labels, TaskTemplate } = service.Spec!;
+  const { Labels, TaskTemplate } = service.Spec!;
   if (namedMountAt(TaskTemplate, mount.target)?.Source === mount.source) return true;
-  if (!tracksData(service) || !isTrackable(task, mount) || !supportsAliases(view.get('Node', task.NodeID)))
-    return false;
+  if (!tracksData(service) || !isTrackable(task, mount)) return false;
   const location = anonymousLocationOf(view, task, mount.target);
   if (hasOtherMountAt(TaskTemplate, mount.target)) return hasNamedSuccessor(view, TaskTemplate, location);
   const Kind = location?.Contents?.Kind ?? contentsOfVolume(view, task, mount.source);
-  if (isDisposable(view, anonymousVolumeName(Name, task.Slot, mount.target))) return false;
   if (Kind) return suitsImage({ Kind, Images: imageIdentitiesOf(task.Spec) }, TaskTemplate);
   if (hasBackupsOrCopies(view, service) || parseAnonymousName(mount.source)) return true;
   return Boolean(location?.IsKept) && backupLabels.times.read(Labels) !== optedOut;
@@ -92,23 +77,7 @@ export function anonymousOfUpdate({ before, after }: DataChange, old: Service, n
       return getsIt(old) && !getsIt(next) ? { target, contents: Contents?.Kind } : [];
     });
   const lost = [...tasks.flatMap((task) => lostAnonymousVolumes(after, next, task)), ...ofStopped.filter(mayHaveData)];
-  return lost.length > 0 && (isStopped(next) || replacesTasks(old, next.Spec!)) ? describeLost(after, next, lost) : [];
-}
-
-/** With older defaults, backups and copies keep a volume whatever it contains. */
-export function hiddenRelease({ after }: DataChange, old: Service, next: Service): DataLoss[] {
-  const { Name, TaskTemplate } = next.Spec!;
-  if (keepsByContents(after, Name)) return [];
-  const Images = imageIdentitiesOf(old.Spec!.TaskTemplate);
-  if (suitsImage({ Kind: 'image', Images }, TaskTemplate)) return [];
-  const hiding = keptLocationsOf(after, next).flatMap((location) => {
-    const [{ target }, volume] = [parseAnonymousName(location.Volume)!, volumeAt(after, location)];
-    const contents = volume && after.volumeOn(volume.NodeID, engineNameOf(volume))?.Description?.Contents;
-    const isHiding = contents && !location.Contents && !suitsImage({ Kind: contents, Images }, TaskTemplate);
-    return isHiding && !hasOtherMountAt(TaskTemplate, target) ? { target, contents } : [];
-  });
-  const message = `${Name} keeps its anonymous volumes, which hide the new image's files in ${pathsOf(hiding)}. To renew such volumes with each image: ${adoptCommand}`;
-  return hiding.length > 0 ? [{ services: [Name], message }] : [];
+  return lost.length > 0 && (isStopped(next) || replacesTasks(old, next.Spec!)) ? describeLost(next, lost) : [];
 }
 
 /** `moving`: the volumes that go along. */
@@ -121,14 +90,14 @@ export function anonymousOfDrain(view: View, nodeID: string, moving: readonly st
         ({ target }) => !moving.includes(anonymousVolumeName(task.ServiceName, task.Slot, target)),
       ),
     );
-    return describeLost(view, service, lost);
+    return describeLost(service, lost);
   });
 }
 
 /** Its kept volumes wait for a service of its name, so one that is renamed starts empty. */
 export function anonymousOfRemoved({ before, after }: DataChange, service: Service): DataLoss[] {
   const { Name, Labels } = service.Spec!;
-  if (!isEnabled('data-guard', before.cluster()) || volumePlacementOf(Labels) === 'ignore') return [];
+  if (volumePlacementOf(Labels) === 'ignore') return [];
   const renamed = [...after.list('Service')].find(
     ({ ID, Spec }) => !before.get('Service', ID) && imageNameOf(Spec) === imageNameOf(service.Spec),
   );
@@ -178,7 +147,7 @@ const pathsOf = (lost: readonly LostVolume[]) =>
 const copyAdvice = (name: string, lost: readonly LostVolume[]) =>
   `copy it out of each task first: shoal cp ${quoteShellWord(`${name}:${lost[0]!.target}`)} ${name}-data`;
 
-function describeLost(view: View, service: Service, all: readonly LostVolume[]): DataLoss[] {
+function describeLost(service: Service, all: readonly LostVolume[]): DataLoss[] {
   const { Name, Labels, Mode, TaskTemplate } = service.Spec!;
   const lost = all.filter(({ target }) => !isUnpinnedTarget(service.Spec, target));
   if (lost.length === 0 || volumePlacementOf(Labels) === 'ignore') return [];
@@ -187,7 +156,7 @@ function describeLost(view: View, service: Service, all: readonly LostVolume[]):
     const message =
       `${start} ${pathsOf(lost)}, where the current tasks have anonymous volumes: ` +
       `mount a named volume there to keep data from now on, or set the label ${volumePlacementLabel}=ignore if it does not matter`;
-    const isGrave = keepsByContents(view, Name) && !isJob(Mode) && lost.some(({ contents }) => contents !== 'unknown');
+    const isGrave = !isJob(Mode) && lost.some(({ contents }) => contents !== 'unknown');
     return [{ services, message, remedy: isGrave ? copyAdvice(Name, lost) : undefined }];
   }
   return [...groupBy(lost, ({ target }) => target)].map(([Target, volumes]) => {

@@ -1,6 +1,6 @@
 import type { OperationInit, Service } from '../../model/types.js';
 import { type View, wholeView } from '../../store/view.js';
-import { anonymousOfRemoved, anonymousOfUpdate, hiddenRelease } from './anonymous-losses.js';
+import { anonymousOfRemoved, anonymousOfUpdate } from './anonymous-losses.js';
 import { type DataChange, type DataLoss, viewAfter } from './data-change.js';
 import { lossesOfCreated, mountLosses } from './mount-losses.js';
 import { lossesOfNode } from './node-losses.js';
@@ -40,6 +40,5 @@ function lossesOfService(change: DataChange, old: Service): DataLoss[] {
     ...protectionAtRisk(change, old, next),
     ...mountLosses(change, old, next),
     ...anonymousOfUpdate(change, old, next),
-    ...hiddenRelease(change, old, next),
   ];
 }

@@ -9,7 +9,7 @@ import { copyVolumeName } from '../../model/volume/copies.js';
 import { shortTime } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { wouldKeep } from '../volume-data/mounts/retire-volumes.js';
-import { keepsByContents, latestTasksOf } from '../volume-data/mounts/writable-mounts.js';
+import { latestTasksOf } from '../volume-data/mounts/writable-mounts.js';
 
 // A task leaves an unwritten anonymous volume behind, or no stateless image with a VOLUME could fail over. But its node's last look may be outdated.
 
@@ -28,7 +28,7 @@ function uncheckedProblem(view: View, node: Node): Problem | undefined {
     const service = view.byName('Service', Owner?.ServiceName ?? '');
     if (!service || !Description?.IsUnsettled || !wouldKeep(service, targetOf(Description))) return [];
     const task = getOrAdd(latest, service, () => latestTasksOf(view, service)).get(Owner!.Slot);
-    const hasLeft = task?.JobIteration === null && task.NodeID !== node.ID && keepsByContents(view, task.ServiceName);
+    const hasLeft = task?.JobIteration === null && task.NodeID !== node.ID;
     return hasLeft ? `${targetOf(Description)} of ${task.ServiceName}` : [];
   });
   if (places.length === 0) return undefined;

@@ -1,5 +1,5 @@
 import { replicaOf } from '../../manager/volumes/changes.js';
-import { dataDirectoriesOf } from '../../manager/volumes/host-directories.js';
+import { hostDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { currentData, hasRun, volumeOfData } from '../../manager/volumes/replica-data.js';
 import { abbreviatedList, nodeNameByID } from '../../model/node/node-names.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
@@ -87,7 +87,7 @@ export function lossesOfCreated({ before, after }: DataChange, service: Service)
       const hasIt = (other: Service) =>
         mountsIn(other.Spec).some((mount) =>
           [Directory || data.source, nameOfVolume(volume)].includes(sourceOfMount(mount)),
-        ) || dataDirectoriesOf(after, other.Spec!).some(({ path }) => path === Directory);
+        ) || hostDirectoriesOf(after, other.Spec!).some(({ path }) => path === Directory);
       if ([...after.list('Service')].some(hasIt)) return [];
       const message = `${Name} starts without the data of the removed service of that name: it stays in ${ProjectPath || Directory || nameOfVolume(volume)} on ${nodeNameByID(before, data.nodeID)}. To use it, mount it again`;
       const former = before
@@ -106,7 +106,7 @@ const subpathOf = ({ VolumeOptions }: Mount) => VolumeOptions?.Subpath ?? '';
 export function nodesWithData(view: View, { ID, Spec }: Service, mount: Mount): string[] {
   const path = hostPathOf(mount);
   const directory =
-    path && dataDirectoriesOf(view, { ...Spec!, Mode: null }).find((one) => isPathWithin(path, one.path));
+    path && hostDirectoriesOf(view, { ...Spec!, Mode: null }).find((one) => isPathWithin(path, one.path));
   if (path ? !directory : !isNamedVolume(mount)) return [];
   const source = directory ? directoryVolumeName(directory.path) : mount.Source;
   const users = [

@@ -1,11 +1,10 @@
 import { deferredNodeOf, isUnderWay, replicaOf } from '../../manager/volumes/changes.js';
-import { managedDirectoriesOf, pinsHostPaths } from '../../manager/volumes/host-directories.js';
+import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { anonymousLocationOf, tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { isStillMounted } from '../../manager/volumes/lost-data.js';
 import { dataOnlyOn, outlastsNode } from '../../manager/volumes/rejoined-nodes.js';
 import { currentData, dataOfTask, volumeLocationID } from '../../manager/volumes/replica-data.js';
 import { withHostPaths } from '../../manager/volumes/shown-text.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID, nodeReference } from '../../model/node/node-names.js';
 import { volumePlacementLabel } from '../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
@@ -39,7 +38,6 @@ export function lossesOfNode({ before, after }: DataChange, node: Node, movesVol
 
 /** If tasks would stop for data that could go along. */
 function stayingData(view: View, node: Node): string[] {
-  if (!isEnabled('volume-data', view.cluster())) return [];
   const hasData = (task: Task, spec = view.get('Service', task.ServiceID)?.Spec) =>
     spec?.Labels[volumePlacementLabel.name] !== 'keep' &&
     (dataOfTask(view, task).some(({ isLocal }) => isLocal) ||
@@ -68,7 +66,7 @@ export function leftOutOfDrain(view: View, nodeID: string): string[] {
       return `${Name} stops, and waits for ${nodeNameByID(view, nodeID)}, which has its data in ${abbreviatedList(pinning)}; to let ${pinning[0]} move, ${inclusionAdvice(view, pinning[0]!)}`;
     const service = view.byName('Service', Name);
     // Its other host paths are files, shared, or declared disposable.
-    const isPlacedByPaths = service && tracksData(service) && pinsHostPaths(view, Name);
+    const isPlacedByPaths = service && tracksData(service);
     return writableMountsOf(view, task)
       .filter(({ kind }) => kind === 'named' || (kind === 'directory' && !isPlacedByPaths))
       .map((mount) => leftOutWarning('the drain', { Name, Labels }, mount));
@@ -84,7 +82,7 @@ function lossesOfRemoval(view: View, node: Node): DataLoss[] {
     const uses = own.filter(({ source }) => source === volume);
     const isAwaited = uses.some((data) => outlastsNode(view, data));
     const path = view.volumeOn(node.ID, volume)?.Description?.Alias?.Directory;
-    if (path && !isAwaited && services.every((one) => pinsHostPaths(view, one)))
+    if (path && !isAwaited)
       return {
         services,
         message: `the directory ${path} of ${services.join(', ')} stays behind on ${name}: tasks wait until another node has it`,

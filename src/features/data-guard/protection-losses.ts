@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { managedDirectoriesOf, pinsHostPaths } from '../../manager/volumes/host-directories.js';
+import { managedDirectoriesOf } from '../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../manager/volumes/implicit-mounts.js';
 import { hasNamedSuccessor } from '../../manager/volumes/named-successors.js';
 import { localVolumesOf } from '../../model/service/local-volumes.js';
@@ -84,10 +84,6 @@ function endedSettings({ before, after }: DataChange, old: Service, next: Servic
     ended.push({ what: `the dumps of ${name} (label ${command})`, ...ifErased(old, next, command) });
   if (copiesAskedBy(old) > 0 && copiesAskedBy(next) === 0)
     ended.push({ what: `the standby copies of ${name} (label ${copies})`, ...ifErased(old, next, copies) });
-  if (ifErased(old, next, volumeDirectoriesLabel).remedy && !pinsHostPaths(after, name))
-    ended.push({
-      what: `the placement of ${name} by its host directories: it may start on a node that lacks their data`,
-    });
   return ended;
 }
 

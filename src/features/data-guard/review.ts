@@ -1,7 +1,5 @@
 import type { ReviewedChange, ReviewRequest } from '../../api/objects/change-review.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { acceptLossFlagName } from '../../model/volume/data-loss.js';
 import { wholeView } from '../../store/view.js';
@@ -19,10 +17,9 @@ export function guardData(
   { view, now_ms, onDataLoss, movesVolumes }: ReviewRequest,
 ): ReviewedChange {
   const losses = findDataLosses(view, change.operations, movesVolumes);
-  const grave = settingOf('data-loss', view.cluster()) === 'refuse' ? losses.filter(({ remedy }) => remedy) : [];
+  const grave = losses.filter(({ remedy }) => remedy);
   if (onDataLoss === 'refuse' && grave.length > 0) throw refusalOf(grave);
-  const isStored = onDataLoss === undefined && isEnabled('data-guard', view.cluster());
-  const unaccepted = isStored ? grave.filter(({ isUncertain }) => !isUncertain) : [];
+  const unaccepted = onDataLoss === undefined ? grave.filter(({ isUncertain }) => !isUncertain) : [];
   return {
     operations: withRecordedLosses(wholeView(view), change.operations, unaccepted, now_ms),
     findings: [...change.findings, ...losses],

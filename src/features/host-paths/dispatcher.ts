@@ -5,9 +5,7 @@ import type {
   FeatureSession,
 } from '../../manager/dispatcher/dispatcher-feature.js';
 import { retryOnConflict } from '../../manager/replicated-store/optimistic-updates.js';
-import { reportsPaths } from '../../manager/volumes/path-reports.js';
 import { timestamp } from '../../model/async/clock.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { FromNode, HostPathRequest, Service, Task } from '../../model/types.js';
@@ -23,7 +21,7 @@ const awaitsPath = (task: Task | undefined) =>
 
 function changesRequest({ kind, before, after }: Change): boolean {
   if (kind === 'Task') return awaitsPath(before as Task) !== awaitsPath(after as Task);
-  if (kind !== 'Service') return kind === 'Cluster';
+  if (kind !== 'Service') return false;
   const [had, has] = ([before, after] as Service[]).map((one) => (one?.Spec ? inspectedPathsOf(one.Spec) : []));
   return !isDeepStrictEqual(had, has);
 }
@@ -40,10 +38,9 @@ export class HostPathExchange implements DispatcherFeature {
   }
 
   recordCommit({ changes }: Commit): void {
-    if (changes.some(changesRequest)) {
-      this.#request = undefined;
-      for (const { ID } of this.context.store.list('Node')) this.#send(ID);
-    } else for (const { kind, id } of changes) if (kind === 'Node') this.#send(id); // it may be upgraded
+    if (!changes.some(changesRequest)) return;
+    this.#request = undefined;
+    for (const { ID } of this.context.store.list('Node')) this.#send(ID);
   }
 
   receive(session: FeatureSession, { HostPathReport }: FromNode): void {
@@ -61,7 +58,6 @@ export class HostPathExchange implements DispatcherFeature {
 
   #currentRequest(): HostPathRequest {
     const { store } = this.context;
-    if (!isEnabled('host-paths', store.cluster())) return nothing;
     const waits = ({ ID, Spec }: Service) =>
       hostMountsOf(Spec?.TaskTemplate).length > 0 && [...store.tasksOfService(ID)].some(awaitsPath);
     this.#request ??= { Paths: [...mountedPaths(store)].sort(), IsAwaited: [...store.list('Service')].some(waits) };
@@ -69,8 +65,8 @@ export class HostPathExchange implements DispatcherFeature {
   }
 
   #send(nodeID: string): void {
-    const [node, session] = [this.context.store.get('Node', nodeID), this.context.sessionOf(nodeID)];
-    if (!node || !session || !reportsPaths(node)) return;
+    const session = this.context.sessionOf(nodeID);
+    if (!session) return;
     const HostPathRequest = this.#currentRequest();
     if (!isDeepStrictEqual(HostPathRequest, this.#sent.get(session) ?? nothing)) session.send({ HostPathRequest });
     this.#sent.set(session, HostPathRequest);

@@ -4,9 +4,9 @@ declare module '../../model/status/problem-codes.js' {
   interface ProblemCodes {
     // Bind mounts: guide/volumes.md
     /**
-     * With defaults before 0.5, a service's next task can start on a node that lacks the data of its bind mounts.
-     * @fix Adopt the newest defaults. If the data does not matter, list the mount in the label `shoal.volume.unpinned`.
+     * Several nodes that may run a service have different data for one of its bind mounts or volumes, for example after a task has restarted on another node. Nothing is deleted.
+     * @fix Compare the copies, and choose one with a placement constraint for its node. If each node is meant to have its own directory, list the mount in the label `shoal.volume.unpinned`.
      */
-    'bind-mount-at-risk': 'notice';
+    'data-on-several-nodes': 'problem';
   }
 }

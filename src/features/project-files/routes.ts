@@ -7,10 +7,8 @@ import type { Route } from '../../api/http/router.js';
 import { blobBatch_bytes, blobBatch_count } from '../../manager/uploads/blob-packs.js';
 import { matchesStack } from '../../model/access/roles.js';
 import { StreamReader } from '../../model/async/stream-reader.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { fail } from '../../model/validate/check.js';
 import { blob_bytes_max, checkUploadSize, isBlobDigest, uploadLimits } from '../../model/volume/upload-format.js';
 import { checkProjectMounts } from './deploy/apply-plan.js';
@@ -33,11 +31,7 @@ async function planProject(api: Api, context: RequestContext): Promise<void> {
   if (request.Checkout === null) fail('Checkout', 'is required');
   if (request.RunningMounts.length > 0) requireRole(context.caller, 'admin', 'taking over the mounts of containers');
   const [view, { uploads }] = [await manager.read(), manager];
-  const isWanted =
-    settingOf('project-paths', view.cluster()) === 'stack' ||
-    view.get('StackProject', stack) ||
-    request.RunningMounts.length > 0;
-  if (!uploads || !isWanted || !isEnabled('project-files', view.cluster())) return sendJSON(context, 200, {});
+  if (!uploads) return sendJSON(context, 200, {});
   checkProjectMounts(stack, request.Mounts);
   const nodes = new ProjectNodes(view, api.backend.local().nodeID, (node) => manager.nodes.endpointOf(node));
   const entriesOf = async (upload: string) => (await uploads.store.decode(stack, upload.split(':')[1] ?? '')).entries;

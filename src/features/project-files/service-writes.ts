@@ -8,7 +8,7 @@ import type { View } from '../../store/view.js';
 import { withPlannedMounts } from './deploy/apply-plan.js';
 import { bindMountsIn, mayLeadTo } from './plan/known-paths.js';
 
-/** `docker stack deploy` and the client of 0.4 send a relative path as one of their own checkout, and drop the labels that `service update` keeps. */
+/** `docker stack deploy` sends a relative path as one of its own checkout, and drops the labels that `service update` keeps. */
 export const projectRules: ServiceRules = {
   created: (service, { now, view, isRestored, hasProjectPlan }) =>
     isRestored || hasProjectPlan ? service : withStackPaths(view, now, service),

@@ -1,6 +1,5 @@
-import { overriding } from '../../model/defaults/table.js';
 import { labelRow, ownLabel } from '../../model/labels/label-row.js';
-import { expecting, integerFrom, oneOf } from '../../model/labels/label-values.js';
+import { expecting, integerFrom } from '../../model/labels/label-values.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal, serviceMode } from '../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../model/types.js';
@@ -35,7 +34,6 @@ export const volumeDataLabels = {
     help: 'Maximum bytes per second for copying a volume while its task runs; 0 for no limit',
     default: '80M',
     guide: 'volumes.md#move-a-volume-to-another-node',
-    level: 4,
   }),
   copies: labelRow('shoal.volume.copies', integerFrom(0, 3), {
     flag: 'volume-copies',
@@ -43,7 +41,6 @@ export const volumeDataLabels = {
     default: '0',
     example: '1',
     guide: 'failover.md',
-    level: 4,
     conflict: conflictOfCopies,
   }),
   interval: labelRow('shoal.volume.interval', durationBetween('5s', '168h'), {
@@ -51,23 +48,14 @@ export const volumeDataLabels = {
     help: 'How often to update standby copies; each update pauses the tasks briefly',
     default: '5m',
     guide: 'failover.md',
-    level: 4,
   }),
   maxPause: labelRow('shoal.volume.max-pause', durationBetween('100ms', '1h'), {
     flag: 'volume-max-pause',
     help: 'Maximum time to pause tasks for a standby copy or backup; the copy or backup fails if it needs longer',
     default: '30s',
     guide: 'failover.md',
-    level: 4,
   }),
   directories: volumeDirectoriesLabel,
-  anonymous: labelRow('shoal.volume.anonymous', oneOf('keep', 'discard'), {
-    on: 'cluster',
-    ...overriding('volume-anonymous'),
-    help: 'Whether a service keeps the data in its anonymous volumes when a task is replaced ("keep", "discard")',
-    guide: 'volumes.md#anonymous-volumes',
-    level: 5,
-  }),
   copy: ownLabel(
     copyLabel,
     'volume',

@@ -1,15 +1,11 @@
 import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { isUnderWay } from '../../manager/volumes/changes.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Service } from '../../model/types.js';
-import { checkLabel } from '../../model/validate/check.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
-import type { View } from '../../store/view.js';
 import { messageOfChange } from './api/describe-move.js';
-import { backupLabels, hasBackups, untrackedRefusal } from './backups/labels.js';
+import { backupLabels } from './backups/labels.js';
 import { backupLabelsOf } from './backups/settings.js';
 import { shellWarnings } from './backups/shell-syntax.js';
 import { replicaName } from './changes/group.js';
@@ -18,8 +14,8 @@ import { requireSeparateDirectories, writableRepositoryWarnings } from './mounts
 import { wordsOf } from './move-words.js';
 
 export const volumeDataRules: ServiceRules = {
-  created: (service, { view }) => checkService(view, service),
-  updated: (service, { view }) => checkService(view, service),
+  created: (service, { view }) => requireSeparateDirectories(view, service),
+  updated: (service, { view }) => requireSeparateDirectories(view, service),
   specWarnings(spec, view) {
     const ofRepositories = writableRepositoryWarnings(view, spec);
     if (backupLabelsOf(view, spec) === undefined) return ofRepositories;
@@ -47,10 +43,3 @@ export const volumeDataRules: ServiceRules = {
     return task;
   },
 };
-
-function checkService(view: View, service: Service): Service {
-  const { Mode, Labels } = service.Spec!;
-  if (Mode?.Global && hasBackups(Labels) && !isEnabled('direct-backups', view.cluster()))
-    checkLabel('Spec', backupLabels.times.name, untrackedRefusal);
-  return requireSeparateDirectories(view, service);
-}

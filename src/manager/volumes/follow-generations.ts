@@ -1,6 +1,5 @@
 import { groupBy } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
-import { isEnabled } from '../../model/feature-level.js';
 import type { Node, OperationInit, Volume, VolumeGeneration, VolumeReport } from '../../model/types.js';
 import { isDirectoryName } from '../../model/volume/aliases.js';
 import { copyLabel, copyVolumeName, volumeNamesOf } from '../../model/volume/copies.js';
@@ -23,7 +22,7 @@ export function followGenerations(
   newID: () => string,
 ): OperationInit[] {
   const node = view.get('Node', nodeID);
-  if (node === undefined || !isEnabled('volume-recovery', view.cluster())) return [];
+  if (node === undefined) return [];
   const generations = report.Volumes.flatMap((one) => generationIn(one) ?? []).filter(
     ({ ClusterID }) => ClusterID === view.cluster()?.ID,
   );

@@ -1,4 +1,3 @@
-import { isEnabled } from '../../model/feature-level.js';
 import type { OperationInit } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
 import { nameOfVolume } from '../../model/volume/storage.js';
@@ -35,7 +34,6 @@ export function forgetMoves(view: View): OperationInit[] {
  * its node reports it, unless that has a later generation. Nodes report no aliases, so those may have been set aside already.
  */
 function supersedeOutdatedVolumes(view: View): OperationInit[] {
-  if (!isEnabled('volume-recovery', view.cluster())) return [];
   const left = [...view.list('VolumeCopy')].filter(
     (one) => one.IsInPlace && one.Purpose === 'outdated' && !one.IsDiscarded,
   );

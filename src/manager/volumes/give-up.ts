@@ -1,9 +1,9 @@
 import { ShoalError } from '../../model/errors.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { isSchedulable } from '../../model/node/availability.js';
+import { nodesSatisfying } from '../../model/node/constraints.js';
 import { waitsForData } from '../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
-import type { OperationInit, Service, Volume } from '../../model/types.js';
+import type { Node, OperationInit, Service, Volume } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { withReasons } from '../status/unstored-reasons.js';
@@ -27,7 +27,12 @@ import { removeVolume } from './volume-operations.js';
  */
 export function giveUpVolumes(view: View, service: Service, now_ms: number): OperationInit[] {
   const serviceName = service.Spec?.Name ?? '';
-  const waiting = [...view.tasksOfService(service.ID)].filter((task) => task.NodeID === '' && isDesiredUp(task));
+  const isExcluded = (node: Node | undefined) =>
+    node && nodesSatisfying([node], service.Spec?.TaskTemplate).length === 0;
+  // A task on a node that the constraints have just excluded may not have a successor yet.
+  const waiting = [...view.tasksOfService(service.ID)].filter(
+    (task) => isDesiredUp(task) && (task.NodeID === '' || isExcluded(view.get('Node', task.NodeID))),
+  );
   const companions = mountsOfCompanions(view).get(serviceName) ?? [];
   const current = new Map([...currentData(view)].filter(([, data]) => data.isLocal && data.nodeID !== ''));
   const givenUp = new Set<ReplicaData>();
@@ -60,7 +65,7 @@ export function giveUpVolumes(view: View, service: Service, now_ms: number): Ope
     if (volume !== undefined) copies.delete(volume); // it is the data of another replica
   }
   const accepted = acceptEmptiedVolumes(view, service, now_ms);
-  if (givenUp.size + copies.size + accepted.length === 0 || !isEnabled('volume-locations', view.cluster())) {
+  if (givenUp.size + copies.size + accepted.length === 0) {
     const reason = waiting
       .map((task) => withReasons(view, task, now_ms))
       .find(({ Status }) => Status?.Err && !waitsForData(Status))?.Status?.Err;

@@ -1,13 +1,11 @@
 import { getOrAdd, groupBy, memoized } from '../../model/collections.js';
-import { settingOf } from '../../model/defaults/settings.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { HostPath, NodePaths, ServiceSpec, Task } from '../../model/types.js';
 import { directoryVolumeName } from '../../model/volume/aliases.js';
 import { isDataPath, isPathWithin, labelledDirectoriesOf } from '../../model/volume/directories.js';
-import { type HostMount, hostMountsOf, isUnpinned } from '../../model/volume/host-mounts.js';
+import { type HostMount, hostMountsOf, isTemplatedPath, isUnpinned } from '../../model/volume/host-mounts.js';
 import { projectPathOf } from '../../model/volume/project-mounts.js';
 import { type View, wholeView } from '../../store/view.js';
 import { parentOfRemovedService } from './former-parents.js';
@@ -20,10 +18,6 @@ export interface DataDirectory {
   /** Shoal also backs it up, copies and moves it. Any other may be too large for that, or belong to the host. */
   isManaged: boolean;
 }
-
-export const pinsHostPaths = (view: View, serviceName: string): boolean =>
-  isEnabled('host-paths', view.cluster()) &&
-  settingOf('bind-mount-placement', view.cluster(), serviceName) === 'pinned';
 
 const byPath = memoized(({ Paths }: NodePaths) => new Map(Paths.map((one) => [one.Path, one])));
 
@@ -106,8 +100,9 @@ export function canBeCopied(view: View, path: string): boolean {
 
 const isRecorded = (view: View, path: string) => [...view.volumesNamed(directoryVolumeName(path))].length > 0;
 
-/** The service's directories under the newest defaults. Nested mounts of a stack have one, the outermost, so their services stay together. */
-export function dataDirectoriesOf(view: View, spec: ServiceSpec): readonly DataDirectory[] {
+/** Nested mounts of a stack have one, the outermost, so their services stay together. */
+export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): readonly DataDirectory[] {
+  if (!spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
   const { directories } = derivedFrom(view);
   if (!directories.has(spec)) directories.set(spec, findDirectories(view, spec));
   return directories.get(spec)!;
@@ -143,12 +138,6 @@ function findDirectories(view: View, spec: ServiceSpec): DataDirectory[] {
   return Array.from(found, ([path, isManaged]) => ({ path, isManaged }));
 }
 
-export function hostDirectoriesOf(view: View, spec: ServiceSpec | null | undefined): readonly DataDirectory[] {
-  if (!spec?.TaskTemplate?.ContainerSpec?.Mounts.length) return [];
-  if (pinsHostPaths(view, spec.Name)) return dataDirectoriesOf(view, spec);
-  return labelledDirectoriesOf(spec.Labels).map((path) => ({ path, isManaged: true }));
-}
-
 export const managedDirectoriesOf = (view: View, spec: ServiceSpec | null | undefined): string[] =>
   hostDirectoriesOf(view, spec).flatMap(({ path, isManaged }) => (isManaged ? path : []));
 
@@ -168,3 +157,18 @@ export function specsByPath(view: View) {
 /** Whether the task mounts the directory, a part of it, or a directory that contains it. */
 export const usesDirectory = ({ Spec }: Task, directory: string): boolean =>
   hostMountsOf(Spec).some(({ path }) => isPathWithin(path, directory) || isPathWithin(directory, path));
+
+/** Whether a new replica joins the others in the directory, as under Docker Compose. Not where the spec keeps replicas apart. */
+export function replicasShare({ TaskTemplate, EndpointSpec }: ServiceSpec, path: string): boolean {
+  const hasHostPort = EndpointSpec?.Ports.some(
+    ({ PublishMode, PublishedPort }) => PublishMode === 'host' && PublishedPort,
+  );
+  return !isTemplatedPath(path) && !TaskTemplate?.Placement?.MaxReplicas && !hasHostPort;
+}
+
+/** Whether all replicas are meant to have the directory on one node. */
+export const usesOneCopy = (spec: ServiceSpec, path: string): boolean =>
+  spec.Mode?.Replicated?.Replicas === 1 || replicasShare(spec, path);
+
+export const hasData = (found: HostPath | undefined): boolean =>
+  found?.IsLost === false && ['directory', 'data-file'].includes(found.Kind);

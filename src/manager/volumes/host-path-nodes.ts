@@ -9,7 +9,6 @@ import type { NodeExclusion } from '../../scheduler/placement.js';
 import type { View } from '../../store/view.js';
 import { mustHaveData } from './emptied-volumes.js';
 import { hostPathOn } from './host-directories.js';
-import { reportsPaths } from './path-reports.js';
 
 // Whether a task may go to a node that lacks the source of its bind mount.
 
@@ -33,11 +32,11 @@ export function unsearchedExclusion(
 }
 
 /**
- * Whether the node need not have reported a project's data file, whose record keeps tasks on `homes`. A move or restore brings it to other nodes, but
- * older ones would make it a directory. With a backup or copy, the task waits on its node, and status offers those.
+ * Whether the node need not have reported a project's data file, whose record keeps tasks on `homes`. A move or restore brings it to other nodes.
+ * With a backup or copy, the task waits on its node, and status offers those.
  */
 export function mayLackFile(view: View, nodeID: string, path: string, homes: readonly string[]): boolean {
-  if (homes.length === 0 || !reportsPaths(view.get('Node', nodeID)!)) return false;
+  if (homes.length === 0) return false;
   if (!homes.includes(nodeID) || hostPathOn(view, nodeID, path)?.Kind !== 'data-file') return true;
   return mustHaveData(view, view.volumeOn(nodeID, directoryVolumeName(path)));
 }

@@ -1,11 +1,10 @@
 import { getOrAdd } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
-import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { stackLabel, stackOf } from '../../model/service/stack-label.js';
 import { sourceServiceID } from '../../model/task/one-off.js';
-import type { Mount, Node, Service, Task, TaskSpec, Volume, VolumeLocation } from '../../model/types.js';
+import type { Mount, Service, Task, TaskSpec, Volume, VolumeLocation } from '../../model/types.js';
 import {
   anonymousVolumeName,
   directoryVolumeName,
@@ -21,9 +20,6 @@ import { formerNamesFinder } from './former-parents.js';
 import { hostDirectoriesOf, specsByPath } from './host-directories.js';
 import { hasNamedSuccessor } from './named-successors.js';
 import { volumeLocationID } from './replica-data.js';
-
-export const supportsAliases = (node: Node | undefined): boolean =>
-  node !== undefined && supportedLevelOf(node) >= levelOf('volume-recovery');
 
 /** Whether managers record where the service's replicas have their data. */
 export const tracksData = ({ Spec }: Service): boolean =>
@@ -43,7 +39,6 @@ export function hasOtherMountAt(spec: TaskSpec | null | undefined, target: strin
  */
 export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]> {
   const mounts = new Map<string, Mount[]>();
-  if (!isEnabled('volume-recovery', view.cluster())) return mounts;
   const add = (serviceName: string, Source: string, Target = '') => {
     const own = getOrAdd(mounts, serviceName, () => []);
     if (!own.some((one) => one.Source === Source)) own.push(complete('Mount', { Type: 'volume', Source, Target }));
@@ -59,8 +54,8 @@ export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]
 /** The anonymous volumes among one service's `implicitMounts`, without the cost of finding those of all services. */
 export function keptMountsOf(view: View, serviceName: string): Mount[] {
   const targets = new Map<string, string>();
-  if (isEnabled('volume-recovery', view.cluster()))
-    findAnonymous(view, `${serviceName}.`, (_, source, target) => targets.set(source, target));
+
+  findAnonymous(view, `${serviceName}.`, (_, source, target) => targets.set(source, target));
   return Array.from(targets, ([Source, Target]) => complete('Mount', { Type: 'volume', Source, Target }));
 }
 
@@ -94,7 +89,6 @@ function findAnonymous(view: View, prefix: string, add: (service: string, source
 
 /** For `Task.KeptVolumes`. `implicit`: the implicit mounts of its service. */
 export function keptVolumesOf(view: View, task: Task, implicit: readonly Mount[]): Mount[] {
-  if (!supportsAliases(view.get('Node', task.NodeID))) return [];
   const stack = view.get('Service', sourceServiceID(task))?.Spec?.Labels[stackLabel] ?? '';
   const VolumeOptions = stack === '' ? null : { Labels: { [stackLabel]: stack } };
   return implicit

@@ -1,5 +1,3 @@
-import { settingOf } from '../../model/defaults/settings.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isJob } from '../../model/service/service-mode.js';
 import { containerName } from '../../model/task/task-names.js';
@@ -38,9 +36,6 @@ export function overlapReason(view: View, successor: Task, other: Task | undefin
   return common === undefined ? '' : reasonFor(common);
 }
 
-const guardsAllData = (view: View, serviceName: string) =>
-  isEnabled('host-paths', view.cluster()) && settingOf('overlap-guard', view.cluster(), serviceName) === 'all-data';
-
 /** A path counts as data until the node reports something else. */
 function isDataOn(view: View, nodeID: string, { path, upload }: HostMount): boolean {
   const kind = hostPathOn(view, nodeID, path)?.Kind ?? 'unknown';
@@ -49,7 +44,7 @@ function isDataOn(view: View, nodeID: string, { path, upload }: HostMount): bool
 
 function dataPathsOf(view: View, task: Task) {
   const spec = view.get('Service', task.ServiceID)?.Spec;
-  if (!spec || !guardsAllData(view, task.ServiceName)) return [];
+  if (!spec) return [];
   return hostMountsOf(task.Spec)
     .filter((mount) => !isUnpinned(spec, mount) && isDataOn(view, task.NodeID, mount))
     .map(({ path, target, isWritable }) => {
@@ -71,7 +66,7 @@ export function exclusivePathsOf(
   hasKeptVolumes: boolean,
 ): Pick<Task, 'ExclusivePaths'> {
   const hasMounts = hasKeptVolumes || task.Spec?.ContainerSpec?.Mounts.length;
-  if (!hasMounts || !guardsAllData(view, task.ServiceName)) return {};
+  if (!hasMounts) return {};
   return { ExclusivePaths: { Paths: dataPathsOf(view, { ...task, NodeID }).map(({ source }) => source) } };
 }
 
@@ -125,7 +120,7 @@ export function exclusiveVolumeOf(view: View, spec: ServiceSpec): string | undef
   const volume = mounts.find(
     (mount) => !isOfOneTask(mount.Source) && isExclusive(mount) && !isShared(view, mount, running),
   );
-  if (volume !== undefined || !guardsAllData(view, spec.Name)) return volume?.Source;
+  if (volume !== undefined) return volume.Source;
   // Before a task has run, nobody knows whether a path is a configuration file.
   return hostMountsOf(spec.TaskTemplate)
     .filter((mount) => mount.isWritable && !isOfOneTask(mount.path) && !isUnpinned(spec, mount))

@@ -1,4 +1,3 @@
-import { isEnabled } from '../../model/feature-level.js';
 import { nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
 import type { Node, OperationInit, Volume } from '../../model/types.js';
 import { volumeNamesOf } from '../../model/volume/copies.js';
@@ -8,7 +7,6 @@ import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import { isStillMounted, mustNotStartEmpty } from './lost-data.js';
 import { removedNodes } from './removed-nodes.js';
 import { currentData, type ReplicaData, volumeOfData, writeLocation } from './replica-data.js';
-import { reportsVolumes } from './task-volumes.js';
 import { removeVolume } from './volume-operations.js';
 
 // A machine that joins again, after `swarm leave` or a restore, is another node, and has its volumes still.
@@ -56,14 +54,13 @@ export function nodeOfData(view: View, data: ReplicaData, rejoined: ReadonlyMap<
   const successor = rejoined.get(data.nodeID);
   if (successor === undefined) return data.nodeID;
   const found = volumeOfData(view, { ...data, nodeID: successor.ID });
-  const hasVolume = !reportsVolumes(view, successor) || isBroughtAlong(view, found, data.nodeID);
-  return hasVolume ? successor.ID : data.nodeID;
+  return isBroughtAlong(view, found, data.nodeID) ? successor.ID : data.nodeID;
 }
 
 /** Records the data and the volumes of machines that have joined again under their new nodes, so that nothing depends on the former ones. */
 export function followRejoinedNodes(view: View): OperationInit[] {
   const rejoined = rejoinedNodes(view);
-  if (rejoined.size === 0 || !isEnabled('volume-locations', view.cluster())) return [];
+  if (rejoined.size === 0) return [];
   const operations: OperationInit[] = [];
   for (const data of currentData(view).values()) {
     const nodeID = nodeOfData(view, data, rejoined);
@@ -106,7 +103,7 @@ export const outlastsNode = (view: View, data: ReplicaData) =>
  * that may not have reported its volumes yet.
  */
 export function releaseDataOfNode(view: View, nodeID: string): OperationInit[] {
-  const successor = isEnabled('volume-locations', view.cluster()) ? rejoinedNodes(view).get(nodeID) : undefined;
+  const successor = rejoinedNodes(view).get(nodeID);
   const kept = new Map<string, OperationInit>();
   const missing = new Set<Volume>();
   for (const [id, data] of currentData(view)) {

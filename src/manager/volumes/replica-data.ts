@@ -1,4 +1,3 @@
-import { isEnabled } from '../../model/feature-level.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import type { OperationInit, Task, Volume } from '../../model/types.js';
 import { isDirectoryName } from '../../model/volume/aliases.js';
@@ -110,7 +109,7 @@ export function recordLocations(view: View, removed: Iterable<Task>): Map<string
     take(task);
   }
   const operations = new Map<string, OperationInit[]>();
-  if (newest.size === 0 || !isEnabled('volume-locations', view.cluster())) return operations;
+  if (newest.size === 0) return operations;
   for (const id of services) for (const task of view.tasksOfService(id)) if (!removedIDs.has(task.ID)) take(task);
   for (const [id, data] of newest) {
     const taskID = data.task!.ID;

@@ -1,6 +1,5 @@
 import { memoized } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
-import { isEnabled, levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import type { Mount, Node, Task, TaskMount, TaskSpec, Volume } from '../../model/types.js';
 import { hasTemplate } from '../../model/validate/check.js';
 import { isNamedVolume, requestedStorageOf, type Storage, storageOf } from '../../model/volume/storage.js';
@@ -8,11 +7,6 @@ import type { Replica } from '../../scheduler/volume-locations.js';
 import type { View } from '../../store/view.js';
 import { expandTaskMount } from '../../template/task-templates.js';
 import { nodeOrRemoved } from './removed-nodes.js';
-
-/** Whether the store has the node's volumes. Of a node with an older build nothing is known but what its tasks ask for. */
-export function reportsVolumes(view: View, node: Node): boolean {
-  return isEnabled('reported-volumes', view.cluster()) && supportedLevelOf(node) >= levelOf('reported-volumes');
-}
 
 /** Whether the node has said that its report lacks volumes. */
 export const hasUnreportedVolumes = (node: Node | undefined): boolean =>
@@ -48,10 +42,7 @@ export function namedVolumesOf(view: View, task: Task): NamedVolume[] {
 /** Whether the task has, or may have, a volume that its successor on another node would not have. */
 export function hasVolumeOfNode(view: View, task: Task): boolean {
   if (task.KeptVolumes || namedVolumesOf(view, task).some(({ storage }) => storage !== 'shared')) return true;
-  if (task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '')) return true;
-  // Only the node knows the volumes of the image.
-  const node = view.get('Node', task.NodeID);
-  return isEnabled('reported-volumes', view.cluster()) && node !== undefined && !reportsVolumes(view, node);
+  return task.Spec?.ContainerSpec?.Mounts.some(({ Type, Source }) => Type === 'volume' && Source === '') ?? false;
 }
 
 /** Whether it may write to a folder of its node. */

@@ -7,8 +7,8 @@ import { differsFromRequest, isExternalVolume, isSameDriver } from '../../model/
 import { isGeneratedName, nameOfVolume, requestedDriverOf, storageOf } from '../../model/volume/storage.js';
 import type { NodeExclusion } from '../../scheduler/placement.js';
 import type { View } from '../../store/view.js';
-import { hasRun, type ReplicaData } from './replica-data.js';
-import { isTemplatedMount, mountsByNode, namedVolumesOf, reportsVolumes } from './task-volumes.js';
+import { hasRun } from './replica-data.js';
+import { isTemplatedMount, mountsByNode, namedVolumesOf } from './task-volumes.js';
 
 const disappearance = (name: string, nodes: string) =>
   `the volume ${name} has disappeared from ${nodes}: make it available again`;
@@ -21,8 +21,6 @@ const sentences = {
     `the external volume ${name} does not exist on ${nodes}: create it there with docker volume create`,
   unshared: (name: string, nodes: string) =>
     `the volume ${name} mounts external storage on some nodes, but not on ${nodes}: create it there with the same options`,
-  unreported: (name: string, nodes: string) =>
-    `the volume ${name} mounts external storage, and Shoal on ${nodes} is too old to report what the volume mounts there: finish the upgrade`,
   different: (name: string, nodes: string) =>
     `the volume ${name} on ${nodes} has different options than the service specifies: remove it there, or use another name`,
 };
@@ -35,8 +33,6 @@ export interface VolumeRequest {
   mount: Mount;
   /** Whether the volume has the current data of a replica. */
   hasCurrentData(volume: Volume): boolean;
-  /** The current data of the service's replicas in it. */
-  ownData(): readonly ReplicaData[];
 }
 
 /** The nodes that cannot give a task of the service this volume, by reason. */
@@ -52,9 +48,7 @@ export function unfitNodes(view: View, request: VolumeRequest): NodeExclusion[] 
   const unfit = new Map<Unfitness, { name: string; nodes: Node[] }>();
   for (const node of view.list('Node')) {
     const mount = mountOn(node.ID);
-    const why = reportsVolumes(view, node)
-      ? judge.unfitness(mount, view.volumeOn(node.ID, mount.Source))
-      : judge.unfitnessUnreported(mount, node);
+    const why = judge.unfitness(mount, view.volumeOn(node.ID, mount.Source));
     if (why === undefined) continue;
     const group = unfit.get(why) ?? { name: mount.Source, nodes: [] };
     if (group.name !== mount.Source) group.name = written.Source;
@@ -96,13 +90,6 @@ class VolumeJudge {
       return this.#isTakenOver() || this.#isLikeOneInUse(volume) ? undefined : 'different';
     const isApart = storageOf(volume.Description) === 'local' && this.#isShared(mount);
     return isApart && !this.#hasDataIn(volume) ? 'unshared' : undefined;
-  }
-
-  /** A node with an older build would create a local volume, so a service that has run with the shared one does not fail over to it. */
-  unfitnessUnreported(mount: Mount, { ID }: Node): Unfitness | undefined {
-    const data = this.#isShared(mount) ? this.request.ownData() : [];
-    const isElsewhere = data.some(({ isLocal }) => !isLocal) && !data.some(({ nodeID }) => nodeID === ID);
-    return isElsewhere ? 'unreported' : undefined;
   }
 
   /** Its tasks have run with these volumes in Docker's Swarm mode, of which the store has no trace. */

@@ -12,17 +12,26 @@ import { waitsOnLoss } from './lost-data.js';
 import { rejoinedNodes } from './rejoined-nodes.js';
 import { currentData, volumeOfData, volumesWithCurrentData } from './replica-data.js';
 import { withHostPaths } from './shown-text.js';
-import { namedVolumesOf, reportsVolumes } from './task-volumes.js';
+import { hasUnreportedVolumes, namedVolumesOf } from './task-volumes.js';
 
 // A node that was down during a promotion or a restore cannot know that its data is outdated, and neither can managers from an earlier backup. Only
 // the node with the newer generation knows, so tasks wait until all nodes that may have one have reported.
+
+/** The `VolumeCheck` of a node whose volumes have never been in the store. */
+export const firstReport = 'first';
+
+/** The nodes whose first report is about to come. */
+export const nodesBeforeFirstReport = (view: View): Node[] =>
+  [...view.list('Node')].filter(
+    (node) => node.VolumeCheck === firstReport && node.Status?.State === 'ready' && !hasUnreportedVolumes(node),
+  );
 
 /** For a state from a backup. `nodeWrites`: the other operations of that transaction on nodes, which the result includes. */
 export function requestVolumeChecks(view: View, nodeWrites: readonly OperationInit[]): OperationInit[] {
   const writes = new Map(nodeWrites.map((write) => [write.ID, { ...write, Node: { ...write.Node } }]));
   const copyNodeIDs = new Set([...view.list('VolumeCopy')].map(({ NodeID }) => NodeID));
   for (const write of writes.values()) if (write.Action === 'create') write.Node.VolumeCheck = 'required';
-  for (const node of [...view.list('Node')].filter((one) => reportsVolumes(view, one))) {
+  for (const node of view.list('Node')) {
     const isPresumedLost = node.Spec?.Role === 'manager' || node.Status?.State === 'down';
     const VolumeCheck = node.VolumeCheck ?? (isPresumedLost && !copyNodeIDs.has(node.ID) ? 'optional' : 'required');
     writes.set(node.ID, {

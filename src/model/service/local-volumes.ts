@@ -21,9 +21,8 @@ export const volumeLossLabel = labelRow('shoal.volume.on-loss', oneOf('wait', 's
   on: 'cluster',
   flag: 'volume-on-loss',
   default: 'wait',
-  help: 'What tasks do when their volume or its node is removed: "wait" for data that may be recovered (also protects volumes from pruning), or "start-empty" and give up the data',
+  help: 'What tasks do when their volume or its node is removed: "wait" for data that may be recovered, or "start-empty" and give up the data',
   guide: 'disaster-recovery.md',
-  level: 5,
 });
 
 const none: readonly string[] = [];

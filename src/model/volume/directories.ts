@@ -44,7 +44,6 @@ export const volumeDirectoriesLabel = labelRow('shoal.volume.directories', parse
   help: 'Host directories of bind mounts or o=bind volumes to back up, restore, copy and move like volumes',
   example: '/srv/app/data',
   guide: 'volumes.md#store-data-in-a-bind-mount',
-  level: 5,
   role: 'admin',
   isJoined: true,
   conflict: conflictOfDirectories,

@@ -60,7 +60,6 @@ export const unpinnedLabel = labelRow('shoal.volume.unpinned', parsePaths, {
   help: 'Bind mounts and anonymous volumes that do not keep tasks on a node, by source or target; a task on another node gets the directory there, or an empty one',
   example: '/var/cache/app',
   guide: 'volumes.md#store-data-in-a-bind-mount',
-  level: 6,
 });
 
 export function isUnpinned(spec: ServiceSpec, mount: HostMount): boolean {

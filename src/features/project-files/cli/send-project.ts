@@ -40,11 +40,7 @@ export async function sendProject(
   const choices = pathChoicesOf(project);
   const request = { Checkout: checkoutOf(context, project.directory), Mounts, RunningMounts, DataPaths: choices.data };
   const ask = (body: object) => context.client.post<ApiType<ProjectPlan>>(endpoint(stack, 'project'), { body });
-  let plan = await ask(request).catch((thrown): ApiType<ProjectPlan> => {
-    // An older daemon passes the request to its engine, which is for admins only.
-    if (thrown instanceof DaemonError && [403, 404].includes(thrown.status)) return {};
-    throw thrown;
-  });
+  let plan = await ask(request);
   if (plan.Scans?.length) {
     const writable = plan.Scans.flatMap(({ Path = '', ReadOnly }) => (ReadOnly ? [] : Path));
     const scanner = new ProjectScanner(project.directory, choices, new GitFiles(context.env), writable);

@@ -45,7 +45,7 @@ export function knownSources(
   for (const path of new Set(Mounts.flatMap(({ Path }) => Path || []))) {
     const wanted = Mounts.filter(({ Path }) => Path === path);
     const fits = ({ Source }: { Source: string }) => mayLeadTo(path, Source);
-    // Docker's client and earlier releases have recorded nothing.
+    // A deployment without a project plan, as by Docker's client, has recorded nothing.
     const unlabelled = deployed.filter((one) => !one.Path && fits(one));
     const inUse = [
       ...RunningMounts.filter((one) => fits(one) && wanted.some((mount) => atSamePlace(mount)(one))),

@@ -23,7 +23,7 @@ import { creationOfChange } from '../changes/steps.js';
 import { projectHostPaths } from '../mounts/project-directories.js';
 import { wordsOf } from '../move-words.js';
 import { describeMove } from './describe-move.js';
-import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
+import { rateOfRequest, withSizes } from './move-requests.js';
 
 interface DrainPlan {
   /** All that take volumes away from the node. */
@@ -39,7 +39,6 @@ export async function drainWithVolumes(api: Api, context: RequestContext): Promi
   const [keepsData, rate, avoid] = [body.boolean('KeepData'), rateOfRequest(body), body.strings('Avoid')];
   const plan = async () => {
     const view = await manager.read();
-    if (!keepsData) requireMoves(view);
     const node = resolveReference(view, 'Node', context.params.id!);
     const Spec = { ...node.Spec!, Availability: 'drain' as const };
     const drain = updateIfUnchanged('Node', { ...node, Spec });

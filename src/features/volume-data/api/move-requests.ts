@@ -2,19 +2,12 @@ import type { JSONBody } from '../../../api/http/request-body.js';
 import type { Api, RequestContext } from '../../../api/http/request-context.js';
 import { usagesOf } from '../../../api/volumes/volumes.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import type { VolumeMove } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
 // What a request for one move and a drain have in common.
 
 const rate_min = 64 * 1024;
-
-export function requireMoves(view: View): void {
-  if (isEnabled('volume-data', view.cluster())) return;
-  const version = versionOfLevel(levelOf('volume-data'));
-  throw new ShoalError('not-supported', `moving volumes needs shoal ${version} or newer on all managers`);
-}
 
 /** Bytes a second; 0: that of the cluster; -1: no limit. */
 export function rateOfRequest(body: JSONBody): number {

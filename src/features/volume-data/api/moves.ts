@@ -19,7 +19,7 @@ import { volumeNameFor } from '../mounts/resolve-names.js';
 import { isBeyondCancelling, wordsOf } from '../move-words.js';
 import { cancelCommand } from './cancel-command.js';
 import { describeMove } from './describe-move.js';
-import { rateOfRequest, requireMoves, withSizes } from './move-requests.js';
+import { rateOfRequest, withSizes } from './move-requests.js';
 import { authorizeCancellation, planWithinStacks } from './move-rights.js';
 import { resolveSource, resolveTarget } from './resolve-nodes.js';
 
@@ -30,7 +30,6 @@ export async function startMove(api: Api, context: RequestContext): Promise<void
   const [target, rate] = [body.string('Node'), rateOfRequest(body)];
   await retryOnConflict(async () => {
     const view = await manager.read();
-    requireMoves(view);
     const [from, to] = [
       resolveSource(view, context.query.get('node'), context.params.id!),
       resolveTarget(view, target),

@@ -19,7 +19,6 @@ import { planPromotion } from '../changes/plan-replacement.js';
 import { creationOfChange } from '../changes/steps.js';
 import { volumeNameFor } from '../mounts/resolve-names.js';
 import { describeMove } from './describe-move.js';
-import { requireMoves } from './move-requests.js';
 import { planReplacementWithinStacks } from './move-rights.js';
 import { resolveSource } from './resolve-nodes.js';
 
@@ -37,7 +36,6 @@ export async function startPromotion(api: Api, context: RequestContext): Promise
   const copyID = new JSONBody((await readJSON(api, context)) ?? {}).string('Copy');
   await retryOnConflict(async () => {
     const view = await manager.read();
-    requireMoves(view);
     const wanted = { name: volumeNameFor(view, context.params.id!), fromID: sourceOfRequest(view, context), copyID };
     const running = promotionUnderWay(view, wanted);
     if (running !== undefined) return sendJSON(context, 200, toJSON('VolumeMove', describeMove(view, running)));

@@ -1,5 +1,4 @@
 import { complete } from '../../../model/encoding/codec.js';
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { clusterAllowsProxy } from '../../../model/network/proxy-settings.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type { BackupAccess, BackupRepository, VolumeWork } from '../../../model/types.js';
@@ -16,8 +15,6 @@ export function accessFor(view: View, work: VolumeWork): BackupAccess | null {
   const access = repository && accessTo(view, repository);
   if (!access) return null;
   const node = view.get('Node', work.NodeID);
-  // An older node would write locks.
-  if (access.IsReadOnly && (!node || supportedLevelOf(node) < levelOf('volume-recovery'))) return null;
   const rotation = view.get('PasswordRotation', work.ID);
   if (rotation) return { ...access, OtherPassword: rotation.OtherPassword };
   if (work.Action !== 'backup' || !volumeNamesOf(work).includes(stateName)) return access;

@@ -1,5 +1,4 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import type { BackupRun, OperationInit, Service, VolumeBackup } from '../../../model/types.js';
 import { isNamedVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
@@ -28,10 +27,8 @@ export function backupsBeforeChange(
   if (!mounts.some(isNamedVolume) && records.every(({ Volumes }) => Volumes.length === 0)) return undefined;
   const isRecent = (run: BackupRun | null) => Date.parse(run?.RequestedAt ?? '') >= from_ms;
   const isAtWork = ({ Run, NextAt }: VolumeBackup) => Run !== null || Date.parse(NextAt) <= now_ms;
-  // Suspect files are still what the volumes have. A suspect dump may not be, but 0.3.0 went on after it.
-  const hasData = (run: BackupRun | null) =>
-    Boolean(run?.SnapshotID) &&
-    !(run!.Suspicion && run!.Command.length > 0 && settingOf('image-update-dump-check', view.cluster()) === 'on');
+  // Suspect files are still what the volumes have. A suspect dump may not be.
+  const hasData = (run: BackupRun | null) => Boolean(run?.SnapshotID) && !(run!.Suspicion && run!.Command.length > 0);
   const failed = records.find(({ Last }) => isRecent(Last) && !hasData(Last))?.Last;
   const isAnyAtWork = records.some(isAtWork);
   // Its controller makes a run by the labels of whatever is due, and then finds the next planned time.

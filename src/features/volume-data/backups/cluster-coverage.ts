@@ -1,10 +1,8 @@
 // What the cluster's backup setting and dump commands leave out.
 
 import { serviceProblem } from '../../../manager/status/judgement.js';
-import { canBeCopied, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
+import { canBeCopied } from '../../../manager/volumes/host-directories.js';
 import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -35,7 +33,7 @@ function leftOutOfService(view: View, service: Service): string[] {
   const { Spec } = service;
   if (!Spec || backupLabels.times.read(Spec.Labels) === optedOut) return [];
   if (tracksData(service)) return [...leftOutOfSpec(view, 'the backup', Spec), ...leftOutOfTasks(view, service)];
-  if (canBeCovered(view, Spec)) {
+  if (canBeCovered(Spec)) {
     const mounts = writableMountsOf(view, latestTasksOf(view, service).get(0) ?? futureTask(Spec, 0)).filter(
       ({ kind }) => kind !== 'named',
     );
@@ -65,10 +63,7 @@ export function coverageProblems(view: View): Problem[] {
         `It has the label ${backupLabels.times}=${inherited}, but the cluster has no backup setting`,
         'Configure cluster backups: see --backup in "shoal swarm update --help".',
       );
-    const hasDumps =
-      covered.has(Name) &&
-      backupLabels.command.read(Labels) &&
-      (isSet || settingOf('backup-coverage-warnings', view.cluster()) === 'on');
+    const hasDumps = covered.has(Name) && backupLabels.command.read(Labels);
     const [notDumped] = hasDumps ? dumpWarnings(view, service.Spec!) : [];
     if (notDumped)
       return problem(
@@ -92,34 +87,23 @@ export function coverageProblems(view: View): Problem[] {
       );
     if (leftOut.length === 0) return [];
     const label = `${backupLabels.times}=${covered.has(Name) ? inherited : optedOut}`;
-    const [how, command] = tracksData(service)
-      ? [
-          'Directories can be included, single files cannot. For a stack, add the label to the stack file too. Then run "shoal swarm backup".',
-          includeCommand(view, service.Spec!),
-        ]
-      : untrackedAdvice(view, service.Spec!);
+    const how = tracksData(service)
+      ? 'Directories can be included, single files cannot. For a stack, add the label to the stack file too. Then run "shoal swarm backup".'
+      : canBeCovered(service.Spec!)
+        ? 'Of a global service, only named volumes can be backed up.'
+        : 'Backups need a replicated service without --volume-placement ignore.';
     return problem(
       leftOut.join('; '),
       `If this data needs no backup, give the service the label ${label}. ${how}`,
-      command,
+      tracksData(service) ? includeCommand(view, service.Spec!) : '',
     );
   });
-}
-
-function untrackedAdvice(view: View, spec: ServiceSpec): [how: string, command: string] {
-  const asking = { ...spec, Labels: { ...spec.Labels, [backupLabels.times.name]: inherited } };
-  if (!canBeCovered(view, asking)) return ['Backups need a replicated service without --volume-placement ignore.', ''];
-  const isOptional = !canBeCovered(view, spec) && namedMountsOf(spec.TaskTemplate).length > 0;
-  return [
-    'Of a global service, only named volumes can be backed up.',
-    isOptional ? `shoal service update --detach --volume-backup ${inherited} ${spec.Name}` : '',
-  ];
 }
 
 /** Also with the service's own schedule: its other project paths are backed up without a label, so its owner expects the same of single files. */
 function savesFiles(view: View, { Spec }: Service): boolean {
   const labels = backupLabelsOf(view, Spec);
-  return labels !== undefined && !backupLabels.command.read(labels) && pinsHostPaths(view, Spec!.Name);
+  return labels !== undefined && !backupLabels.command.read(labels);
 }
 
 function includeCommand(view: View, spec: ServiceSpec): string {

@@ -14,7 +14,6 @@ function rowLike(
     help,
     example,
     guide: 'backup.md',
-    level: 5,
     namesAdminSecret: key === 'password' || key === 'credentials',
     main: 'shoal.backup',
   } as const;

@@ -1,9 +1,7 @@
 // The cluster's state is backed up like the dump of a service, on a manager. So it shares schedule, retries, retention, checks and status.
 
 import { nodeImagesInUse } from '../../../manager/images/needed-images.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { NodeImage, Service, VolumeBackup } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { backupLabels } from './labels.js';
@@ -49,6 +47,5 @@ const volumeRecordsBeside = (view: View, { ID, Location }: VolumeBackup) =>
   [...view.list('VolumeBackup')].filter((other) => other.ID !== ID && other.Location === Location);
 
 export function imagesToSave(view: View, record: VolumeBackup): NodeImage[] {
-  const isOn = isEnabled('image-backups', view.cluster()) && settingOf('backup-images', view.cluster()) === 'on';
-  return isOn && isClusterState(record) ? nodeImagesInUse(view) : [];
+  return isClusterState(record) ? nodeImagesInUse(view) : [];
 }

@@ -1,15 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterEffects } from '../../../api/objects/cluster-effects.js';
-import { tracksData } from '../../../manager/volumes/implicit-mounts.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import type { SwarmSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { volumeDataLabels } from '../labels.js';
-import { keepsByContents } from '../mounts/writable-mounts.js';
 import { leftOutOfClusterBackups } from './cluster-coverage.js';
 import { clusterBackupLabels, clusterBackupSettings, clusterSecretNames } from './cluster-labels.js';
 import { isFolder, manual } from './labels.js';
-import { clusterRepository, clusterSecretID, isCoveredImplicitly } from './settings.js';
+import { clusterRepository, clusterSecretID } from './settings.js';
 import { validateScheduleLabel } from './validation.js';
 import { verificationLabels } from './verification/labels.js';
 
@@ -58,18 +54,5 @@ export function backupEffects(view: View, { Labels }: SwarmSpec): ClusterEffects
     warnings.push(
       "without --backup-passphrase, every node that backs up a volume can decrypt the cluster's secrets and keys",
     );
-  if (before.times === undefined) warnings.push(...pinningWarnings(view));
   return { changes: [], warnings: [...warnings, ...leftOutOfClusterBackups(view)] };
-}
-
-function pinningWarnings(view: View): string[] {
-  if (clusterSetting(volumeDataLabels.anonymous, view.cluster()) === 'discard') return [];
-  if (keepsByContents(view, '')) return [];
-  const anonymous = [...view.list('Volume')].filter(({ Description }) => Description?.Anonymous);
-  return [...new Set(anonymous.flatMap(({ Owner }) => view.byName('Service', Owner?.ServiceName ?? '') ?? []))]
-    .filter((service) => tracksData(service) && isCoveredImplicitly(service.Spec))
-    .map(
-      ({ Spec }) =>
-        `${Spec?.Name} will keep its anonymous volumes, and run only where they are; if it has only a cache, set its --volume-backup to off`,
-    );
 }

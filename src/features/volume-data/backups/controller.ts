@@ -2,10 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { isRehearsal } from '../../../model/recovery.js';
@@ -22,7 +20,7 @@ import { planDeferredRetention } from './deferred-retention.js';
 import { backupLabels } from './labels.js';
 import { planSecretsTests } from './passwords/secrets-test.js';
 import { nextAfter, overdueAfter, retryTime, withLabels } from './planned-runs.js';
-import { endRun, type RunStep, startRun, timeLimit_ms, watchRun } from './runs.js';
+import { endRun, type RunStep, startRun, watchRun } from './runs.js';
 import { backupLabelsOf, isCoveredImplicitly, settingsOf } from './settings.js';
 import { type BackupSubject, Subjects } from './subjects.js';
 
@@ -75,7 +73,6 @@ interface Wanted {
 }
 
 function plan(view: View, now: number, random: Random): ControllerPlan {
-  if (!isEnabled('volume-data', view.cluster())) return { transactions: [] };
   let wakeAt: number | undefined;
   const isDue = (at_ms: number) => {
     if (at_ms > now) wakeAt = Math.min(wakeAt ?? at_ms, at_ms);
@@ -153,8 +150,7 @@ function advance({ view, now, random, isDue, works }: Planning, { record, servic
   const decided = isPlanned ? { ...record, NextAt: nextAfter(record, now) } : record;
   if (skipsDumps) return { record: isPlanned ? { ...decided, OverdueAt: overdueAfter(record, now) } : record };
   if (!isPlanned && !isDue(Date.parse(retryTime(record)))) return { record };
-  const isRetried = settingOf('backup-retries', view.cluster()) === 'always' || timeLimit_ms(view, record) > 0;
-  const Attempt = isPlanned ? Number(isRetried) : record.Last!.Attempt + 1;
+  const Attempt = isPlanned ? 1 : record.Last!.Attempt + 1;
   return { record: withRun(view, decided, service, { ID: newID(random), Attempt }, now) };
 }
 

@@ -2,7 +2,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { isRehearsal } from '../../../model/recovery.js';
@@ -25,7 +24,7 @@ export const pendingRemovals = (run: BackupRun | null): string[] =>
 
 /** The next step, for a state in which runs have none. `isDue` as in the controller. */
 export function planDeferredRetention(view: View, isDue: (at_ms: number) => boolean, random: Random): OperationInit[] {
-  if (!isEnabled('volume-recovery', view.cluster()) || isRehearsal(view.cluster())) return [];
+  if (isRehearsal(view.cluster())) return [];
   const records = [...view.list('VolumeBackup')];
   const works = [...view.list('VolumeWork')].filter(({ Action }) => Action !== 'snapshots');
   const waiting = records.flatMap(({ Run }) => (Run?.WorkID === '' ? Run : []));

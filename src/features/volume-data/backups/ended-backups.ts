@@ -1,5 +1,4 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { joinedNames } from '../../../model/text.js';
 import type { VolumeBackup } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -9,7 +8,6 @@ const reported_days = 7;
 
 /** Of services that have recently lost their backups without opting out: nobody may have read the warning of the deployment or rollback. */
 export function endedBackups(view: View, now_ms: number): VolumeBackup[] {
-  if (settingOf('backup-coverage-warnings', view.cluster()) === 'off') return []; // in 0.3.0, removing the labels was the way to end backups
   return [...view.list('VolumeBackup')].filter(({ ServiceName, DisabledAt }) => {
     const isRecent = now_ms - Date.parse(DisabledAt) < reported_days * 86_400_000;
     const spec = isRecent && view.byName('Service', ServiceName)?.Spec;

@@ -1,7 +1,6 @@
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { groupBy } from '../../../model/collections.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, VolumeBackup, VolumeChange } from '../../../model/types.js';
@@ -53,7 +52,7 @@ export function withGlobalUses(
   group: MovingGroup,
   { Kind, FromNodeID, ToNodeID }: Pick<VolumeChange, 'Kind' | 'FromNodeID' | 'ToNodeID'>,
 ): MovingGroup {
-  if (Kind === 'move' || FromNodeID !== ToNodeID || !isEnabled('direct-backups', view.cluster())) return group;
+  if (Kind === 'move' || FromNodeID !== ToNodeID) return group;
   const names = globalUsers(view, ToNodeID, group.names)
     .map(({ Spec }) => Spec!.Name)
     .sort();

@@ -4,14 +4,11 @@ import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-
 import type { BackupSnapshot, OperationInit, VolumeChange } from '../../../model/types.js';
 import { historyOf } from '../../../model/volume/generations.js';
 import type { View } from '../../../store/view.js';
-import { isDisposable } from '../mounts/writable-mounts.js';
 
-/** By name. Anonymous volumes have none where each new task gets new ones. */
+/** By name. An anonymous volume that is not kept has none. */
 export function historiesOf(view: View, nodeID: string, names: readonly string[]): Record<string, string> {
   const volumes = names.flatMap((name) => view.volumeOn(nodeID, name) ?? []);
-  const named = volumes.filter(
-    ({ Description }) => Description?.Anonymous === null && !isDisposable(view, Description.Name),
-  );
+  const named = volumes.filter(({ Description }) => Description?.Anonymous === null);
   return Object.fromEntries(named.map((volume) => [volume.Description!.Name, historyOf(volume)]));
 }
 

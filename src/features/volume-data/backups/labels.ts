@@ -83,8 +83,6 @@ export const backupLabels = {
     help: `Cron schedule for backups of the service's volumes, such as "0 3 * * *"; or "${manual}", "${inherited}" (use the cluster's settings) or "${optedOut}"`,
     example: '0 3 * * *',
     guide: 'backup.md',
-    level: 4,
-    levelOfValues: { [inherited]: 5, [optedOut]: 5 },
     main,
     conflict: (_, spec) => whyNoBackups(spec),
     refusalOfName,
@@ -124,7 +122,6 @@ export const backupLabels = {
     help: "Mount paths whose data is in the backup command's output, or needs no backup, separated by commas",
     example: '/data,/wal',
     guide: 'backup.md',
-    level: 5,
   }),
   direct: labelRow(`${main}.direct`, parsePaths, {
     flag: 'volume-backup-direct',
@@ -132,7 +129,6 @@ export const backupLabels = {
     example: '/photos',
     guide: 'backup.md#back-up-large-volumes-directly',
     conflict: (_, spec) => whyNoFiles(spec),
-    level: 6,
     isJoined: true,
   }),
   exclude: labelRow(`${main}.exclude`, parsePaths, {
@@ -141,7 +137,6 @@ export const backupLabels = {
     example: '/data/cache',
     guide: 'backup.md#exclude-paths',
     conflict: (_, spec) => whyNoFiles(spec),
-    level: 6,
     isJoined: true,
   }),
   timezone: labelRow(`${main}.timezone`, parseTimezone, {
@@ -155,7 +150,6 @@ export const backupLabels = {
     help: "Timeout for each backup run, overriding the cluster's timeout; 0s for no limit",
     example: '2h',
     guide: 'backup.md',
-    level: 5,
   }),
   defaultTimeout: labelRow(`${main}.default-timeout`, durationBetween('0s', '720h'), {
     on: 'cluster',
@@ -163,7 +157,6 @@ export const backupLabels = {
     default: '12h',
     help: 'Default timeout for each backup run; 0s for no limit',
     guide: 'backup.md',
-    level: 5,
   }),
   keepWithin: labelRow(`${main}.keep-within`, durationBetween('0s', '8760h'), {
     on: 'cluster',
@@ -171,7 +164,6 @@ export const backupLabels = {
     default: '48h',
     help: 'Keep all snapshots younger than this, and the newest older snapshot, regardless of the retention policy',
     guide: 'backup.md',
-    level: 5,
   }),
   image: labelRow(`${main}.image`, matching(/^\w[\w.:/@-]*$/, 'the name of an image'), {
     on: 'cluster',
@@ -180,7 +172,6 @@ export const backupLabels = {
     default: 'restic/restic:0.18.1',
     namesImage: true,
     guide: 'backup.md',
-    level: 4,
   }),
   network: labelRow(`${main}.network`, oneOf('bridge', 'host'), {
     on: 'cluster',
@@ -188,7 +179,6 @@ export const backupLabels = {
     help: 'Network of the backup container; with host, anyone who can set a repository can reach local ports of the node',
     default: 'bridge',
     guide: 'backup.md',
-    level: 4,
   }),
 };
 
@@ -217,10 +207,8 @@ function whyNoBackups({ Labels, Mode }: ServiceSpec): string | undefined {
   const missing = needed.find(({ name }) => Labels[name] === undefined);
   if (missing !== undefined && Labels[main] !== inherited) return `needs the label ${missing}`;
   if (!Mode?.GlobalJob && volumePlacementOf(Labels) !== 'ignore') return undefined;
-  return untrackedRefusal;
+  return `is not supported for global jobs or services with ${volumePlacementLabel}=ignore, because Shoal does not track their data`;
 }
-
-export const untrackedRefusal = `is not supported for global services or services with ${volumePlacementLabel}=ignore, because Shoal does not track their data`;
 
 /** Whether a service's own labels ask for backups. `backupLabelsOf` also knows the cluster's. */
 export const hasBackups = (labels: LabelMap | undefined): boolean => (labels?.[main] ?? optedOut) !== optedOut;

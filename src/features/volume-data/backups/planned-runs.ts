@@ -12,7 +12,7 @@ const retryDelays_min = [1, 5, 15, 60, 240];
 
 const timeText = (time_ms: number | undefined) => (time_ms === undefined ? '' : new Date(time_ms).toISOString());
 
-/** Undefined also for a malformed schedule, which a manager of an older release may have accepted. */
+/** Undefined also for a malformed schedule, such as one whose time zone this manager does not know. */
 function timesOf({ Schedule, Timezone }: Pick<VolumeBackup, 'Schedule' | 'Timezone'>): PlannedTimes | undefined {
   try {
     return Schedule === '' ? undefined : parseSchedule(Schedule, Timezone);

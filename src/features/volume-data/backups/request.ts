@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { nodeReferenceByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
@@ -12,7 +11,6 @@ import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { recordOf } from './controller.js';
 import { backupLabels } from './labels.js';
-import { whyTooOld } from './old-nodes.js';
 import { clearPartlyRestored } from './partial-restores.js';
 import { withLabels } from './planned-runs.js';
 import { obstacleTo } from './runs.js';
@@ -57,8 +55,7 @@ export function requestBackup(
   const isUsual =
     labelled !== undefined && request.repository === undefined && isDeepStrictEqual(Command, usualCommand);
   const isInClusterRepository = labelled && !request.repository && usesClusterSettings(labelled.service.Spec);
-  const IsByStackToken =
-    !isUsual && request.isByStackToken && isInClusterRepository && isEnabled('direct-backups', view.cluster());
+  const IsByStackToken = !isUsual && request.isByStackToken && isInClusterRepository;
   const hasRetention = isUsual || (IsByStackToken && !isRetentionSuspended(view, recordOf(view, labelled.subject)));
   const settings = {
     Repository,
@@ -77,8 +74,6 @@ export function requestBackup(
   }
   const obstacle = obstacleTo(view, known);
   if (obstacle !== undefined) throw new ShoalError('failed-precondition', `cannot back up ${name}: ${obstacle}`);
-  if (IsAccepted && (whyTooOld(view, known.NodeID) || !isEnabled('volume-recovery', view.cluster())))
-    throw new ShoalError('not-supported', "--accept needs shoal 0.4.0 or newer on all managers and the volume's node");
   const Run = complete('BackupRun', { ID: newID(random), RequestedAt: new Date(now_ms).toISOString(), ...settings });
   const record = { ...known, Run: { ...Run, IsAccepted, ...(IsByStackToken && { IsByStackToken }) } };
   const accepted = IsAccepted ? clearPartlyRestored(view, known.NodeID, known.Volumes) : [];

@@ -2,7 +2,6 @@ import { closedVolumes, holdsTasks, isUnderWay } from '../../../manager/volumes/
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
@@ -15,15 +14,12 @@ import type { View } from '../../../store/view.js';
 import { replicaName, tasksOfGroup } from '../changes/group.js';
 import { nodeObstacle } from '../changes/obstacles.js';
 import { volumeDataLabels } from '../labels.js';
-import { damagedRepositoryText } from '../machine/backup-machine.js';
 import { stagedVolumes } from '../machine/volume-paths.js';
 import { directoryObstacle } from '../mounts/aliased-volumes.js';
-import { repositoryObstacle } from '../mounts/separate-directories.js';
 import { awaitsVolumeBackups, imagesToSave, stateKeepWithin_ms } from './cluster-state.js';
 import { pendingRemovals } from './deferred-retention.js';
 import { historiesOf } from './history.js';
 import { backupLabels, isFolder } from './labels.js';
-import { whyTooOld } from './old-nodes.js';
 import { partialRestoreSuspicion } from './partial-restores.js';
 import { overdueAfter } from './planned-runs.js';
 import { backupSelection, directBackupOffer } from './selection.js';
@@ -31,7 +27,7 @@ import { seriesOf } from './series.js';
 import { isCoveredImplicitly } from './settings.js';
 import { isClusterState } from './state-snapshots.js';
 import { type BackupSubject, isDumpOnly } from './subjects.js';
-import { damageOf, isRetentionSuspended, repositoryCheckOf } from './verification/checks.js';
+import { damageOf, isRetentionSuspended } from './verification/checks.js';
 
 // A run waits, then has work on the node of its volumes, then ends. The controller removes the work and the staged copy once no run names them.
 
@@ -57,12 +53,8 @@ export function watchRun(view: View, record: VolumeBackup, run: BackupRun, now: 
   // A snapshot that is saved is good, whatever happens afterwards.
   const fail = (why: string) =>
     endRun(record, run, now, { ...saved, Error: snapshot ? `older backups were not removed: ${why}` : why });
-  if (State === 'done' && snapshot !== undefined) {
-    const tooOld = Object.keys(run.Keep).length > Object.keys(work!.Backup!.Keep).length && whyTooOld(view, run.NodeID);
-    return tooOld
-      ? fail(`${tooOld} to keep recent snapshots`)
-      : endRun(record, run, now, { ...saved, Error: Suspicion || Damage ? '' : Warning });
-  }
+  if (State === 'done' && snapshot !== undefined)
+    return endRun(record, run, now, { ...saved, Error: Suspicion || Damage ? '' : Warning });
   if (run.IsCancelled) return fail('it was cancelled');
   const holding = changesOf(view, record).find(holdsTasks);
   if (holding !== undefined)
@@ -97,9 +89,7 @@ export function startRun(
   if (change !== undefined) return awaiting(`the end of a ${change.Kind}`);
   const obstacle = obstacleTo(view, record);
   if (obstacle !== undefined) return fail(obstacle);
-  const [tooOld, IsRepositoryDamaged] = [whyTooOld(view, record.NodeID), damageOf(view, record) !== ''];
-  if (tooOld && IsRepositoryDamaged && !repositoryCheckOf(view, record)?.IsRepaired)
-    return fail(`${damagedRepositoryText}; to back up meanwhile, ${tooOld}`);
+  const IsRepositoryDamaged = damageOf(view, record) !== '';
   if (awaitsVolumeBackups(view, record, isDue)) return awaiting('the backups of volumes');
   const { NodeID, Stack } = record;
   const { Repository, Command, IsAccepted, IsByStackToken } = run;
@@ -111,8 +101,7 @@ export function startRun(
   if (onNode.some(({ Backup }) => !hasLimit || Backup?.Series === Series) || !isDue(nextTurn_ms(onNode, now)))
     return awaiting(`another backup on ${nodeNameByID(view, NodeID)}`);
   const hasHadOne = hasHadBackups(record, Repository?.Location ?? '');
-  const mayFollow = !tooOld && settingOf('backup-follows-move', view.cluster()) === 'on'; // otherwise a missing repository fails the backup, as in 0.3.0
-  const hasMovedAway = mayFollow && hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
+  const hasMovedAway = hasHadOne && isFolder(record.Location) && record.LastGood!.NodeID !== NodeID;
   const ExpectsRepository = hasHadOne && !hasMovedAway;
   // Two that create one repository at once would damage it: restic has no lock for that.
   const mayCreateIt = (work: VolumeWork) =>
@@ -122,8 +111,6 @@ export function startRun(
   if (TaskID === undefined)
     return fail(`no task of ${record.ServiceName || 'a service'} is running, so the backup command cannot run`);
   const { Direct, Excluded } = isDump ? { Direct: [], Excluded: [] } : backupSelection(view, record);
-  const lacksSelection = Direct.length + Excluded.length > 0 && whyTooOld(view, NodeID, 'direct-backups');
-  if (lacksSelection) return fail(`${lacksSelection} for direct backups and excluded paths`);
   const needsCopy = !isDump && stagedVolumes(record.Volumes, Direct, Excluded).length > 0;
   const MaxPauseMilliseconds = maxPause_ms(view, record);
   const ID = newID();
@@ -133,9 +120,7 @@ export function startRun(
     Mountpoint: '',
   }));
   const keepWithin_ms = clusterSetting(backupLabels.keepWithin, view.cluster());
-  const wouldRemoveMore =
-    (tooOld && keepWithin_ms > 0) || (IsByStackToken && whyTooOld(view, NodeID, 'direct-backups'));
-  const Keep = wouldRemoveMore || isRetentionSuspended(view, record) ? {} : run.Keep;
+  const Keep = isRetentionSuspended(view, record) ? {} : run.Keep;
   const work = complete('VolumeWork', {
     ...{ ID, Action: 'backup', NodeID, Stack, Volumes, CopyID: needsCopy ? ID : '', Repository },
     Backup: {
@@ -216,11 +201,7 @@ export function obstacleTo(view: View, subject: BackupSubject): string | undefin
       ? `no task has run with the volume ${name} on ${where} yet`
       : (unconfirmedExclusion(view, volume)?.why.text ?? directoryObstacle(view, name));
   };
-  return (
-    nodeObstacle(node) ??
-    repositoryObstacle(view, node, subject.Volumes) ??
-    subject.Volumes.map(obstacleOf).find((obstacle) => obstacle !== undefined)
-  );
+  return nodeObstacle(node) ?? subject.Volumes.map(obstacleOf).find((obstacle) => obstacle !== undefined);
 }
 
 /** The mark is cleared a moment after the first task has started. */

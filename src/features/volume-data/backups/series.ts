@@ -11,7 +11,7 @@ const idLength = 8;
  * so that the empty database of a new one pushes no snapshot of the former one out.
  */
 export function seriesOf(view: View, subject: BackupSubject, isDump: boolean): string {
-  // Anonymous volumes come and go with images, and the snapshots of 0.3.0 lack them.
+  // Anonymous volumes come and go with images, and a snapshot may lack them.
   const named = subject.Volumes.filter((name) => !parseAnonymousName(name));
   return `${ownerOf(view, subject)}:${(named.length > 0 ? named : subject.Volumes).join('+')}${isDump ? ':dump' : ''}${clusterPart(view)}`;
 }

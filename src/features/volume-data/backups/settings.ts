@@ -1,6 +1,4 @@
-import { settingOf } from '../../../model/defaults/settings.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { LabelMap } from '../../../model/labels/label-row.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { secretNamesFor, stackLabel, stackOf } from '../../../model/service/stack-label.js';
@@ -19,22 +17,15 @@ export const isCoveredImplicitly = (spec: ServiceSpec | null | undefined): boole
 export const usesClusterSettings = (spec: ServiceSpec | null | undefined): boolean =>
   (backupLabels.times.read(spec?.Labels) ?? inherited) === inherited;
 
-/** Whether backups can have the service's volumes. With older defaults, a global service must ask for that. */
-export function canBeCovered(view: View, spec: ServiceSpec): boolean {
-  if (spec.Mode?.GlobalJob || volumePlacementOf(spec.Labels) === 'ignore') return false;
-  if (spec.Mode?.Global && !isEnabled('direct-backups', view.cluster())) return false;
-  return (
-    !spec.Mode?.Global || !isCoveredImplicitly(spec) || settingOf('backup-global-services', view.cluster()) === 'on'
-  );
-}
+/** Whether backups can have the service's volumes. */
+export const canBeCovered = (spec: ServiceSpec): boolean =>
+  !spec.Mode?.GlobalJob && volumePlacementOf(spec.Labels) !== 'ignore';
 
 /** The effective labels of a service: its own, with the cluster's settings under the names of a service's. Undefined if it has no backups. */
 export function backupLabelsOf(view: View, spec: ServiceSpec | null | undefined): LabelMap | undefined {
   if (!spec || !usesClusterSettings(spec)) return hasBackups(spec?.Labels) ? spec?.Labels : undefined;
   const cluster = view.cluster();
-  if (!cluster?.Spec?.Labels[clusterBackupLabels.times.name] || !isEnabled('volume-recovery', cluster))
-    return undefined;
-  if (!canBeCovered(view, spec)) return undefined;
+  if (!cluster?.Spec?.Labels[clusterBackupLabels.times.name] || !canBeCovered(spec)) return undefined;
   const { passphrase: _, ...settings } = clusterBackupSettings(cluster.Spec.Labels);
   const renamed = Object.entries(settings).map(([key, text]) => [
     backupLabels[key as keyof typeof settings].name,

@@ -32,7 +32,7 @@ export function isAlternative(one: Subject, other: Subject): boolean {
   );
 }
 
-/** A snapshot of 0.3.0 names no history. It belongs to one that had begun by its time. */
+/** A snapshot that names no history belongs to one that had begun by its time. */
 function isInHistory({ Histories, Time }: BackupSnapshot, volume: string, history: string | undefined): boolean {
   if (history === undefined) return true;
   return Histories[volume] === undefined ? Date.parse(Time) >= Date.parse(history) : Histories[volume] === history;
@@ -51,10 +51,10 @@ export function findSuspicion(
   { snapshots, formerNode, mayBeEmpty, known }: Baseline,
 ): string {
   if (known) return known;
-  // A move by 0.3.0 has begun a history too, so its snapshots only tell by their size.
+  // A snapshot without histories may be from before a move, so only its size tells.
   const isUntagged = (one: BackupSnapshot) => one.Series === snapshot.Series && Object.keys(one.Histories).length === 0;
   const previous = snapshots.findLast((one) => sharesHistory(one, snapshot) || isUntagged(one));
-  // Messages that were accepted come again with other times and counts. Those from before 0.5.0 still have what only looks like a secret.
+  // Messages that were accepted come again with other times and counts. A stored message may be unmasked.
   const [errors, accepted] = [snapshot, previous].map((one) =>
     maskOutput(one?.DumpErrors ?? '', []).replace(/\d+/g, ''),
   );
@@ -93,7 +93,7 @@ export function snapshotWarnings(snapshots: readonly BackupSnapshot[], chosen: B
   if (!isGood(chosen)) return [`snapshot ${snapshotTitle(chosen)} looks wrong: ${chosen.Suspicion}`];
   if (!isGood(newest))
     return [`skipped the newer snapshot ${snapshotTitle(newest)}, which looks wrong: ${newest.Suspicion}`];
-  // Those of 0.3.0 were never judged.
+  // Snapshots without histories were never judged.
   const unjudged = alternatives.filter(({ Histories }) => Object.keys(Histories).length === 0);
   const larger = unjudged.includes(chosen) && unjudged.findLast(({ Size }) => describeShrinkage('', Size, chosen.Size));
   return larger ? [`snapshot ${snapshotTitle(chosen)} has less than half the size of ${snapshotTitle(larger)}`] : [];

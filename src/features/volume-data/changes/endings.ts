@@ -88,7 +88,7 @@ export function completeChange(view: View, change: VolumeChange, now: number): O
   return operations;
 }
 
-/** A copy of 0.3.0 names none; as a standby it has those of its source. */
+/** A standby copy that names no histories has those of its source. */
 function arrivingHistories(view: View, change: VolumeChange): Record<string, string> {
   const copy = view.get('VolumeCopy', change.CopyID);
   const isOfSource = change.Kind === 'move' || copy?.Purpose === 'standby';

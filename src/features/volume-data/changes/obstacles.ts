@@ -1,36 +1,24 @@
 import { isUnderWay, replacesData, replicaOf } from '../../../manager/volumes/changes.js';
-import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
-import { currentData } from '../../../manager/volumes/replica-data.js';
-import { reportsVolumes, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
+import { volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
 import { unplaceableOn } from '../../../manager/volumes/trial-placement.js';
 import { unconfirmedExclusion } from '../../../manager/volumes/volume-checks.js';
-import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Random } from '../../../model/random.js';
 import { volumePlacementLabel } from '../../../model/service/local-volumes.js';
 import type { Node, VolumeDescription } from '../../../model/types.js';
-import { isDirectoryName, parseAnonymousName } from '../../../model/volume/aliases.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
-import { volumeDataLabels } from '../labels.js';
 import { strandedDirectories, unpinCommand } from '../lost/stranded-directories.js';
 import { directoryObstacle, unmanagedDirectoriesOf } from '../mounts/aliased-volumes.js';
 import { inclusionAdvice } from '../mounts/host-files.js';
-import { repositoryObstacle } from '../mounts/separate-directories.js';
-import { isDisposable, writableMountsOf } from '../mounts/writable-mounts.js';
 import { groupsOn, type MovingGroup, replicaName, tasksOfGroup } from './group.js';
 
 // Why a change cannot be made: each function returns a sentence for users, or undefined.
 
-const upgradeNeed = () => `needs shoal ${versionOfLevel(levelOf('volume-data'))} or newer`;
-
 export function nodeObstacle(node: Node): string | undefined {
-  if (node.Status?.State !== 'ready') return `${nodeDisplayName(node)} is down`;
-  if (supportedLevelOf(node) >= levelOf('volume-data')) return undefined;
-  return `${nodeDisplayName(node)} ${upgradeNeed()}`;
+  return node.Status?.State === 'ready' ? undefined : `${nodeDisplayName(node)} is down`;
 }
 
 /** The default placement is `keep` too; only one that is written out forbids moves. */
@@ -39,27 +27,6 @@ export function labelObstacle(view: View, { uses }: MovingGroup): string | undef
   const kept = uses.find(({ ServiceName }) => view.byName('Service', ServiceName)?.Spec?.Labels[name] === 'keep');
   return kept && `${kept.ServiceName} has the label ${name}=keep`;
 }
-
-/** An older source would delete the anonymous volumes of the tasks that leave it, and an older target would not mount them. */
-export function anonymousObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
-  const older = [from, to].find((node) => !supportsAliases(node));
-  if (older === undefined) return undefined;
-  const [mounted] = tasksOfGroup(view, from.ID, group)
-    .filter(({ JobIteration }) => JobIteration === null)
-    .filter(({ ServiceName }) => clusterSetting(volumeDataLabels.anonymous, view.cluster(), ServiceName) === 'keep')
-    .flatMap((task) => writableMountsOf(view, task).filter(({ kind }) => kind === 'anonymous'));
-  const target = (
-    mounted ??
-    group.names
-      .filter((name) => !isDisposable(view, name))
-      .map(parseAnonymousName)
-      .find(Boolean)
-  )?.target;
-  return target && `its task has an anonymous volume at ${target}, ${aliasNeed(older)}`;
-}
-
-const aliasNeed = (node: Node) =>
-  `for which ${nodeDisplayName(node)} needs shoal ${versionOfLevel(levelOf('volume-recovery'))} or newer`;
 
 export function sourceObstacle(view: View, from: Node, group: MovingGroup): string | undefined {
   const node = nodeDisplayName(from);
@@ -115,7 +82,7 @@ function strangerObstacle(view: View, from: Node, group: MovingGroup): string | 
 /** What has to do with names. A volume that the node is setting aside is none: the move waits for that. */
 export function targetObstacle(view: View, from: Node, to: Node, group: MovingGroup): string | undefined {
   const copied = [...view.list('VolumeCopy')].filter(({ NodeID }) => NodeID === to.ID).flatMap(volumeNamesOf);
-  return nameObstacle(view, from, to, group, copied) ?? repositoryObstacle(view, to, group.names);
+  return nameObstacle(view, from, to, group, copied);
 }
 
 /** `replaceable`: the names under which the target may have data that was given up. */
@@ -135,7 +102,6 @@ function nameObstacle(
     }
   }
   for (const name of group.names) {
-    if (isDirectoryName(name) && !supportsAliases(to)) return `${name} is a host directory, ${aliasNeed(to)}`;
     const volume = view.volumeOn(to.ID, name);
     if (volume?.Description?.Alias?.Directory && !groupsOn(view, to.ID).some(({ names }) => names.includes(name)))
       continue;
@@ -161,26 +127,11 @@ export function replacementObstacle(
     const other = from ? undefined : [...view.volumesNamed(name)].find(({ IsGivenUp }) => !IsGivenUp);
     if (other !== undefined) return `${nodeNameByID(view, other.NodeID)} has a volume ${name}`;
   }
-  const withRepository = repositoryObstacle(view, to, names);
-  if (withRepository !== undefined) return withRepository;
-  const unreported = from ? undefined : unreportedObstacle(view, names);
-  if (unreported !== undefined) return unreported;
   const stranger = from?.Status?.State === 'ready' ? strangerObstacle(view, from, group) : undefined;
   if (stranger !== undefined || from?.ID === to.ID) return stranger;
   const left = group.names.find((name) => !names.includes(name));
   if (left !== undefined) return `its tasks need the volume ${left} too, which would stay on ${nodeDisplayName(from!)}`;
   return (from && strandedObstacle(view, from, group)) ?? nameObstacle(view, from ?? to, to, group, names);
-}
-
-/** A node with an older version reports no volumes, although replicas have their data there. */
-function unreportedObstacle(view: View, names: readonly string[]): string | undefined {
-  for (const { nodeID, source, replica, isLocal } of currentData(view).values()) {
-    const node = view.get('Node', nodeID);
-    if (node === undefined || !isLocal || reportsVolumes(view, node)) continue;
-    const name = volumeNamesByNode(view, source, replica)(nodeID);
-    if (names.includes(name)) return `${nodeDisplayName(node)} has the volume ${name}, and ${upgradeNeed()}`;
-  }
-  return undefined;
 }
 
 /** Another change that is under way, and takes these volumes, or brings some of their names to the target. */

@@ -12,7 +12,6 @@ import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { groupOfVolume, groupsOn, type MovingGroup } from './group.js';
 import {
-  anonymousObstacle,
   labelObstacle,
   nodeObstacle,
   pinnedObstacle,
@@ -109,7 +108,6 @@ function moveOf(planning: Planning, group: MovingGroup, wanted: Node | undefined
     (node) =>
       nodeObstacle(node) ??
       rivalObstacle(view, from, node, group) ??
-      anonymousObstacle(view, from, node, group) ??
       targetObstacle(view, from, node, group) ??
       placementObstacle(view, node, group, planning.now_ms, random),
   );

@@ -2,7 +2,6 @@ import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { isCopyReported, isPromotable } from '../../../manager/volumes/standby.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { type Random, seededRandom } from '../../../model/random.js';
@@ -18,9 +17,7 @@ import type {
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import { withGlobalUses } from '../backups/global-services.js';
-import { whyTooOld } from '../backups/old-nodes.js';
 import { directoryObstacle, withDirectory } from '../mounts/aliased-volumes.js';
-import { isDisposable } from '../mounts/writable-mounts.js';
 import { groupOfVolumes } from './group.js';
 import { nodeObstacle, placementObstacle, replacementObstacle, rivalObstacle } from './obstacles.js';
 import { candidateNodes, firstFit } from './targets.js';
@@ -113,12 +110,7 @@ function replacementOf(
   const group = groupOfVolumes(view, from?.ID ?? '', names);
   const groupOn = ({ ID }: Node) =>
     withGlobalUses(view, group, { Kind: fields.Kind!, FromNodeID: from?.ID ?? '', ToNodeID: ID });
-  const emptyOn = (node: Node) =>
-    group.names
-      .filter((name) => !names.includes(name))
-      .filter(
-        (name) => mayStartEmpty(view, from, name, fields.Stack) || (node.ID !== from?.ID && isDisposable(view, name)),
-      );
+  const empty = group.names.filter((name) => !names.includes(name) && mayStartEmpty(view, from, name, fields.Stack));
   // Where the data is lost anyway, its restore need not wait for files that the owner has yet to provide.
   const needsHostPaths = fields.Kind === 'promotion' || from?.Status?.State === 'ready';
   const to = firstFit(
@@ -126,9 +118,8 @@ function replacementOf(
     group,
     (node) =>
       nodeObstacle(node) ??
-      (fields.Restore?.InPlace ? whyTooOld(view, node.ID, 'direct-backups') : undefined) ??
       rivalObstacle(view, from, node, group) ??
-      replacementObstacle(view, from, node, [...names, ...emptyOn(node)], groupOn(node)) ??
+      replacementObstacle(view, from, node, [...names, ...empty], groupOn(node)) ??
       (node.ID === from?.ID ? undefined : placementObstacle(view, node, group, now_ms, random, needsHostPaths)),
   );
   if (typeof to === 'string') return to;
@@ -141,7 +132,7 @@ function replacementOf(
       isNew(volume) ? { ...volume, Alias: undefined } : withDirectory(view, volume),
     ),
     Uses: groupOn(to).uses,
-    EmptyVolumes: emptyOn(to),
+    EmptyVolumes: empty,
     FromNodeID: from?.ID ?? '',
     ToNodeID: to.ID,
     Phase: 'waiting',
@@ -154,7 +145,7 @@ function replacementOf(
 function mayStartEmpty(view: View, from: Node | undefined, name: string, stack = ''): boolean {
   const volume = view.volumeOn(from?.ID ?? '', name);
   const isLost = from?.Status?.State !== 'ready' || volume?.IsMissing === true;
-  return isLost && (volume?.Owner?.Stack ?? stack) === stack && isEnabled('volume-recovery', view.cluster());
+  return isLost && (volume?.Owner?.Stack ?? stack) === stack;
 }
 
 const listOf = (owner: Pick<VolumeCopy, 'Volumes'>) => joinedNames(volumeNamesOf(owner), 'and');

@@ -8,7 +8,6 @@ import type { ApiType } from '../../../model/encoding/api-type.js';
 import type { VolumeCopyDetails, VolumeCopyList } from '../../../model/types.js';
 import { shortTime } from '../../../model/wording.js';
 import { shownVolumes } from '../move-words.js';
-import { explainOldDaemon } from './move-client.js';
 
 const nodeFlag = textFlag('node', 'Remove only the copy on this node', { values: 'node' });
 const forceFlag = booleanFlag('force', 'Remove the copy even if it may be the last copy of a lost volume', {
@@ -24,9 +23,7 @@ export const volumeDiscard = withPathOperands({
   usage: '[OPTIONS] VOLUME [VOLUME...]',
   flags: [forceFlag, nodeFlag],
   async run(context, values, references) {
-    const { Copies = [] } = await context.client
-      .get<ApiType<VolumeCopyList>>('/shoal/volume-copies')
-      .catch((thrown) => explainOldDaemon(context, thrown));
+    const { Copies = [] } = await context.client.get<ApiType<VolumeCopyList>>('/shoal/volume-copies');
     const node = values.get(nodeFlag);
     const nodeID = node && (await getNode(context, node)).ID;
     const copies = Copies.filter((one) => !one.IsDiscarded && (!nodeID || one.NodeID === nodeID));

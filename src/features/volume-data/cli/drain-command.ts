@@ -2,22 +2,21 @@ import { objectPath } from '../../../cli/base/client/client.js';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { CliError, DaemonError, forEachReference } from '../../../cli/base/errors.js';
+import { CliError, forEachReference } from '../../../cli/base/errors.js';
 import { interruptible } from '../../../cli/base/interrupt.js';
 import { dryRunFlag, dryRunQuery, printPreview } from '../../../cli/base/output/dry-run.js';
 import { createProgressLines, silentLines } from '../../../cli/base/output/progress-lines.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { formatDuration, parseDuration } from '../../../cli/base/output/units.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
-import { printCostOfDrain, updateNodes } from '../../../cli/node/common.js';
+import { printCostOfDrain } from '../../../cli/node/common.js';
 import { waitUntilDrained } from '../../../cli/node/drain.js';
-import type { Node } from '../../../model/api-types.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
 import { joinedNames } from '../../../model/text.js';
 import type { NodeDrain } from '../../../model/types.js';
 import { hasEnded, shownVolumes } from '../move-words.js';
 import { cancelMoves, followMoves, reportMoves } from './follow-moves.js';
-import { lacksMoves, type Move, rateFlag } from './move-client.js';
+import { type Move, rateFlag } from './move-client.js';
 import { planText, volumesOfMove } from './move-texts.js';
 
 const timeoutFlag = valueFlag('timeout', 'duration', 'Fail if the node still runs tasks after this time', (text) => {
@@ -102,15 +101,10 @@ async function drain(
   { body, dryRun }: DrainOptions,
 ): Promise<ApiType<NodeDrain>> {
   const query = dryRun === undefined ? {} : dryRunQuery;
-  let answer: ApiType<NodeDrain>;
-  try {
-    answer = await context.client.post(objectPath('shoal/nodes', reference, 'drain'), { query, body });
-  } catch (thrown) {
-    if (!lacksMoves(thrown) && !(thrown instanceof DaemonError && thrown.code === 'not-supported')) throw thrown;
-    const drained = ({ Spec }: Node) => ({ ...Spec, Availability: 'drain' as const });
-    await updateNodes(context, [reference], drained, () => reference, dryRun);
-    return {};
-  }
+  const answer = await context.client.post<ApiType<NodeDrain>>(objectPath('shoal/nodes', reference, 'drain'), {
+    query,
+    body,
+  });
   const { Moves = [], Kept = [], Preview = {} } = answer;
   if (dryRun === 'json') {
     context.out.write(`${JSON.stringify(answer, undefined, 4)}\n`);

@@ -9,7 +9,7 @@ import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { getNode } from '../../../cli/node/common.js';
 import type { ChangeKind } from '../../../model/types.js';
 import { hasEnded } from '../move-words.js';
-import { explainOldDaemon, type Move, pathOfMove } from './move-client.js';
+import { type Move, pathOfMove } from './move-client.js';
 import { failureText, planText, successText, titleOfMove } from './move-texts.js';
 
 // A move here is a change of any kind: also a promotion or a restore.
@@ -107,9 +107,7 @@ export async function cancelChange(
   from: string | undefined,
   lines: ProgressLines,
 ): Promise<void> {
-  const { Moves } = await context.client
-    .get<{ Moves: Move[] }>('/shoal/volume-moves')
-    .catch((thrown) => explainOldDaemon(context, thrown));
+  const { Moves } = await context.client.get<{ Moves: Move[] }>('/shoal/volume-moves');
   const nodeID = from && (await getNode(context, from)).ID;
   const found = Moves.filter(
     (move) =>

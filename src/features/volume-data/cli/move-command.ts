@@ -7,7 +7,7 @@ import { createProgressLines, silentLines } from '../../../cli/base/output/progr
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { withPathOperands } from '../../../cli/volume/path-operands.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
-import { explainOldDaemon, type Move, rateFlag } from './move-client.js';
+import { type Move, rateFlag } from './move-client.js';
 
 const cancelFlag = booleanFlag('cancel', 'Cancel the move in progress');
 const fromFlag = textFlag('from', 'Node that has the volume, if the name exists on several nodes', { values: 'node' });
@@ -33,7 +33,7 @@ export const volumeMove = withPathOperands({
         if (thrown instanceof DaemonError && thrown.code === 'unavailable') return (await patiently(context, send))!;
         if (thrown instanceof DaemonError && thrown.code === 'invalid-argument' && from === undefined)
           throw new CliError(thrown.message.replace(/give its node or its ID$/, 'choose one with --from'));
-        return explainOldDaemon(context, thrown);
+        throw thrown;
       });
     if (dryRun !== undefined) return printPlan(context, await start(), dryRun);
     const begin = async () => {

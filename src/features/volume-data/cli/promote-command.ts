@@ -7,7 +7,7 @@ import { createProgressLines, silentLines } from '../../../cli/base/output/progr
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { withPathOperands } from '../../../cli/volume/path-operands.js';
 import { cancelChange, followToEnd, printPlan } from './follow-moves.js';
-import { explainOldDaemon, type Move } from './move-client.js';
+import type { Move } from './move-client.js';
 import { replacementText } from './move-texts.js';
 
 const cancelFlag = booleanFlag('cancel', 'Cancel the promotion in progress');
@@ -34,7 +34,7 @@ export const volumePromote = withPathOperands({
       send().catch(async (thrown) => {
         // The node that is lost may have been the leader.
         if (thrown instanceof DaemonError && thrown.code === 'unavailable') return (await patiently(context, send))!;
-        return explainOldDaemon(context, thrown);
+        throw thrown;
       });
     if (dryRun !== undefined) return printPlan(context, await start(), dryRun);
     const begin = async () => {

@@ -1,20 +1,18 @@
 import { serviceProblem } from '../../../manager/status/judgement.js';
-import { dataDirectoriesOf, hostPathOn, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
+import { hostDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
 import type { Problem } from '../../../model/status/report.js';
-import type { Service, ServiceSpec } from '../../../model/types.js';
+import type { ServiceSpec } from '../../../model/types.js';
 import { isPathWithin, labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import { failoverLabelName, failsOver } from '../../../model/volume/failover.js';
 import { hostMountsOf, unpinnedLabel } from '../../../model/volume/host-mounts.js';
 import type { View } from '../../../store/view.js';
 import { inclusionAdvice } from '../mounts/host-files.js';
-import { hasBackupsOrCopies } from '../mounts/track-mounts.js';
-import { latestTasksOf } from '../mounts/writable-mounts.js';
 
 /** Why automatic failover cannot work while bind mounts keep the service on its node. */
 export function failoverObstacle(view: View, spec: ServiceSpec): string | undefined {
   if (!failsOver(spec.Labels)) return undefined;
-  const directories = dataDirectoriesOf(view, spec).filter(
+  const directories = hostDirectoriesOf(view, spec).filter(
     ({ path }) => !labelledDirectoriesOf(spec.Labels).includes(path),
   );
   for (const { path, isManaged } of directories) {
@@ -32,27 +30,11 @@ export function failoverObstacle(view: View, spec: ServiceSpec): string | undefi
   return undefined;
 }
 
-/** Why pinning its bind mounts would break the service's failover, backups or copies. */
-export function pinningDependency(view: View, service: Service): string | undefined {
-  const spec = service.Spec!;
-  const obstacle = failoverObstacle(view, spec);
-  if (obstacle) return `Its automatic failover would be blocked, because ${obstacle}.`;
-  if (!hasBackupsOrCopies(view, service)) return undefined;
-  const nodeIDs = [...latestTasksOf(view, service).values()].map(({ NodeID }) => NodeID);
-  const unknown = dataDirectoriesOf(view, spec)
-    .filter(({ path, isManaged }) => isManaged && !labelledDirectoriesOf(spec.Labels).includes(path))
-    .find(({ path }) => nodeIDs.some((id) => (hostPathOn(view, id, path)?.Kind ?? 'unknown') === 'unknown'));
-  return (
-    unknown &&
-    `Its backups or copies would include ${unknown.path}, and fail unless that is a directory. Its node has not reported that yet, and may need an upgrade.`
-  );
-}
-
 export function blockedFailovers(view: View): Problem[] {
   return [...view.list('Service')].flatMap((service) => {
     const spec = service.Spec!;
     const Details = failoverObstacle(view, spec);
-    if (!Details || !pinsHostPaths(view, spec.Name)) return [];
+    if (!Details) return [];
     return serviceProblem('volume-failover-blocked', service, {
       Severity: 'warning',
       Message: `${spec.Name} cannot fail over automatically`,

@@ -15,7 +15,6 @@ const maxLoss = labelRow('shoal.volume.max-loss', durationBetween('30s', '336h')
   help: 'Maximum data loss that automatic failover accepts, as a duration',
   default: '15m',
   guide: 'failover.md#set-up-automatic-failover',
-  level: 4,
   main: failoverLabelName,
 });
 
@@ -35,7 +34,6 @@ export const failoverLabels = {
     help: 'Failover mode: "auto" promotes a standby copy when the node with the volumes is lost, and runs the tasks under a lease',
     default: 'manual',
     guide: 'failover.md#set-up-automatic-failover',
-    level: 4,
     conflict: conflictOfFailover,
   }),
   maxLoss,

@@ -14,7 +14,7 @@ import type { View } from '../../../store/view.js';
 import { groupsOn, leaseOfGroup, liveTasksOf, type MovingGroup, tasksOfGroup } from '../changes/group.js';
 import { promotionOf } from '../changes/plan-replacement.js';
 import { leftOutMounts } from '../mounts/left-out.js';
-import { isDisposable, writableMountsOf } from '../mounts/writable-mounts.js';
+import { writableMountsOf } from '../mounts/writable-mounts.js';
 import { failoverLabels } from './labels.js';
 
 // Why the old task confirms no write after the new one's first: every task that can write to the volumes has a lease, and the promotion is created only
@@ -91,7 +91,7 @@ export function automaticPromotion(
     const change =
       copyObstacle(view, copy, maxLoss_ms, now_ms) ?? promotionOf(view, { copy, from: node }, now_ms, random);
     if (typeof change === 'string') reasons.push(change);
-    else if (change.EmptyVolumes.some((name) => !isDisposable(view, name)))
+    else if (change.EmptyVolumes.length > 0)
       reasons.push(`the copy lacks the volume ${change.EmptyVolumes.join(', ')}`);
     else return { ...change, MaxLossMilliseconds: maxLoss_ms };
   }

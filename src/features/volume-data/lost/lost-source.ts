@@ -1,7 +1,6 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { replacesData } from '../../../manager/volumes/changes.js';
 import { isBroughtAlong, rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
-import { reportsVolumes } from '../../../manager/volumes/task-volumes.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
 import type { OperationInit, VolumeChange } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
@@ -13,7 +12,7 @@ export function hasRejoinedWithData(view: View, change: VolumeChange): boolean {
   const successor = rejoinedNodes(view).get(change.FromNodeID);
   if (successor === undefined) return false;
   const isBack = (name: string) => isBroughtAlong(view, view.volumeOn(successor.ID, name), change.FromNodeID);
-  return !reportsVolumes(view, successor) || volumeNamesOf(change).some(isBack);
+  return volumeNamesOf(change).some(isBack);
 }
 
 /** Removed or reinstalled: it has no old copy to set aside, and that order would hit what was restored onto its machine. */

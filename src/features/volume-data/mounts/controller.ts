@@ -4,12 +4,11 @@ import { isTaskRunning } from '../../../manager/reconcile/slots/task-state.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { hostDirectoriesOf, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
-import { hasOtherMountAt, supportsAliases, tracksData } from '../../../manager/volumes/implicit-mounts.js';
+import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { namedMountsOf, namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
 import { removeVolume } from '../../../manager/volumes/volume-operations.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import { factsOf } from '../../../model/reasons/reasons.js';
@@ -43,7 +42,6 @@ import { isLastRecord, updateDirectoryAliases } from './project-directories.js';
 import { recordingSteps } from './record-contents.js';
 import { retireLeftovers, retireVolumes } from './retire-volumes.js';
 import { hasBackupsOrCopies, implicitLocations, type MountPlan, volumeAt } from './track-mounts.js';
-import { isDisposable } from './writable-mounts.js';
 
 /** A dry run has no nodes that would report volumes. */
 export const createMountController: FeatureController = ({ monotonic_ms }) => monotonic_ms && new MountController();
@@ -64,7 +62,6 @@ export class MountController implements Controller {
   }
 
   plan(view: View, now: number, random: Random): ControllerPlan {
-    if (!isEnabled('volume-recovery', view.cluster())) return { transactions: [] };
     const services = this.#changed
       ? [...this.#changed].flatMap((name) => view.byName('Service', name) ?? [])
       : [...view.list('Service')];
@@ -100,9 +97,7 @@ function affectedServices({ kind, before, after }: Change, view: View): string[]
     case 'NodePaths':
       return 'all';
     case 'Node':
-      return differs<Node>((one) => [supportsAliases(one), one.Status?.State, one.Spec?.Availability, one.SuccessorID])
-        ? 'all'
-        : undefined;
+      return differs<Node>((one) => [one.Status?.State, one.Spec?.Availability, one.SuccessorID]) ? 'all' : undefined;
     case 'Service': {
       if (!differs<Service>(({ Spec }) => Spec))
         return view.count('VolumeLocation') > 0 && differs<Service>((one) => one.UpdateStatus?.State) ? [] : undefined;
@@ -172,12 +167,12 @@ function updateLocations({ view }: MountPlan): OperationInit[] {
   });
 }
 
-/** A disposable volume is kept only until a task runs with it again. */
+/** Where a service has opted out of backups, a volume of unreported contents is kept only until a task runs with it again. */
 function shouldKeep(view: View, location: VolumeLocation, service: Service): boolean {
   if (location.Contents) return true;
   const isWanted = hasBackupsOrCopies(view, service) || !volumeAt(view, location)?.Description?.Alias;
   const hasOptedOut = !isWanted && backupLabels.times.read(service.Spec?.Labels) === optedOut;
-  if (!isDisposable(view, location.Volume) && !hasOptedOut) return location.IsKept || isWanted;
+  if (!hasOptedOut) return location.IsKept || isWanted;
   // In a restored cluster, the tasks of lost nodes are still on record as running.
   if (view.get('Node', location.NodeID)?.Status?.State === 'down') return Boolean(location.IsKept);
   const tasks = liveTasksOf(view, { ...location, Sources: [] });
@@ -207,13 +202,12 @@ function isObsolete(view: View, location: VolumeLocation, service: Service | und
       !(node && alias?.ProjectPath && isLastRecord(view, location, alias.Directory))
     );
   // Such a volume is retired instead.
-  const isRetirable = location.Contents || (!service && location.IsKept && isEnabled('data-guard', view.cluster()));
+  const isRetirable = location.Contents || (!service && location.IsKept);
   if (isRetirable && volume && !volume.IsMissing) return false;
   const previous = service?.PreviousSpec;
   const isForRollback = location.IsKept && previous && !hasOtherMountAt(previous.TaskTemplate, target);
   if (service && (!tracksData(service) || (hasOtherMountAt(TaskTemplate, target) && !isForRollback))) return true;
   if (service && volume && volume.Owner?.Stack !== stackOf(service)) return true;
-  if (alias && node && !supportsAliases(node) && !location.IsKept) return true; // it was downgraded
   if (!alias || view.volumeOn(location.NodeID, alias.Volume)) return false;
   return !location.IsKept || (service === undefined && !mustNotStartEmpty(view, volume));
 }

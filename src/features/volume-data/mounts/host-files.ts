@@ -1,4 +1,4 @@
-import { kindsOf, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
+import { kindsOf } from '../../../manager/volumes/host-directories.js';
 import type { Task } from '../../../model/types.js';
 import { volumeDirectoriesLabel } from '../../../model/volume/directories.js';
 import { uploadOf } from '../../../model/volume/project-mounts.js';
@@ -14,9 +14,9 @@ export const inclusionAdvice = (view: View, path: string): string =>
   isDataFile(view, path) ? dataFileAdvice : `list it in the label ${volumeDirectoriesLabel}`;
 
 /** Whether a writable bind mount is an uploaded file, a configuration file or a socket. One that was empty or binary counts as data. */
-export function holdsNoData(view: View, { Spec, ServiceName }: Task, path: string, target: string): boolean {
+export function holdsNoData(view: View, { Spec }: Task, path: string, target: string): boolean {
   if (isDataFile(view, path)) return false;
   const kinds = kindsOf(view, path);
   if (uploadOf(Spec!, target)?.isFile) return true;
-  return pinsHostPaths(view, ServiceName) && (kinds.has('file') || kinds.has('special'));
+  return kinds.has('file') || kinds.has('special');
 }

@@ -1,6 +1,5 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { OperationInit, Service, Task, Volume } from '../../../model/types.js';
@@ -16,7 +15,7 @@ import { latestTasksOf, writableMountsOf } from './writable-mounts.js';
  */
 export function heirOfVolume(view: View, volume: Volume): string | undefined {
   const [all, owner] = [wholeView(view), volume.Owner?.Stack];
-  if (!owner || !isEnabled('data-guard', all.cluster())) return undefined;
+  if (!owner) return undefined;
   const uses = [...all.tasksOfNode(volume.NodeID)].filter(isDesiredUp).flatMap((task) =>
     mountedVolumesOf(all, task)
       .filter(({ name }) => name === nameOfVolume(volume))

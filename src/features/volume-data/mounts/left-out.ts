@@ -1,6 +1,5 @@
 import { posix } from 'node:path';
 import { hostPathOn, managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
-import { supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume } from '../../../manager/volumes/lost-data.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { volumePlacementLabel, volumePlacementOf } from '../../../model/service/local-volumes.js';
@@ -9,7 +8,7 @@ import { stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import { joinedNames } from '../../../model/text.js';
 import type { Service, ServiceSpec, Task, VolumeUse } from '../../../model/types.js';
-import { directoryVolumeName, isImplicitName } from '../../../model/volume/aliases.js';
+import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import {
   cleanPath,
   isPathWithin,
@@ -46,15 +45,13 @@ export function leftOutWarnings(
   names: readonly string[],
   nodeID = '',
 ): string[] {
-  const node = view.get('Node', nodeID);
-  const included = node && !supportsAliases(node) ? names.filter((name) => !isImplicitName(name)) : names;
   const warnings = replicas.flatMap(({ ServiceName, Slot }) => {
     const service = view.byName('Service', ServiceName);
     if (!service?.Spec) return [];
     const global =
       Slot === 0 ? [...view.tasksOfService(service.ID)].findLast(({ NodeID }) => NodeID === nodeID) : undefined;
     const task = global ?? latestTasksOf(view, service).get(Slot) ?? futureTask(service.Spec, Slot);
-    return leftOutMounts(view, task, included).map((mount) => leftOutWarning(operation, service.Spec!, mount));
+    return leftOutMounts(view, task, names).map((mount) => leftOutWarning(operation, service.Spec!, mount));
   });
   return [...new Set(warnings)];
 }
@@ -86,25 +83,21 @@ export function databasesWithoutJournal(view: View, spec: ServiceSpec): string[]
 export const leftOutOfSpec = (view: View, operation: string, spec: ServiceSpec): string[] =>
   unmanagedMounts(view, spec).map((mount) => leftOutWarning(operation, spec, mount));
 
-/** What the spec does not show: backups lack the volumes of other stacks, and on older nodes all but named volumes. */
+/** What the spec does not show: backups lack the volumes of other stacks. */
 export function leftOutOfTasks(view: View, service: Service): string[] {
   const [spec, stack] = [service.Spec!, stackOf(service)];
-  const whyLeftOut = ({ NodeID }: Task, { kind, source }: WritableMount) => {
+  const isLeftOut = ({ NodeID }: Task, { kind, source }: WritableMount) => {
     const isDirectory = managedDirectoriesOf(view, spec).includes(source);
-    if ((kind === 'anonymous' || isDirectory) && !supportsAliases(view.get('Node', NodeID)))
-      return 'its node needs an upgrade';
     if (stack === '' || (kind !== 'named' && !isDirectory)) return false;
     const name = isDirectory ? directoryVolumeName(source) : source;
     const volume = view.volumeOn(NodeID, name);
     if (!volume?.Owner || volume.Owner.Stack === stack || heirOfVolume(view, volume) === stack) return false;
-    const isBackedUp = backupsOfVolume(view, NodeID, name).some(({ Location }) => Location);
-    return !isBackedUp && 'it does not belong to this stack';
+    return !backupsOfVolume(view, NodeID, name).some(({ Location }) => Location);
   };
   const warnings = [...latestTasksOf(view, service).values()].filter(isDesiredUp).flatMap((task) =>
-    writableMountsOf(view, task).flatMap((mount) => {
-      const why = whyLeftOut(task, mount);
-      return why ? `${leftOutWarning('the backup', spec, mount)} (${why})` : [];
-    }),
+    writableMountsOf(view, task)
+      .filter((mount) => isLeftOut(task, mount))
+      .map((mount) => `${leftOutWarning('the backup', spec, mount)} (it does not belong to this stack)`),
   );
   return [...new Set(warnings)];
 }

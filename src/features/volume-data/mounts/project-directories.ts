@@ -1,11 +1,6 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { hasSucceeded } from '../../../manager/volumes/former-parents.js';
-import {
-  hostPathOn,
-  managedDirectoriesOf,
-  pinsHostPaths,
-  specsByPath,
-} from '../../../manager/volumes/host-directories.js';
+import { hostPathOn, managedDirectoriesOf, specsByPath } from '../../../manager/volumes/host-directories.js';
 import type {
   OperationInit,
   ServiceSpec,
@@ -45,7 +40,7 @@ function isSingleFile(view: View, path: string): boolean {
 }
 
 function projectPathsOf(view: View, spec: ServiceSpec, directory: string): string[] {
-  if (!pinsHostPaths(view, spec.Name) || !managedDirectoriesOf(view, spec).includes(directory)) return [];
+  if (!managedDirectoriesOf(view, spec).includes(directory)) return [];
   return hostMountsOf(spec.TaskTemplate)
     .filter(({ path }) => path === directory)
     .flatMap(({ target }) => projectPathOf(spec.Labels, target) ?? []);

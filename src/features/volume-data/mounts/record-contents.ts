@@ -4,7 +4,7 @@ import type { OperationInit, Service, Volume, VolumeLocation } from '../../../mo
 import { imageIdentitiesOf } from '../../../model/volume/kept-volumes.js';
 import type { View } from '../../../store/view.js';
 import { engineNameOf, implicitLocations, type MountPlan, trackMounts, volumeAt } from './track-mounts.js';
-import { contentsOfVolume, isDisposable, latestTasksOf } from './writable-mounts.js';
+import { contentsOfVolume, latestTasksOf } from './writable-mounts.js';
 
 /** The steps that record a service's managed directories and anonymous volumes, in order. All is on record once none returns an operation. */
 export function recordingSteps(planning: MountPlan): ((service: Service) => OperationInit[])[] {
@@ -27,8 +27,6 @@ function recordContents(view: View, service: Service, locations: readonly Volume
   const tasks = latestTasksOf(view, service);
   return locations.flatMap((location): OperationInit | [] => {
     const [task, volume, { ID, Contents: recorded }] = [tasks.get(location.Slot), volumeAt(view, location), location];
-    if (recorded && isDisposable(view, location.Volume))
-      return updateIfUnchanged('VolumeLocation', { ...location, Contents: undefined });
     if (!volume || task?.CreatedIndex !== location.TaskIndex || task.NodeID !== location.NodeID) return [];
     const Kind = contentsOfVolume(view, task, engineNameOf(volume));
     if (!Kind || (Kind === 'unknown' && recorded)) return [];

@@ -5,7 +5,6 @@ import { isUnderWay, replicaOf } from '../../../manager/volumes/changes.js';
 import { hasOtherMountAt, tracksData } from '../../../manager/volumes/implicit-mounts.js';
 import { backupsOfVolume, mustNotStartEmpty } from '../../../manager/volumes/lost-data.js';
 import { hasRun, writeLocation } from '../../../manager/volumes/replica-data.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type {
@@ -39,7 +38,6 @@ const leftovers_max = 3;
 export function retireVolumes(planning: MountPlan): OperationInit[] {
   const { view } = planning;
   const index = new MountIndex(view);
-  if (!isEnabled('data-guard', view.cluster())) return [];
   const changing = new Set([...view.list('VolumeChange')].filter(isUnderWay).flatMap(volumeNamesOf));
   const held = [...view.list('VolumeCopy')].filter(({ Retired }) => Retired?.IsHeld);
   const ended = held.flatMap((copy) => endHold(index, copy, changing));
@@ -73,7 +71,7 @@ export function wouldKeep(service: Service | undefined, target: string, contents
   return !hasOtherMountAt(spec, target) && (!contents || suitsImage(contents, spec));
 }
 
-/** With older defaults, the real volume that a move or restore has filled stays like a named one. */
+/** The real volume that a move or restore has filled stays like a named one until its contents are on record. */
 export const isDeletedWithService = ({ IsKept, Contents }: VolumeLocation, volume: Volume): boolean =>
   Boolean(IsKept && (Contents || volume.Description?.Alias?.Volume));
 

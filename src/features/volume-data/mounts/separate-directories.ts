@@ -1,9 +1,6 @@
-import { reportsPaths } from '../../../manager/volumes/path-reports.js';
 import { repositoryDirectories } from '../../../manager/volumes/repository-directories.js';
 import { ShoalError } from '../../../model/errors.js';
-import { levelOf, versionOfLevel } from '../../../model/feature-level.js';
-import { nodeDisplayName } from '../../../model/node/node-names.js';
-import type { Node, Service, ServiceSpec } from '../../../model/types.js';
+import type { Service, ServiceSpec } from '../../../model/types.js';
 import {
   cleanPath,
   containsPath,
@@ -15,7 +12,6 @@ import {
 import type { View } from '../../../store/view.js';
 import { backupLabels, isFolder } from '../backups/labels.js';
 import { backupLabelsOf } from '../backups/settings.js';
-import { projectHostPaths } from './project-directories.js';
 
 /** Throws if a restore of one directory would also replace that of another service, or the service's repository. */
 export function requireSeparateDirectories(view: View, service: Service): Service {
@@ -64,16 +60,4 @@ function exposuresOf(spec: ServiceSpec, repositories: readonly string[]): string
       ? `${spec.Name} can delete or replace the backup repository ${repository} through its mount at ${target}: make that mount read-only, or keep the repository outside ${path}`
       : [];
   });
-}
-
-/** An older node would back up or replace a repository together with the project directory that contains it. */
-export function repositoryObstacle(view: View, node: Node, names: readonly string[]): string | undefined {
-  if (reportsPaths(node)) return undefined;
-  const path = Object.values(projectHostPaths(view, names)).find((one) =>
-    repositoryDirectories(view).some((repository) => isPathWithin(repository, one)),
-  );
-  return (
-    path &&
-    `${path} contains a backup repository, for which ${nodeDisplayName(node)} needs shoal ${versionOfLevel(levelOf('host-paths'))} or newer`
-  );
 }

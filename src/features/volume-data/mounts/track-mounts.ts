@@ -1,7 +1,7 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { replicaOf } from '../../../manager/volumes/changes.js';
 import { hostDirectoriesOf, usesDirectory } from '../../../manager/volumes/host-directories.js';
-import { hasOtherMountAt, supportsAliases } from '../../../manager/volumes/implicit-mounts.js';
+import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
 import { dataOfTask, volumeLocationID, volumeOfData, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
 import type {
@@ -24,13 +24,11 @@ import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
 import type { View } from '../../../store/view.js';
 import { backupLabelsOf } from '../backups/settings.js';
-import { keep_ms } from '../changes/endings.js';
 import { copiesAskedBy } from '../standby/settings.js';
 import { hasWorkEnded } from '../work/states.js';
 import { directoryAlias } from './project-directories.js';
 import {
   contentsOfVolume,
-  isDisposable,
   latestTasksOf,
   stableNameOf,
   type WritableMount,
@@ -68,7 +66,6 @@ export function trackMounts(planning: MountPlan, service: Service, hasAnonymous:
   // An empty volume is no reason to overrule the owner's update order.
   const mayOverlap = service.Spec?.UpdateConfig?.Order === 'start-first';
   return [...latestTasksOf(view, service).values()].flatMap((task) => {
-    if (!supportsAliases(view.get('Node', task.NodeID))) return [];
     const hasData = isStateful || task.KeptVolumes || dataOfTask(view, task).some(({ isLocal }) => isLocal);
     return trackedMountsOf(view, service, task)
       .filter(({ contents }) => hasData || (contents && !(mayOverlap && ['unknown', 'empty'].includes(contents))))
@@ -150,11 +147,10 @@ const isBeingRetired = (view: View, nodeID: string, name: string) =>
   );
 
 /** A volume that a move or a restore has filled, and that the replica's next task did not get, becomes an old copy. */
-function setAside({ view, now, newID }: MountPlan, volume: Volume, HeirNodeID: string): OperationInit[] {
+function setAside({ now, newID }: MountPlan, volume: Volume, HeirNodeID: string): OperationInit[] {
   const { NodeID, Owner, Description } = volume;
   const StateAt = new Date(now).toISOString();
-  const ExpiresAt = isDisposable(view, Description!.Name) ? new Date(now + keep_ms).toISOString() : '';
-  const copy = { ID: newID(), NodeID, HeirNodeID, Stack: Owner?.Stack, Volumes: [Description!], StateAt, ExpiresAt };
+  const copy = { ID: newID(), NodeID, HeirNodeID, Stack: Owner?.Stack, Volumes: [Description!], StateAt };
   return [
     updateIfUnchanged('Volume', { ...volume, IsGivenUp: true }),
     { Action: 'create', VolumeCopy: { ...copy, Purpose: 'moved', IsInPlace: true } },

@@ -1,35 +1,17 @@
-import { pinsHostPaths } from '../../../manager/volumes/host-directories.js';
 import { hasOtherMountAt } from '../../../manager/volumes/implicit-mounts.js';
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { expandedMount } from '../../../manager/volumes/task-volumes.js';
-import { settingOf } from '../../../model/defaults/settings.js';
-import { isEnabled } from '../../../model/feature-level.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import type { Service, Task, VolumeContents } from '../../../model/types.js';
-import { anonymousVolumeName, parseAnonymousName } from '../../../model/volume/aliases.js';
+import { anonymousVolumeName } from '../../../model/volume/aliases.js';
 import { cleanPath, hostPathOf, isSystemPath } from '../../../model/volume/directories.js';
 import { isUnpinnedTarget, mountedKeptVolumes } from '../../../model/volume/kept-volumes.js';
 import { isNamedVolume, requestedDriverOf, storageOf, type VolumeDriver } from '../../../model/volume/storage.js';
 import { type View, wholeView } from '../../../store/view.js';
-import { volumeDataLabels } from '../labels.js';
 import { holdsNoData, isDataFile } from './host-files.js';
 
-/** Whether it is an anonymous volume in a cluster where a new task starts with an empty one. */
-export function isDisposable(view: View, name: string): boolean {
-  const owner = parseAnonymousName(name)?.serviceName;
-  return owner !== undefined && clusterSetting(volumeDataLabels.anonymous, view.cluster(), owner) === 'discard';
-}
-
-/** Whether the contents of the service's anonymous volumes decide if they are kept. */
-export const keepsByContents = (view: View, serviceName: string): boolean =>
-  isEnabled('data-guard', view.cluster()) &&
-  settingOf('anonymous-volume-reuse', view.cluster(), serviceName) === 'by-contents' &&
-  clusterSetting(volumeDataLabels.anonymous, view.cluster(), serviceName) === 'keep';
-
-/** What a node has found in the task's anonymous volume, where that decides. Undefined with older defaults or nodes. */
+/** What a node has found in the task's anonymous volume. */
 export function contentsOfVolume(view: View, task: Task, name: string): VolumeContents | undefined {
-  const reported = wholeView(view).volumeOn(task.NodeID, name)?.Description?.Contents;
-  return reported && keepsByContents(view, task.ServiceName) ? reported : undefined;
+  return wholeView(view).volumeOn(task.NodeID, name)?.Description?.Contents;
 }
 
 /** A place outside its container where a task can keep data. */
@@ -60,7 +42,7 @@ export function writableMountsOf(view: View, task: Task): WritableMount[] {
         kind: 'directory',
         source: path,
         target,
-        ...(pinsHostPaths(view, task.ServiceName) && isDataFile(view, path) && { isFile: true }),
+        ...(isDataFile(view, path) && { isFile: true }),
       });
   }
   for (const { Source, Target } of mountedKeptVolumes(task))

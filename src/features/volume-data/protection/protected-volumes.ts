@@ -4,8 +4,6 @@ import { currentData, volumeLocationID, volumeOfData } from '../../../manager/vo
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { copiesFor } from '../../../manager/volumes/unused-copies.js';
 import { getOrAdd, groupBy } from '../../../model/collections.js';
-import { settingOf } from '../../../model/defaults/settings.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
@@ -28,7 +26,6 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
       on(nodeID).Names.push(name, view.volumeOn(nodeID, name)?.Description?.Alias?.Volume || name);
   };
   const partsOf = (copyID: string, names: string[]) => [undefined, ...names].map((one) => copyVolumeName(copyID, one));
-  const protectsTaskVolumes = settingOf('volume-prune-protection', view.cluster()) === 'on';
   for (const copy of view.list('VolumeCopy')) {
     // The loss of one of these only fails the work that fills it.
     if (copy.IsDiscarded || copy.Purpose === 'incoming' || copy.Purpose === 'staged') continue;
@@ -40,7 +37,6 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
   for (const change of [...view.list('VolumeChange')].filter(isUnderWay)) {
     const names = volumeNamesOf(change);
     if (replacesData(change)) protect(change.ToNodeID, partsOf(formerCopyID(change), names));
-    if (!protectsTaskVolumes) continue;
     protect(change.FromNodeID, names);
     // Early, so that the target starts no container for it while the tasks are stopped.
     if (change.Phase !== 'waiting') protect(change.ToNodeID, names);
@@ -50,11 +46,11 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
     return { id, ...data, volume: volumeOfData(view, { ...data, nodeID: nodeOfData(view, data, rejoined) }) };
   });
   const located = new Map(current.map(({ id, volume }) => [id, volume]));
-  for (const service of protectsTaskVolumes ? view.list('Service') : [])
+  for (const service of view.list('Service'))
     for (const volume of volumesNeededBy(view, service, located)) protect(volume.NodeID, [nameOfVolume(volume)]);
   for (const { ID, ServiceName, IsKept, Volume: source } of view.list('VolumeLocation')) {
     // That of a removed service is about to become an old copy.
-    const isAnonymous = isEnabled('data-guard', view.cluster()) && located.get(ID)?.Description?.Alias?.Volume;
+    const isAnonymous = located.get(ID)?.Description?.Alias?.Volume;
     const volume = (view.byName('Service', ServiceName) || isAnonymous) && located.get(ID);
     // A kept anonymous volume would otherwise be removed with its first container. A directory has only its marker to protect.
     if (volume && (IsKept || isDirectoryName(source))) protect(volume.NodeID, [nameOfVolume(volume)]);

@@ -8,7 +8,6 @@ import { truncate } from '../../../manager/dispatcher/sessions/node-input.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { timestamp } from '../../../model/async/clock.js';
-import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import type { FromNode, ProtectedVolumes, Task, VolumeLocation } from '../../../model/types.js';
 import type { Change, Commit } from '../../../store/view.js';
 import { protectedVolumes } from './protected-volumes.js';
@@ -52,7 +51,7 @@ export class ProtectionExchange implements DispatcherFeature {
 
   receive({ nodeID }: FeatureSession, { ProtectionReport }: FromNode): void {
     const { store, proposer, clock, log } = this.context;
-    if (!ProtectionReport || !isEnabled('volume-recovery', store.cluster())) return;
+    if (!ProtectionReport) return;
     const ProtectionError = truncate(ProtectionReport.Error) || undefined;
     retryOnConflict(async () => {
       const node = store.get('Node', nodeID);
@@ -64,7 +63,7 @@ export class ProtectionExchange implements DispatcherFeature {
 
   #schedule(): void {
     const { store, clock } = this.context;
-    if (this.#isScheduled || store.count('Volume') === 0 || !isEnabled('volume-recovery', store.cluster())) return;
+    if (this.#isScheduled || store.count('Volume') === 0) return;
     this.#isScheduled = true;
     clock.after(Math.max(batch_ms_min, store.count('Task') / 100), () => {
       this.#isScheduled = false;
@@ -79,7 +78,7 @@ export class ProtectionExchange implements DispatcherFeature {
     for (const node of store.list('Node')) {
       const session = sessionOf(node.ID);
       // Restored managers first learn what a node has: until then it keeps the list of the former ones.
-      if (session === undefined || node.VolumeCheck || supportedLevelOf(node) < levelOf('volume-recovery')) continue;
+      if (session === undefined || node.VolumeCheck) continue;
       const list = lists.get(node.ID) ?? { Names: [], Generations: [] };
       if (!isDeepStrictEqual(list, this.#sent.get(session))) session.send({ ProtectedVolumes: list });
       this.#sent.set(session, list);

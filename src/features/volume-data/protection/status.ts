@@ -1,8 +1,6 @@
 import { type FeatureStatus, newProblem } from '../../../manager/status/judgement.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
 import { uncheckedNodes } from '../../../manager/volumes/volume-checks.js';
-import { settingOf } from '../../../model/defaults/settings.js';
-import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { nodeDisplayName, nodeNameByID } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import { joinedNames } from '../../../model/text.js';
@@ -20,18 +18,14 @@ export const protectionStatus: FeatureStatus = {
 };
 
 function unprotectedProblem(view: View, node: Node): Problem | undefined {
-  const [level, name] = [levelOf('volume-recovery'), nodeDisplayName(node)];
-  const isTooOld = supportedLevelOf(node) < level;
-  const hasExposedCopy = () =>
-    settingOf('volume-prune-protection', view.cluster()) === 'on' &&
-    [...view.list('VolumeCopy')].some(({ NodeID }) => NodeID === node.ID);
-  if (node.Status?.State !== 'ready' || !(isTooOld ? hasExposedCopy() : node.ProtectionError)) return undefined;
+  if (node.Status?.State !== 'ready' || !node.ProtectionError) return undefined;
+  const name = nodeDisplayName(node);
   // The engine's message may name volumes of any stack.
-  const cause = view.stackLimit ? '' : (node.ProtectionError ?? '');
+  const cause = view.stackLimit ? '' : node.ProtectionError;
   return newProblem('volumes-unprotected', node.ID, {
     Severity: 'warning',
     Message: `${name} cannot protect its volumes and copies from pruning`,
-    Details: isTooOld ? `That needs Shoal ${versionOfLevel(level)} or newer on the node.` : cause,
+    Details: cause,
     Remedy: 'Do not prune volumes there until the cause is fixed. The protection then starts automatically.',
     Facts: { node: name, nodeID: node.ID },
   });

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { managedDirectoriesOf, pinsHostPaths } from '../../../manager/volumes/host-directories.js';
+import { managedDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { currentData, writeLocation } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { isSharedByHand } from '../../../manager/volumes/unfit-nodes.js';
@@ -17,7 +17,7 @@ import type { View } from '../../../store/view.js';
 import { backupLabels, optedOut } from '../backups/labels.js';
 import { isUnmanagedDirectory, labelledDirectory } from '../mounts/aliased-volumes.js';
 import { futureTask, leftOutMounts } from '../mounts/left-out.js';
-import { contentsOfVolume, isDisposable, keepsByContents, writableMountsOf } from '../mounts/writable-mounts.js';
+import { contentsOfVolume, writableMountsOf } from '../mounts/writable-mounts.js';
 import { isStillLost, replacementOf } from './progress.js';
 
 /** Holds the services that nothing else keeps from starting on an empty mount; or, in a rehearsal, on the real cluster's network storage. */
@@ -26,13 +26,12 @@ export function holdUnsafeServices(view: View, { Data }: Recovery): OperationIni
     const spec = service.Spec!;
     const NodeID = [...view.tasksOfService(service.ID)].findLast((task) => task.NodeID !== '')?.NodeID ?? '';
     const task = { ...futureTask(spec, 1), NodeID };
-    const reasons = leftOutReasons(view, spec, task);
-    if (pinsHostPaths(view, spec.Name))
-      reasons.push(
-        ...volumeReasons(view, task, Data),
-        ...globalReasons(view, spec, task, Data),
-        ...anonymousReasons(view, service),
-      );
+    const reasons = [
+      ...leftOutReasons(view, spec, task),
+      ...volumeReasons(view, task, Data),
+      ...globalReasons(view, spec, task, Data),
+      ...anonymousReasons(view, service),
+    ];
     const Labels = { ...spec.Labels, [recoveryLabels.hold.name]: [...new Set(reasons)].join('; ') };
     return reasons.length === 0 ? [] : updateIfUnchanged('Service', { ...service, Spec: { ...spec, Labels } });
   });
@@ -56,8 +55,7 @@ function leftOutReasons(view: View, spec: ServiceSpec, task: Task): string[] {
 function volumeReasons(view: View, task: Task, lost: readonly LostData[]): string[] {
   const unsaved = lost
     .filter(({ Services, Snapshot }) => Services.includes(task.ServiceName) && Snapshot?.IsDump === false)
-    .flatMap(({ Volumes, Snapshot }) => Volumes.filter((name) => !Snapshot!.Volumes.includes(name)))
-    .filter((name) => !isDisposable(view, name));
+    .flatMap(({ Volumes, Snapshot }) => Volumes.filter((name) => !Snapshot!.Volumes.includes(name)));
   const madeByHand = namedMountsOf(task.Spec).filter(
     (mount) => isSharedByHand(view, mount) && !isExternalVolume(mount, task.ServiceLabels),
   );
@@ -88,8 +86,8 @@ function globalReasons(view: View, spec: ServiceSpec, task: Task, lost: readonly
 
 /** Only its tasks show which anonymous volumes a global service has. */
 function anonymousReasons(view: View, { ID, Spec }: Service): string[] {
-  const { Name, Mode, Labels } = Spec!;
-  if (!Mode?.Global || backupLabels.times.read(Labels) === optedOut || !keepsByContents(view, Name)) return [];
+  const { Mode, Labels } = Spec!;
+  if (!Mode?.Global || backupLabels.times.read(Labels) === optedOut) return [];
   return [...view.tasksOfService(ID)].filter(isDesiredUp).flatMap((task) =>
     writableMountsOf(view, task)
       .filter(({ kind, source }) => kind === 'anonymous' && !isReplaceable(contentsOfVolume(view, task, source)))

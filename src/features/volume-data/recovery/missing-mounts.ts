@@ -1,10 +1,4 @@
-import {
-  hostDirectoriesOf,
-  hostPathOn,
-  pinsHostPaths,
-  takesAnyContent,
-} from '../../../manager/volumes/host-directories.js';
-import { reportsPaths } from '../../../manager/volumes/path-reports.js';
+import { hostDirectoriesOf, hostPathOn, takesAnyContent } from '../../../manager/volumes/host-directories.js';
 import { currentData } from '../../../manager/volumes/replica-data.js';
 import { isTemplatedMount, namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
@@ -47,7 +41,7 @@ function providedPaths(view: View, spec: ServiceSpec): string[] {
 /** Whether a new machine has yet to report paths that it may well have, such as /etc/ssl/certs. */
 export function awaitsPathReports(view: View): boolean {
   const paths = wantedSpecs(view).flatMap((spec) => providedPaths(view, spec));
-  return readyNodes(view).some((node) => reportsPaths(node) && paths.some((path) => !hostPathOn(view, node.ID, path)));
+  return readyNodes(view).some((node) => paths.some((path) => !hostPathOn(view, node.ID, path)));
 }
 
 /** One step for each host path and external volume that tasks wait for. */
@@ -61,7 +55,7 @@ export function missingMountAdvice(view: View, recovery: Recovery): string[] {
     );
     const nodes = homes.length > 0 ? homes : allowed;
     const where = nodes.length > 0 ? abbreviatedNodeList(nodes) : 'the new machine';
-    const paths = (pinsHostPaths(view, spec.Name) ? providedPaths(view, spec) : [])
+    const paths = providedPaths(view, spec)
       .filter((path) => !nodes.some(({ ID }) => hasContent(hostPathOn(view, ID, path))))
       .map(
         (path) =>
@@ -78,13 +72,10 @@ export function missingMountAdvice(view: View, recovery: Recovery): string[] {
   });
 }
 
-/** For the read-only mounts that tasks do not wait for: with older defaults, or if no node had reported them. */
+/** For the read-only mounts that tasks do not wait for, because no node had reported them. */
 export function unguardedPathWarnings(view: View): string[] {
   return wantedSpecs(view).flatMap((spec) => {
-    const guarded = [
-      ...hostDirectoriesOf(view, spec).map(({ path }) => path),
-      ...(pinsHostPaths(view, spec.Name) ? providedPaths(view, spec) : []),
-    ];
+    const guarded = [...hostDirectoriesOf(view, spec).map(({ path }) => path), ...providedPaths(view, spec)];
     return hostMountsOf(spec.TaskTemplate)
       .filter(
         ({ path, isWritable, upload }) => !isWritable && !upload && !guarded.some((one) => isPathWithin(path, one)),

@@ -4,7 +4,6 @@ import { booleanFlag, type Flag, type FlagValues, listFlag, textFlag } from '../
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag, dryRunQuery } from '../../../cli/base/output/dry-run.js';
-import { mentionOldDefaults } from '../../../cli/base/output/old-defaults.js';
 import { createProgressLines } from '../../../cli/base/output/progress-lines.js';
 import { alignTable } from '../../../cli/base/output/table.js';
 import { ago, formatBytes } from '../../../cli/base/output/units.js';
@@ -65,7 +64,6 @@ export const swarmRestore: CommandSpec = {
     const other = repositoryFlags.find((flag) => values.has(flag));
     if (other) throw new CliError(`--${other.name} needs --repository instead of FILE`);
     await restoreFromFile.run(context, values, operands);
-    await mentionOldDefaults(context);
   },
 };
 
@@ -89,7 +87,6 @@ async function restoreFromRepository(context: CommandContext, values: FlagValues
       `The image ${imageName(one)} was not loaded: ${one.Error}. Build and deploy it again, or fix the cause and run:\n    shoal swarm restore --resume`,
   );
   if (plan.Nodes?.length || unloaded.length > 0) await follow(context, unloaded);
-  await mentionOldDefaults(context);
 }
 
 async function readRequest(context: CommandContext, values: FlagValues): Promise<object> {

@@ -40,7 +40,7 @@ export async function backUp(context: WorkContext): Promise<void> {
   const subject = { Series, Volumes: volumeNamesOf(work), IsDump: isDump, Stack: work.Stack };
   const restored = earlier.find(({ ID, IsDump }) => ID === order.RestoredSnapshotID && IsDump === isDump);
   const good = earlier.filter((one) => isGood(one) && isAlternative(one, subject)).slice(-listedSnapshots_max);
-  // Errors that were accepted before 0.5.0 are not masked, and must still equal today's. `findSuspicion` runs where the task's secrets must not go.
+  // A snapshot may have unmasked errors, which must still equal the masked ones. `findSuspicion` runs where the task's secrets must not go.
   const snapshots = (restored ? [restored] : good).map((one) => ({
     ...one,
     DumpErrors: maskKnown(plainText(one.DumpErrors), secrets),
@@ -64,9 +64,8 @@ export async function backUp(context: WorkContext): Promise<void> {
   report({ Snapshots: [snapshot], DoneBytes: snapshot.Size, TotalBytes: snapshot.Size });
   await saveImages(context, use, earlier);
   if (!Object.values(order.Keep).some((count) => count > 0)) return;
-  // After damage, retention could keep incomplete snapshots in the place of sound ones. The warning is for managers of 0.3.0.
-  const doubt = use.isDamaged ? 'the repository is damaged' : snapshot.Suspicion;
-  if (doubt) return report({ Warning: `older backups were not removed: ${doubt}` });
+  // After damage, retention could keep incomplete snapshots in the place of sound ones.
+  if (use.isDamaged || snapshot.Suspicion) return;
   const removable = earlier.filter((one) => one.IsByStackToken || !order.IsByStackToken);
   await applyRetention(context, removable, snapshot).catch((error) => {
     report({ Warning: `older backups were not removed: ${messageOf(error)}` });

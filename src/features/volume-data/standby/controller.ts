@@ -1,7 +1,6 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { standbysIn } from '../../../manager/volumes/standby.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { Random } from '../../../model/random.js';
 import type { VolumeWork } from '../../../model/types.js';
 import type { Change, View } from '../../../store/view.js';
@@ -38,7 +37,6 @@ class StandbyController implements Controller {
   }
 
   plan(view: View, now: number, random: Random): ControllerPlan {
-    if (!isEnabled('volume-data', view.cluster())) return { transactions: [] };
     const keeps = keepsIn(view);
     const nodeIDs = new Set([...this.#groups.nodeIDs(view), ...keeps.map(({ NodeID }) => NodeID)]);
     nodeIDs.delete('');

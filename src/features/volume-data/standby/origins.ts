@@ -1,13 +1,11 @@
 import { waitsOnLoss } from '../../../manager/volumes/lost-data.js';
 import { isCopyReported, lastStateOf, outdateStandby } from '../../../manager/volumes/standby.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import type { OperationInit, VolumeCopy } from '../../../model/types.js';
 import { copyVolumeName, volumeNamesOf } from '../../../model/volume/copies.js';
 import type { View } from '../../../store/view.js';
 import type { MovingGroup } from '../changes/group.js';
 import { discardUnneededCopy, isOnReadyNode, mayBeTheLast } from '../changes/old-copies.js';
-import { isDisposable } from '../mounts/writable-mounts.js';
 import { isComplete, updateCopy } from './standby-objects.js';
 
 // What becomes of a standby when something happens to the volumes that it was made of, or to its own.
@@ -28,8 +26,7 @@ export function followOrigin(
     if (waitsOnLoss(view) && !view.get('Node', SourceNodeID)?.SuccessorID) return end();
     return [updateCopy(copy, { SourceNodeID: NodeID, Origin: { NodeID, VolumeIDs: knownIDs } })];
   }
-  const lasting = volumeNamesOf(copy).filter((name) => !isDisposable(view, name));
-  const names = lasting.length > 0 ? lasting : volumeNamesOf(copy);
+  const names = volumeNamesOf(copy);
   const volumes = names.flatMap((name) => view.volumeOn(SourceNodeID, name) ?? []);
   if (view.get('Node', SourceNodeID) === undefined || volumes.some((one) => one.IsMissing || one.IsGivenUp))
     return end();
@@ -47,7 +44,7 @@ export function followOrigin(
 
 /** Its source reports each round, so a lost one may have completed the first round without anyone knowing. */
 const mayHaveLastData = (view: View, copy: VolumeCopy): boolean =>
-  isEnabled('volume-recovery', view.cluster()) && isCopyReported(view, copy, copy.NodeID) && mayBeTheLast(view, copy);
+  isCopyReported(view, copy, copy.NodeID) && mayBeTheLast(view, copy);
 
 /** For a standby that nothing feeds: while a copier mounts its volumes, nobody can remove them. A disk that was missing may come back. */
 export function followOwnVolumes(view: View, copy: VolumeCopy): OperationInit | undefined {

@@ -8,7 +8,6 @@ import { truncate } from '../../../manager/dispatcher/sessions/node-input.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { repositoryDirectories } from '../../../manager/volumes/repository-directories.js';
 import { timestamp } from '../../../model/async/clock.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type {
   FromNode,
@@ -88,8 +87,7 @@ export class VolumeWorkExchange implements DispatcherFeature {
   }
 
   #sendOrders(nodeID: string): void {
-    const { store, sessionOf } = this.options;
-    if (isEnabled('volume-data', store.cluster())) sessionOf(nodeID)?.send({ VolumeOrders: this.ordersOf(nodeID) });
+    this.options.sessionOf(nodeID)?.send({ VolumeOrders: this.ordersOf(nodeID) });
   }
 
   /** What is not stored is reported again, as nodes see their statuses in their orders. */

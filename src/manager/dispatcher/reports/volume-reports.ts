@@ -1,7 +1,6 @@
 import type { Logger } from 'winston';
 import { type Clock, timestamp } from '../../../model/async/clock.js';
 import { codeOf, messageOf } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import type { Random } from '../../../model/random.js';
 import type { Cluster, Task, Volume, VolumeChange, VolumeReport } from '../../../model/types.js';
@@ -84,7 +83,7 @@ export class VolumeReports {
   async #commit(nodeID: string): Promise<void> {
     const { store, proposer, clock, random } = this.options;
     const report = this.#reports.get(nodeID);
-    if (report === undefined || !isEnabled('reported-volumes', store.cluster())) return;
+    if (report === undefined) return;
     const operations = applyVolumeReport(store, nodeID, report, () => newID(random));
     if (operations.length === 0) return;
     await proposer.propose({

@@ -18,14 +18,16 @@ import type { View } from '../../../store/view.js';
 import { mustHaveData } from '../../volumes/emptied-volumes.js';
 import {
   type DataDirectory,
+  hasData,
   hostDirectoriesOf,
   hostPathOn,
   kindsOf,
+  replicasShare,
   takesAnyContent,
   usesDirectory,
+  usesOneCopy,
 } from '../../volumes/host-directories.js';
 import { mayLackFile, unsearchedExclusion } from '../../volumes/host-path-nodes.js';
-import { reportsPaths } from '../../volumes/path-reports.js';
 import { hasRun } from '../../volumes/replica-data.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { parseTime } from '../time.js';
@@ -48,7 +50,6 @@ interface PathNeed {
   isExempt?(nodeID: string): boolean;
 }
 
-const hasData = (found?: HostPath) => found?.IsLost === false && ['directory', 'data-file'].includes(found.Kind);
 const fileKinds = ['file', 'data-file', 'special'] as const;
 
 /** What the nodes' reports of host paths mean for the tasks of a service, in one plan. */
@@ -97,9 +98,7 @@ export class HostPathPlacement {
       });
       if (lacking.length === 0) return [];
       const text = `${noun} ${path}, last seen on ${abbreviatedList(holders)}, was not found on ${abbreviatedNodeList(lacking)}`;
-      const older = lacking.filter((node) => !reportsPaths(node));
-      const upgrade = older.length > 0 ? `; upgrade ${abbreviatedNodeList(older)} to have Shoal look there` : '';
-      const why = explained(text + upgrade, reason('host-path-missing', { path }, lacking));
+      const why = explained(text, reason('host-path-missing', { path }, lacking));
       return { nodeIDs: new Set(lacking.map(({ ID }) => ID)), why };
     });
   }
@@ -116,7 +115,8 @@ export class HostPathPlacement {
     const { path } = mount;
     const directory = this.#directories.find((one) => isPathWithin(path, one.path));
     if (!directory || !mount.isWritable || takesAnyContent(this.#spec, mount)) return undefined;
-    if (!this.#usesOneNode(path) || takeoverOf(this.reconciler) || this.#homesOf(directory.path)) return undefined;
+    if (!usesOneCopy(this.#spec, path) || takeoverOf(this.reconciler) || this.#homesOf(directory.path))
+      return undefined;
     const reportOf = ({ ID }: Node) => hostPathOn(this.#view, ID, path);
     const holders = [...this.#nodes.values()].filter((node) => hasData(reportOf(node)));
     if (new Set(holders.map((node) => reportOf(node)!.Fingerprint)).size < 2)
@@ -126,10 +126,6 @@ export class HostPathPlacement {
       nodeIDs: new Set(this.#nodes.keys()),
       why: explained(text, reason('host-path-ambiguous', { path }, holders)),
     };
-  }
-
-  #usesOneNode(path: string): boolean {
-    return this.#spec.Mode?.Replicated?.Replicas === 1 || replicasShare(this.#spec, path);
   }
 
   #hasRunOn(nodeID: string, path: string): boolean {
@@ -144,10 +140,7 @@ export class HostPathPlacement {
       .map(({ path }) => path)
       .filter((path) => !this.#earlier.some(({ Spec }) => hostMountsOf(Spec).some((one) => one.path === path)));
     return [...this.#view.list('Node')].filter(
-      (node) =>
-        node.Status?.State === 'ready' &&
-        reportsPaths(node) &&
-        paths.some((path) => !hostPathOn(this.#view, node.ID, path)),
+      (node) => node.Status?.State === 'ready' && paths.some((path) => !hostPathOn(this.#view, node.ID, path)),
     );
   }
 
@@ -158,7 +151,9 @@ export class HostPathPlacement {
     const homes = directory && this.#homesOf(directory.path);
     const file = upload ? undefined : this.#need('the file', path, fileKinds, () => true);
     if (file && homes && directory.isManaged && kindsOf(this.#view, directory.path).has('data-file'))
-      return this.#usesOneNode(path) ? { ...file, isExempt: (id) => mayLackFile(this.#view, id, path, homes) } : file;
+      return usesOneCopy(this.#spec, path)
+        ? { ...file, isExempt: (id) => mayLackFile(this.#view, id, path, homes) }
+        : file;
     if (homes && directory.isManaged) return path === directory.path ? this.#needAtHomes(path, homes) : undefined;
     if (file || takesAnyContent(this.#spec, mount)) return file;
     if (homes) return this.#needOfLocated(path, homes);
@@ -222,12 +217,4 @@ export class HostPathPlacement {
       .map(({ NodeName }) => NodeName);
     return holders.length === 0 ? undefined : { noun, path, kinds, holders: holders.sort() };
   }
-}
-
-/** Whether a new replica joins the others in the directory, as under Docker Compose. Not where the spec keeps replicas apart. */
-export function replicasShare({ TaskTemplate, EndpointSpec }: ServiceSpec, path: string): boolean {
-  const hasHostPort = EndpointSpec?.Ports.some(
-    ({ PublishMode, PublishedPort }) => PublishMode === 'host' && PublishedPort,
-  );
-  return !isTemplatedPath(path) && !TaskTemplate?.Placement?.MaxReplicas && !hasHostPort;
 }

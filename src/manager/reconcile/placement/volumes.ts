@@ -1,10 +1,11 @@
 import * as features from '../../../features/planning.js';
 import { getOrAdd, groupBy } from '../../../model/collections.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
+import { abbreviatedNodeList } from '../../../model/node/node-names.js';
+import { explained, reason } from '../../../model/reasons/reasons.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { runsWithoutData } from '../../../model/task/one-off.js';
-import type { Mount, Task, TaskSpec, Volume, VolumeDescription } from '../../../model/types.js';
+import type { Mount, Node, Task, TaskSpec, Volume, VolumeDescription } from '../../../model/types.js';
 import { directoryVolumeName } from '../../../model/volume/aliases.js';
 import { labelledDirectoriesOf } from '../../../model/volume/directories.js';
 import { hostMountsOf } from '../../../model/volume/host-mounts.js';
@@ -15,8 +16,8 @@ import type { NodeExclusion, PlacementGroup, PlacementRequest } from '../../../s
 import { VolumeLocations, type VolumeRequirements } from '../../../scheduler/volume-locations.js';
 import { mountsOfCompanions } from '../../volumes/companions.js';
 import { mustHaveData } from '../../volumes/emptied-volumes.js';
-import { hostDirectoriesOf, pinsHostPaths, usesDirectory } from '../../volumes/host-directories.js';
-import { implicitMounts, keptVolumesOf } from '../../volumes/implicit-mounts.js';
+import { hostDirectoriesOf, replicasShare, usesDirectory } from '../../volumes/host-directories.js';
+import { implicitMounts, keptVolumesOf, tracksData } from '../../volumes/implicit-mounts.js';
 import { nodeOfData, rejoinedNodes } from '../../volumes/rejoined-nodes.js';
 import { removedNodes } from '../../volumes/removed-nodes.js';
 import {
@@ -31,13 +32,13 @@ import {
 import { isTemplatedMount, namedMountsOf, namedVolumesOf } from '../../volumes/task-volumes.js';
 import { isSharedByHand, unfitNodes } from '../../volumes/unfit-nodes.js';
 import { copiesFor, volumesFor } from '../../volumes/unused-copies.js';
-import { unconfirmedExclusion } from '../../volumes/volume-checks.js';
+import { nodesBeforeFirstReport, unconfirmedExclusion } from '../../volumes/volume-checks.js';
 import type { ReconcileContext } from '../context.js';
 import type { FeaturePlanning, RecoveryAdviser } from '../feature-planning.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { mayStillRun } from '../slots/slot.js';
 import { isTaskRunning } from '../slots/task-state.js';
-import { HostPathPlacement, replicasShare } from './host-paths.js';
+import { HostPathPlacement } from './host-paths.js';
 
 export type VolumeGroup = Pick<PlacementGroup, 'requests' | 'volumes' | 'exclusions'>;
 
@@ -50,6 +51,7 @@ export class VolumePlacement {
   #data: readonly ReplicaData[] | undefined;
   #dataByUse: Map<string, ReplicaData[]> | undefined;
   #hasUncheckedNodes: boolean | undefined;
+  #unreported: readonly Node[] | undefined;
   #withData: ReadonlySet<Volume> | undefined;
 
   constructor(private readonly context: ReconcileContext) {}
@@ -61,9 +63,7 @@ export class VolumePlacement {
 
   /** Undefined where host paths have no say. */
   hostPathsOf(reconciler: ServiceReconciler): HostPathPlacement | undefined {
-    const { Spec } = reconciler.service;
-    if (hostMountsOf(Spec?.TaskTemplate).length === 0 || !pinsHostPaths(this.context.view, Spec!.Name))
-      return undefined;
+    if (hostMountsOf(reconciler.service.Spec?.TaskTemplate).length === 0) return undefined;
     return getOrAdd(this.#hostPaths, reconciler, () => new HostPathPlacement(reconciler));
   }
 
@@ -76,6 +76,8 @@ export class VolumePlacement {
   /** The requests, grouped by the nodes that their volumes rule out: with templates each slot has volumes of its own. */
   groupsOf(reconciler: ServiceReconciler, spec: TaskSpec, requests: readonly PlacementRequest[]): VolumeGroup[] {
     const mounts = this.#mountsOf(reconciler, spec);
+    const unreported = this.#unreportedExclusion(reconciler, mounts);
+    if (unreported) return [{ requests, exclusions: [unreported] }];
     if (mounts.length === 0 && !this.hostPathsOf(reconciler)) return [{ requests }];
     const volumes = this.#requirementsOf(reconciler, spec, mounts);
     if (!mounts.some(isTemplatedMount))
@@ -108,12 +110,11 @@ export class VolumePlacement {
         (one) => one.isLocal && one.nodeID !== '' && mounts.some(({ Source }) => Source === one.source),
       );
     const ofVolumes = mounts.flatMap((mount) => {
-      const ownData = () => this.#dataOf(service.Spec?.Name ?? '', mount.Source);
       const volumes = this.#hasUncheckedNodes
         ? volumesFor(view, mount.Source, { serviceName: service.Spec?.Name ?? '', slot })
         : [];
       const unconfirmed = volumes.flatMap((volume) => unconfirmedExclusion(view, volume) ?? []);
-      return [...unconfirmed, ...unfitNodes(view, { service, slot, mount, hasCurrentData, ownData })];
+      return [...unconfirmed, ...unfitNodes(view, { service, slot, mount, hasCurrentData })];
     });
     const paths = this.hostPathsOf(reconciler);
     if (paths === undefined) return ofVolumes;
@@ -187,6 +188,23 @@ export class VolumePlacement {
     }
   }
 
+  /** Excludes all nodes while one that may have volumes of the service has never reported any. */
+  #unreportedExclusion({ service }: ServiceReconciler, mounts: readonly Mount[]): NodeExclusion | undefined {
+    const { view } = this.context;
+    this.#unreported ??= nodesBeforeFirstReport(view);
+    if (this.#unreported.length === 0 || !tracksData(service)) return undefined;
+    const usedIDs = new Set([...view.tasksOfService(service.ID)].filter(hasRun).map(({ NodeID }) => NodeID));
+    const nodes = this.#unreported.filter(({ ID }) => usedIDs.has(ID) || mounts.length > 0);
+    if (nodes.length === 0) return undefined;
+    return {
+      nodeIDs: new Set(Array.from(view.list('Node'), ({ ID }) => ID)),
+      why: explained(
+        `the volumes of ${abbreviatedNodeList(nodes)} are not known yet`,
+        reason('host-paths-awaited', {}, nodes),
+      ),
+    };
+  }
+
   #currentData(): readonly ReplicaData[] {
     if (this.#data === undefined) {
       const { view } = this.context;
@@ -216,7 +234,7 @@ export class VolumePlacement {
     mounts: readonly Mount[],
   ): VolumeRequirements | undefined {
     const { view } = this.context;
-    if (isGlobal || !isEnabled('volume-locations', view.cluster())) return undefined;
+    if (isGlobal) return undefined;
     const { Name: serviceName = '', Labels = {} } = service.Spec ?? {};
     const asksForLocal = (mount: Mount) => requestedStorageOf(mount) === 'local' && !isSharedByHand(view, mount);
     const local = new Set(mounts.filter(asksForLocal).map(({ Source }) => Source));

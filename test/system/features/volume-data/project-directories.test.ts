@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { backupCheckController } from '../../../../src/features/volume-data/backups/verification/controller.js';
 import { withCurrentAliases } from '../../../../src/features/volume-data/mounts/aliased-volumes.js';
 import { MountController } from '../../../../src/features/volume-data/mounts/controller.js';
-import { pinsHostPaths } from '../../../../src/manager/volumes/host-directories.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
@@ -279,13 +278,5 @@ describe('the bind mounts of a project', () => {
   it('without a copy are in the status of a service with automatic failover', async () => {
     await runApp([volume, bind('media')], failover);
     assert.match((await api.shoal('status')).out, /shop_app cannot fail over automatically\n.*includes \S+media/);
-  });
-
-  it('stay unpinned when the defaults are adopted, if automatic failover depends on that', async () => {
-    api.backend.useDefaults('0.4');
-    await runApp([volume, bind('media')], failover);
-    const { out, err } = await api.shoal('swarm update --defaults latest');
-    assert.match(out + err, /automatic\s+failover\s+would\s+be\s+blocked/);
-    assert.equal(pinsHostPaths(api.backend.view, 'shop_app'), false);
   });
 });

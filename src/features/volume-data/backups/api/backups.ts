@@ -19,7 +19,7 @@ import { backupLabels } from '../labels.js';
 import { requestBackup } from '../request.js';
 import { dumpVolume, Subjects } from '../subjects.js';
 import { describeBackup, describeBackups } from './describe-backup.js';
-import { currentVolume, fieldLike, givenRepository, nodeOf, requireBackups, requireOwnVolumes } from './requests.js';
+import { currentVolume, fieldLike, givenRepository, nodeOf, requireOwnVolumes } from './requests.js';
 
 /** Answers 201 with a new run, and 200 if the same is under way: so a request whose answer was lost can be sent again. */
 export async function startBackup(api: Api, context: RequestContext): Promise<void> {
@@ -32,7 +32,6 @@ export async function startBackup(api: Api, context: RequestContext): Promise<vo
   await retryOnConflict(async () => {
     const view = await manager.read();
     const all = wholeView(view);
-    requireBackups(view);
     const [reference, node] = [volumeNameFor(view, context.params.id!), nodeOf(view, context.query.get('node'))];
     const volume =
       currentVolume(view, reference, node, '--node') ??

@@ -9,7 +9,6 @@ import { isUnderWay } from '../../../../manager/volumes/changes.js';
 import { nodeOrRemoved } from '../../../../manager/volumes/removed-nodes.js';
 import { matchesStack } from '../../../../model/access/roles.js';
 import { ShoalError } from '../../../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../../model/feature-level.js';
 import { type LabelRow, valueProblem } from '../../../../model/labels/label-row.js';
 import { abbreviatedNodeList } from '../../../../model/node/node-names.js';
 import { stackOf } from '../../../../model/service/stack-label.js';
@@ -31,18 +30,6 @@ import { Subjects } from '../subjects.js';
 export interface OpenedRepository {
   repository: BackupRepository;
   stack: string;
-}
-
-export function requireBackups(
-  view: View,
-  feature: 'volume-data' | 'direct-backups' = 'volume-data',
-  what = 'backups of volumes',
-): void {
-  if (isEnabled(feature, view.cluster())) return;
-  throw new ShoalError(
-    'not-supported',
-    `${what} need shoal ${versionOfLevel(levelOf(feature))} or newer on all managers`,
-  );
 }
 
 export const nodeOf = resolveTarget;

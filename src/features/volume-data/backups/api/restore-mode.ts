@@ -19,7 +19,7 @@ import { backupSelection } from '../selection.js';
 import { Subjects } from '../subjects.js';
 import { isKnownDamaged } from '../verification/checks.js';
 import type { OpenedRepository } from './requests.js';
-import { currentVolumes, requireBackups } from './requests.js';
+import { currentVolumes } from './requests.js';
 
 export interface FoundRestore extends OpenedRepository {
   /** The node that has listed the repository. */
@@ -37,8 +37,7 @@ export interface FoundRestore extends OpenedRepository {
 }
 
 /** The field `Path`, from the top of the volume. */
-export function requestedPath(view: View, body: JSONBody): string {
-  requireBackups(view, 'direct-backups', 'restores in place and lists of files');
+export function requestedPath(body: JSONBody): string {
   const text = body.string('Path');
   const names = text.split('/').filter((name) => name !== '.');
   if (names.includes('..') || text.includes('\0') || Buffer.byteLength(text) > 3_800)

@@ -32,7 +32,6 @@ import { volumeNameFor } from '../../mounts/resolve-names.js';
 import { contentWarnings } from '../content-warnings.js';
 import { historiesOf, historiesOfSnapshot } from '../history.js';
 import { isFolder, shortSnapshotID } from '../labels.js';
-import { whyTooOld } from '../old-nodes.js';
 import { isReplacedData } from '../replaced-data.js';
 import { isUnwritten } from '../runs.js';
 import { Subjects } from '../subjects.js';
@@ -45,7 +44,6 @@ import {
   isSharedRepository,
   labelledRepository,
   nodeOf,
-  requireBackups,
   requireOwnVolumes,
 } from './requests.js';
 import { restorableVolumes } from './restorable-volumes.js';
@@ -57,7 +55,7 @@ import { orderListing, readerOf, readSnapshots } from './snapshots.js';
 export async function startRestore(api: Api, context: RequestContext, isInPlace = false): Promise<void> {
   const manager = requireManager(api);
   const body = new JSONBody((await readJSON(api, context)) ?? {});
-  const path = isInPlace ? requestedPath(manager.view, body) : undefined;
+  const path = isInPlace ? requestedPath(body) : undefined;
   const found = await findRestore(api, context, await manager.read(), body, body.string('As'));
   const restore = path && body.string('Path') ? { ...found, sources: [found.name] } : found;
   const plan = (view: View) => planned(api, context.caller, view, restore, restoreMode(view, restore, body, path));
@@ -105,7 +103,6 @@ export async function findRestore(
   body: JSONBody,
   as = '',
 ): Promise<FoundRestore> {
-  requireBackups(view);
   const [name, id] = [volumeNameFor(view, context.params.id!, body.string('Repository')), body.string('Snapshot')];
   for (const one of [name, as || name]) checkVolumeName(one);
   if (!/^[0-9a-f]{0,64}$/.test(id))
@@ -127,8 +124,6 @@ export async function findRestore(
   const snapshot = chooseSnapshot(all, candidates, { name, id, subject: labelled?.subject ?? subject });
   const { repository } = opened;
   const warnings = isReplacedData(snapshot) ? [] : snapshotWarnings(candidates, snapshot);
-  const tooOld = whyTooOld(all, reader.ID);
-  if (tooOld && id === '') warnings.push(`this is the newest snapshot; to skip those that look wrong, ${tooOld}`);
   const wanted = as === '' ? [...new Set(snapshot.Volumes)].sort() : [name];
   const allowed = isSharedRepository(context.caller, view, repository)
     ? restorableVolumes(context.caller, view, snapshot.Stack, wanted)

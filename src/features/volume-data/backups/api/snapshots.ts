@@ -31,7 +31,6 @@ import {
   labelledRepository,
   nodeOf,
   type OpenedRepository,
-  requireBackups,
 } from './requests.js';
 
 /** Of one stack on one node: each is a container. */
@@ -40,7 +39,6 @@ const listings_max = 4;
 export async function listSnapshots(api: Api, context: RequestContext): Promise<void> {
   const body = new JSONBody((await readJSON(api, context)) ?? {});
   const view = await requireManager(api).read();
-  requireBackups(view);
   const [name, wanted] = [
     volumeNameFor(view, body.string('Volume'), body.string('Repository')),
     nodeOf(view, body.string('Node')),

@@ -17,7 +17,6 @@ import { joinedNames } from '../../../../model/text.js';
 import type { VolumeBackupInfo } from '../../../../model/types.js';
 import { directoryVolumeName, isDirectoryName } from '../../../../model/volume/aliases.js';
 import { labelledDirectoriesOf } from '../../../../model/volume/directories.js';
-import { explainOldDaemon } from '../../cli/move-client.js';
 import { formatSeconds, shownVolumes } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
 import { shellWarnings } from '../shell-syntax.js';
@@ -63,9 +62,10 @@ export const volumeBackup = withPathOperands({
     const [Command, Files, Keep] = [values.get(commandFlag), values.get(filesFlag), values.get(keepFlag)];
     const body = { ...repositoryFields(values), Command, Files, Keep, Accept: values.get(acceptFlag) };
     const start = async () => {
-      const started = await context.client
-        .post<Backup>(objectPath('shoal/volumes', volume, 'backup'), { query: { node }, body })
-        .catch((thrown) => explainOldDaemon(context, thrown));
+      const started = await context.client.post<Backup>(objectPath('shoal/volumes', volume, 'backup'), {
+        query: { node },
+        body,
+      });
       printWarnings(context, { Warnings: [...(started.Warnings ?? []), ...shellWarnings(Command)] });
       return started;
     };
@@ -133,9 +133,7 @@ async function cancel(context: CommandContext, backup: Backup, lines: ProgressLi
 }
 
 async function cancelAll(context: CommandContext, volume: string, node: string | undefined, lines: ProgressLines) {
-  const { Backups } = await context.client
-    .get<{ Backups: Backup[] }>('/shoal/volume-backups')
-    .catch((thrown) => explainOldDaemon(context, thrown));
+  const { Backups } = await context.client.get<{ Backups: Backup[] }>('/shoal/volume-backups');
   const nodeID = node && (await getNode(context, node)).ID;
   const found = Backups.filter(
     ({ Run, Volumes = [], Services = [], NodeID }) =>

@@ -6,7 +6,6 @@ import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import type { BackupSnapshot, BackupSnapshotList } from '../../../../model/types.js';
 import { shortTime } from '../../../../model/wording.js';
-import { explainOldDaemon } from '../../cli/move-client.js';
 import { shownVolumes } from '../../move-words.js';
 import { shortSnapshotID } from '../labels.js';
 import { snapshotTitle } from '../suspect-snapshots.js';
@@ -35,9 +34,7 @@ export const volumeBackups = withPathOperands({
   flags: [listFormatFlag, nodeFlag, quietFlag, ...repositoryFlags],
   async run(context, values, [Volume]) {
     const body = { ...repositoryFields(values), Volume, Node: values.get(nodeFlag) };
-    const list = await context.client
-      .post<ApiType<BackupSnapshotList>>('/shoal/volume-snapshots', { body })
-      .catch((thrown) => explainOldDaemon(context, thrown));
+    const list = await context.client.post<ApiType<BackupSnapshotList>>('/shoal/volume-snapshots', { body });
     printWarnings(context, list);
     const suspect = list.Snapshots?.filter(({ Suspicion }) => Suspicion) ?? [];
     printWarnings(context, { Warnings: suspect.map((one) => `${snapshotTitle(one)} looks wrong: ${one.Suspicion}`) });

@@ -7,7 +7,6 @@ import type { ApiType } from '../../../../model/encoding/api-type.js';
 import type { SnapshotFile, SnapshotFileList } from '../../../../model/types.js';
 import { formatBytes } from '../../../../model/units.js';
 import { shortTime } from '../../../../model/wording.js';
-import { explainMissingRoute } from '../../cli/move-client.js';
 import { snapshotTitle } from '../suspect-snapshots.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
 
@@ -33,12 +32,10 @@ export const volumeFiles = withPathOperands({
   flags: [listFormatFlag, fromFlag, pathFlag, snapshotFlag, ...repositoryFlags],
   async run(context, values, [volume = '']) {
     const read = (Snapshot: string | undefined, Offset: number) =>
-      context.client
-        .post<ApiType<SnapshotFileList>>(objectPath('shoal/volumes', volume, 'snapshot-files'), {
-          query: { node: values.get(fromFlag) },
-          body: { ...repositoryFields(values), Path: values.get(pathFlag), Snapshot, Offset },
-        })
-        .catch((thrown) => explainMissingRoute(context, thrown));
+      context.client.post<ApiType<SnapshotFileList>>(objectPath('shoal/volumes', volume, 'snapshot-files'), {
+        query: { node: values.get(fromFlag) },
+        body: { ...repositoryFields(values), Path: values.get(pathFlag), Snapshot, Offset },
+      });
     let page = await read(values.get(snapshotFlag), 0);
     const files = page.Files ?? [];
     while (page.NextOffset) {

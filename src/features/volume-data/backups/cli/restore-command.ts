@@ -11,7 +11,6 @@ import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import type { ApiType } from '../../../../model/encoding/api-type.js';
 import type { VolumeRestore } from '../../../../model/types.js';
 import { cancelChange, followToEnd } from '../../cli/follow-moves.js';
-import { explainMissingRoute, explainOldDaemon } from '../../cli/move-client.js';
 import { replacementText, volumesOfMove } from '../../cli/move-texts.js';
 import { shortSnapshotID } from '../labels.js';
 import { repositoryFields, repositoryFlags } from './repository-flags.js';
@@ -65,17 +64,12 @@ export const volumeRestore = withPathOperands({
     const given = { ...repositoryFields(values), As, Node: values.get(nodeFlag), Snapshot: values.get(snapshotFlag) };
     const Path = values.get(pathFlag);
     if (Path === '') throw new CliError('--path is empty; give / for the whole volume', { exitCode: 125 });
-    // An older daemon would ignore a new field, and restore everything.
     const action = Path || values.get(inPlaceFlag) ? 'restore-in-place' : 'restore';
     const send = (fields: object, query = {}) =>
-      context.client
-        .post<Restore>(objectPath('shoal/volumes', volume, action), {
-          query: { node: from, ...query },
-          body: { ...given, Path, ...fields },
-        })
-        .catch((thrown) =>
-          action === 'restore' ? explainOldDaemon(context, thrown) : explainMissingRoute(context, thrown),
-        );
+      context.client.post<Restore>(objectPath('shoal/volumes', volume, action), {
+        query: { node: from, ...query },
+        body: { ...given, Path, ...fields },
+      });
     const plan = dryRun !== undefined || !values.get(forceFlag) ? await send({}, dryRunQuery) : undefined;
     if (dryRun === 'json') return void context.out.write(`${JSON.stringify(plan, undefined, 4)}\n`);
     if (plan) printRestoreWarnings(context, plan);

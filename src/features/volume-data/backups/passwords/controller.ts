@@ -6,8 +6,8 @@ import type { OperationInit, PasswordRotation } from '../../../../model/types.js
 import type { View } from '../../../../store/view.js';
 import { removeWork } from '../../changes/progress.js';
 import { hasWorkEnded } from '../../work/states.js';
-import { whyNodeUnfit } from '../old-nodes.js';
 import { stateName } from '../state-snapshots.js';
+import { whyNodeUnfit } from '../working-nodes.js';
 import { oldPasswordSecret } from './old-passwords.js';
 import { findLabelledSecret, isRotated, rotatedRepositories, rotationID } from './rotation.js';
 
@@ -44,7 +44,7 @@ function advanceRotation(view: View, rotation: PasswordRotation, Time: string, r
     updateIfUnchanged('PasswordRotation', { ...rotation, ...fields });
   const work = view.get('VolumeWork', rotationID);
   if (work) {
-    const failure = hasWorkEnded(work.Status) ? work.Status!.Err : whyNodeUnfit(view, work.NodeID, 'direct-backups');
+    const failure = hasWorkEnded(work.Status) ? work.Status!.Err : whyNodeUnfit(view, work.NodeID);
     return failure === undefined
       ? []
       : [removeWork(work), update(failure ? { Error: failure } : { Done: [...Done, Target] })];
@@ -66,8 +66,8 @@ function advanceRotation(view: View, rotation: PasswordRotation, Time: string, r
   const pending = repositories.filter(({ key }) => !Done.includes(key));
   if (pending[0] === undefined)
     return SwitchedAt ? [update({ OtherPassword: Buffer.alloc(0) })] : switchSecrets(view, rotation, Time, random);
-  const next = pending.find(({ NodeID }) => !whyNodeUnfit(view, NodeID, 'direct-backups'));
-  if (next === undefined) return [update({ Error: whyNodeUnfit(view, pending[0].NodeID, 'direct-backups')! })];
+  const next = pending.find(({ NodeID }) => !whyNodeUnfit(view, NodeID));
+  if (next === undefined) return [update({ Error: whyNodeUnfit(view, pending[0].NodeID)! })];
   const { key, NodeID, Repository, hasBackups: ExpectsRepository } = next;
   const lockedOut = SwitchedAt && findLabelledSecret(view, Repository.Location, rotation.OtherPassword);
   if (lockedOut)

@@ -10,7 +10,6 @@ import { ShoalError } from '../../../../model/errors.js';
 import { isRehearsal } from '../../../../model/recovery.js';
 import type { PasswordRotation, Secret } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
-import { requireBackups } from '../api/requests.js';
 import { passphraseOf } from '../state-snapshots.js';
 import { currentRepositoryOf } from '../verification/wanted-checks.js';
 import {
@@ -32,7 +31,6 @@ export async function rotatePassword(api: Api, context: RequestContext): Promise
   const body = new JSONBody((await readJSON(api, context)) ?? {});
   await retryOnConflict(async () => {
     const view = await manager.read();
-    requireBackups(view, 'direct-backups', 'rotations of passwords');
     if (isRehearsal(view.cluster())) throw new ShoalError('failed-precondition', 'a rehearsal changes no repository');
     const wanted = body.string('Secret')
       ? rotationTo(

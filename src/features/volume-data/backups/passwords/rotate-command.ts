@@ -4,7 +4,6 @@ import { CliError } from '../../../../cli/base/errors.js';
 import { createProgressLines } from '../../../../cli/base/output/progress-lines.js';
 import { readContent } from '../../../../cli/secrets-and-configs/common.js';
 import type { PasswordRotationInfo } from '../../../../model/types.js';
-import { explainMissingRoute } from '../../cli/move-client.js';
 
 const path = '/shoal/backup-password-rotation';
 const poll_ms = 200;
@@ -21,9 +20,7 @@ export const volumeRotatePassword: CommandSpec = {
       });
     const Password = file && (await readContent(context, file)).toString('base64');
     const lines = createProgressLines(context.out);
-    let rotation = await client
-      .post<PasswordRotationInfo>(path, { body: { Secret, Password } })
-      .catch((thrown) => explainMissingRoute(context, thrown));
+    let rotation = await client.post<PasswordRotationInfo>(path, { body: { Secret, Password } });
     while (rotation.State !== 'done') {
       if (rotation.State === 'failed') throw new CliError(rotation.Message);
       lines.show({ id: 'rotation', text: rotation.Message });

@@ -3,10 +3,10 @@ import { cleanPath } from '../../../../model/volume/directories.js';
 import type { View } from '../../../../store/view.js';
 import { stateSubject } from '../cluster-state.js';
 import { isFolder } from '../labels.js';
-import { fitNodeID } from '../old-nodes.js';
 import { passphraseOf } from '../state-snapshots.js';
 import { isInRepositoryOf, repositoryCheckID } from '../verification/checks.js';
 import { currentRepositoryOf } from '../verification/wanted-checks.js';
+import { fitNodeID } from '../working-nodes.js';
 
 /** A cluster has one rotation at a time: two could remove each other's keys. */
 export const rotationID = 'password-rotation';
@@ -25,7 +25,7 @@ export function labelledRepositories(view: View): LabelledRepository[] {
     const Repository = record.Location && currentRepositoryOf(view, record);
     if (!Repository) return [];
     const ownNodeID = record.NodeID || record.LastGood?.NodeID || stateSubject(view).NodeID;
-    const NodeID = fitNodeID(view, ownNodeID, isFolder(Repository.Location), 'direct-backups');
+    const NodeID = fitNodeID(view, ownNodeID, isFolder(Repository.Location));
     const hasBackups = isInRepositoryOf(record, record.LastGood);
     const key = `${repositoryCheckID(Repository.Location, NodeID)} ${hasBackups || record.Last?.ID}`;
     return { key, Repository, NodeID, hasBackups };

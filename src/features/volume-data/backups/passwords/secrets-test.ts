@@ -1,5 +1,4 @@
 import { updateIfUnchanged } from '../../../../manager/replicated-store/optimistic-updates.js';
-import { isEnabled } from '../../../../model/feature-level.js';
 import { sha256Hex } from '../../../../model/sha256.js';
 import type { Problem } from '../../../../model/status/report.js';
 import type { BackupRepository, OperationInit, VolumeBackup } from '../../../../model/types.js';
@@ -32,7 +31,6 @@ function testOf(view: View, record: VolumeBackup) {
 
 /** The next step. `isDue` as in the controller of backups, which removes work that never ends. */
 export function planSecretsTests(view: View, now: number, isDue: (at_ms: number) => boolean): OperationInit[] {
-  if (!isEnabled('direct-backups', view.cluster())) return [];
   const tests = [...view.list('VolumeBackup')].map((record) => ({ record, test: testOf(view, record) }));
   for (const { record, test } of tests) {
     const last = record.SecretsTest;

@@ -9,7 +9,6 @@ import { createProgressLines } from '../../../../cli/base/output/progress-lines.
 import { withPathOperands } from '../../../../cli/volume/path-operands.js';
 import { plainText } from '../../../../model/access/mask-output.js';
 import type { BackupCheckInfo } from '../../../../model/types.js';
-import { lacksMoves } from '../../cli/move-client.js';
 
 const poll_ms = 200;
 const Cancel = booleanFlag('cancel', 'Cancel the run in progress');
@@ -46,9 +45,7 @@ export const volumeVerify = withPathOperands({
 
 async function runChecks(context: CommandContext, path: string, body: Record<string, unknown>): Promise<void> {
   const { client } = context;
-  const { Runs } = await client.post<{ Runs: BackupCheckInfo[] }>(path, { body }).catch((thrown) => {
-    throw lacksMoves(thrown) ? new CliError(`${client.host} cannot check backups: that needs Shoal 0.4.0`) : thrown;
-  });
+  const { Runs } = await client.post<{ Runs: BackupCheckInfo[] }>(path, { body });
   if (body.Cancel)
     return void context.out.write(Runs.map(({ Subject }) => `Cancelled the check of ${Subject}.\n`).join(''));
   const failures: string[] = [];

@@ -4,7 +4,6 @@ import { updateIfUnchanged } from '../../../../manager/replicated-store/optimist
 import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
-import { isEnabled } from '../../../../model/feature-level.js';
 import { newID } from '../../../../model/ids.js';
 import type { Random } from '../../../../model/random.js';
 import { isRehearsal } from '../../../../model/recovery.js';
@@ -14,8 +13,8 @@ import { removeWork } from '../../changes/progress.js';
 import { volumeDataLabels } from '../../labels.js';
 import { hasWorkEnded } from '../../work/states.js';
 import { isFolder } from '../labels.js';
-import { fitNodeID, whyNodeUnfit } from '../old-nodes.js';
 import { nextAfter } from '../planned-runs.js';
+import { fitNodeID, whyNodeUnfit } from '../working-nodes.js';
 import { backupsIn } from './checks.js';
 import { orderOf } from './orders.js';
 import { wantedChecks } from './wanted-checks.js';
@@ -53,7 +52,7 @@ interface Planning {
 }
 
 function plan(view: View, now: number, random: Random): ControllerPlan {
-  if (!isEnabled('volume-recovery', view.cluster()) || isRehearsal(view.cluster())) return { transactions: [] };
+  if (isRehearsal(view.cluster())) return { transactions: [] };
   let wakeAt: number | undefined;
   const isDue = (at_ms: number) => {
     if (at_ms > now) wakeAt = Math.min(wakeAt ?? at_ms, at_ms);

@@ -5,8 +5,8 @@ import { backupLabels, optedOut } from '../labels.js';
 import { hasShellSyntax } from '../shell-syntax.js';
 
 const main = backupLabels.times.name;
-const ofService = { main, guide: 'backup.md#verify-backups', level: 5 };
-const ofCluster = { on: 'cluster', guide: 'backup.md#verify-backups', level: 5 } as const;
+const ofService = { main, guide: 'backup.md#verify-backups' };
+const ofCluster = { on: 'cluster', guide: 'backup.md#verify-backups' } as const;
 
 /** Any part that fails must fail the test. Not every shell has pipefail. */
 const strictShell = 'set -e; (set -o pipefail) 2>/dev/null && set -o pipefail; ';

@@ -10,7 +10,6 @@ import { withHostPaths } from '../../../../manager/volumes/shown-text.js';
 import { timestamp } from '../../../../model/async/clock.js';
 import { complete } from '../../../../model/encoding/codec.js';
 import { ShoalError } from '../../../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../../model/feature-level.js';
 import { newID } from '../../../../model/ids.js';
 import { isRehearsal } from '../../../../model/recovery.js';
 import type { BackupCheck, BackupCheckInfo, BackupCheckRun, BackupRunState } from '../../../../model/types.js';
@@ -42,11 +41,6 @@ function requesting(select: (view: View, context: RequestContext, body: JSONBody
     const body = new JSONBody((await readJSON(api, context)) ?? {});
     await retryOnConflict(async () => {
       const view = await manager.read();
-      if (!isEnabled('volume-recovery', view.cluster()))
-        throw new ShoalError(
-          'not-supported',
-          `this needs Shoal ${versionOfLevel(levelOf('volume-recovery'))} or newer on all managers`,
-        );
       if (isRehearsal(view.cluster())) throw new ShoalError('failed-precondition', 'a rehearsal checks no backups');
       const checks = select(view, context, body).flatMap(([check, settings]) => {
         if (body.boolean('Cancel')) return check.Run ? { ...check, Run: { ...check.Run, IsCancelled: true } } : [];

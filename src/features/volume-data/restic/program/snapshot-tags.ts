@@ -66,7 +66,7 @@ export function describeSnapshot(snapshot: ResticSnapshot): BackupSnapshot {
     Object.fromEntries(
       Volumes.flatMap((one) => valuesOf(snapshot, `${name}=${one}:`).map((text) => [one, parse(text)])),
     );
-  // Those of 0.3.0 have no sizes, and were not judged.
+  // A snapshot without sizes was not judged.
   const isUnjudgedEmpty = snapshot.summary?.total_bytes_processed === 0 && textOf('size') === '';
   return {
     ID: snapshot.id,
