@@ -1,4 +1,4 @@
-import { differences, formerDifferences } from './differences.js';
+import { differences } from './differences.js';
 import { ComposeError } from './errors.js';
 import { array, type FieldPath, shortOrLong, string, transform, type Validator } from './validators.js';
 
@@ -37,7 +37,6 @@ export function splitCommand(line: string, fieldPath: FieldPath): string[] {
     const hasControls = single === undefined && /\\[nt]/.test(whole.replaceAll('\\\\', ''));
     if (hasControls || /[\s'"]/.test(substitution) || (letter === '#' && word === undefined))
       note(differences.commandWords);
-    else if (double?.replace(/\\["\\$`]/g, '').includes('\\')) note(formerDifferences.backslashInQuotes);
     word = (word ?? '') + (single ?? unescaped(double ?? whole));
   }
   return word === undefined ? words : [...words, word];

@@ -41,22 +41,3 @@ export const differences = {
     'splits the command differently: write it as a list',
   ),
 } as const;
-
-const since = (compose: string, before: string) => `${compose}, as in Docker Compose; shoal 0.2.0 ${before}`;
-
-/** What shoal 0.2.0 read in another way, where `docker stack` reads like Compose or not at all. */
-export const formerDifferences = {
-  emptyOverrides: since('an empty value replaces the one that is inherited', 'kept that one'),
-  filesByTarget: since(
-    'a secret or config replaces the inherited one at the same target',
-    'replaced the one with the same source',
-  ),
-  hashInValue: since(
-    'a # at the start of a value or after a tab is a part of the value',
-    'treated it as a comment. Give a comment its own line, or put the value in quotes',
-  ),
-  backslashInQuotes: since(
-    'a backslash within double quotes of a command is dropped',
-    'kept it. Double it, or write the command as a list',
-  ),
-} as const;

@@ -1,17 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import { decodeText, fileErrorMessage } from '../model/text-files.js';
 import { escapedCharacters } from '../template/quote.js';
-import { formerDifferences } from './differences.js';
 import { ComposeError } from './errors.js';
 import { type Environment, substitute, variableOf } from './interpolate.js';
-import type { Notes } from './notes.js';
 import type { Surroundings } from './surroundings.js';
 
 /** What reading files of variables needs. */
 export interface EnvFileContext extends Pick<Surroundings, 'readFile'> {
   /** Called for every variable that a file uses and nothing sets; it is replaced by an empty string. */
   missing(file: string, variable: string): void;
-  readonly notes: Notes;
 }
 
 export interface DotenvOptions {
@@ -21,8 +18,6 @@ export interface DotenvOptions {
   interpreted?(line: number): void;
   /** Called for a value that is followed by a word, which Compose drops. */
   cut?(line: number): void;
-  /** Called for a value without quotes that has what looks like a comment. */
-  hashed?(line: number): void;
 }
 
 const blank = /(?:\s|#[^\n]*)*/y;
@@ -44,7 +39,7 @@ export function parseDotenv(
   file: string,
   environment: Environment,
   missing: (variable: string) => void,
-  { earlier, interpreted, cut, hashed }: DotenvOptions = {},
+  { earlier, interpreted, cut }: DotenvOptions = {},
 ): Map<string, string> {
   const found = new Map(earlier);
   const lookUp = (variable: string) => variableOf(environment, variable) ?? found.get(variable);
@@ -64,7 +59,6 @@ export function parseDotenv(
     const quote = source[at];
     if (quote !== '"' && quote !== "'") {
       const plain = take(restOfLine)![0].split(' #', 1)[0]!.trimEnd();
-      if (/^#|\t#/.test(plain)) hashed?.(line);
       return substitute(plain, { lookUp, missing });
     }
     const [, inner] = take(quote === '"' ? doubleQuoted : singleQuoted) ?? [];
@@ -117,9 +111,8 @@ export async function readDotenv(
     throw new ComposeError(fileErrorMessage(path, thrown), { cause: thrown });
   }
   const missing = (variable: string) => context.missing(path, variable);
-  const hashed = (line: number) => context.notes.add(formerDifferences.hashInValue, [], { file: path, line });
   const text = decodeText(withoutForeignComments(content), path);
-  const found = parseDotenv(text, path, environment, missing, { ...options, hashed });
+  const found = parseDotenv(text, path, environment, missing, options);
   // Within quotes such a line was no comment: this throws with its number.
   if ([...found.values()].some((value) => value.includes(foreignComment))) decodeText(content, path);
   return found;

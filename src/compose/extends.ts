@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { type ComposeDocument, type Place, placeOf } from './document.js';
-import type { extendService } from './merge.js';
+import type { ComposeDocument } from './document.js';
+import { extendService } from './merge.js';
 import { isRelativePath, resolveBindSource, resolveProjectPath } from './project.js';
 import { isRemoteContext } from './schema-build.js';
 import type { WrittenService } from './schema-service.js';
@@ -15,12 +15,8 @@ export interface ServiceSource extends Folders {
   read(name: string): WrittenService | undefined;
 }
 
-export interface Extender {
-  /** Reads another file. */
-  open(path: string): Promise<ServiceSource>;
-  extend: typeof extendService;
-  note(text: string, place: Place): void;
-}
+/** Reads another file. */
+type OpenSource = (path: string) => Promise<ServiceSource>;
 
 /**
  * Merges a service with those that it extends, across files. Relative paths become absolute where they are relative to another directory than
@@ -29,7 +25,7 @@ export interface Extender {
 export async function resolveExtends(
   source: ServiceSource,
   name: string,
-  extender: Extender,
+  open: OpenSource,
   chain: readonly string[] = [],
 ): Promise<WrittenService> {
   const { extends: extended, ...own } = source.read(name)!;
@@ -38,18 +34,17 @@ export async function resolveExtends(
   const link = `${source.document.file} ${name}`;
   if (chain.includes(link)) throw new FieldError(keys, `services.${name}.extends: the service extends itself`);
   const path = extended.file === undefined ? undefined : resolve(source.directory, extended.file);
-  const other = path === undefined ? source : await extender.open(path);
+  const other = path === undefined ? source : await open(path);
   if (other.read(extended.service) === undefined) {
     const where = path === undefined ? 'this file' : path;
     throw new FieldError(keys, `services.${name}.extends: there is no service ${extended.service} in ${where}`);
   }
-  const inherited = await resolveExtends(other, extended.service, extender, [...chain, link]);
+  const inherited = await resolveExtends(other, extended.service, open, [...chain, link]);
   const base = other.directory === source.directory ? inherited : withAbsolutePaths(inherited, other);
   const replaced = source.document.replaced.filter(([section, service]) => section === 'services' && service === name);
-  return extender.extend(
+  return extendService(
     replaced.map((part) => part.slice(2)).reduce((service, part) => withoutPart(service, part), base),
     own,
-    (text, below) => extender.note(text, placeOf([source.document], ['services', name, ...below])),
   );
 }
 

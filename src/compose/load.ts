@@ -9,10 +9,10 @@ import {
   type ServiceFileContext,
 } from './environment.js';
 import { ComposeError } from './errors.js';
-import { type Extender, resolveExtends, type ServiceSource } from './extends.js';
+import { resolveExtends, type ServiceSource } from './extends.js';
 import { type Scope, withinScope } from './include.js';
 import { type Environment, interpolate, variableOf } from './interpolate.js';
-import { extendService, mergeModels, withUniqueEntries } from './merge.js';
+import { mergeModels, withUniqueEntries } from './merge.js';
 import { Notes } from './notes.js';
 import { isOfProfiles, noteDifference, type Project, requestedProfiles } from './project.js';
 import { TypedScalar } from './scalars.js';
@@ -34,8 +34,6 @@ export interface LoadOptions {
   projectName?: string;
   /** Enabled instead of those of COMPOSE_PROFILES. The files that other services name are not read. */
   profiles?: readonly string[] | undefined;
-  /** Used instead of Compose's rules for `extends`. */
-  extend?: typeof extendService;
   restrictions?: Restrictions;
 }
 
@@ -58,18 +56,11 @@ export interface Restrictions {
 export async function loadProject(
   context: Surroundings,
   files: readonly string[],
-  {
-    skipInterpolation = false,
-    envFiles,
-    projectName,
-    profiles,
-    extend = extendService,
-    restrictions,
-  }: LoadOptions = {},
+  { skipInterpolation = false, envFiles, projectName, profiles, restrictions }: LoadOptions = {},
 ): Promise<Project> {
   if (files.length === 0) throw new ComposeError('Specify a Compose file (with --compose-file)');
   const directory = dirname(resolve(context.directory, files[0]!));
-  const loader = new ProjectLoader(context, skipInterpolation, extend, restrictions);
+  const loader = new ProjectLoader(context, skipInterpolation, restrictions);
   const variables = await readProjectEnvironment(loader, directory, context.env, envFiles);
   const documents = await loader.parse(files);
   const [first] = documents;
@@ -128,7 +119,6 @@ class ProjectLoader implements ServiceFileContext {
   constructor(
     private readonly context: Surroundings,
     private readonly skipInterpolation: boolean,
-    private readonly extend: typeof extendService,
     private readonly restrictions: Restrictions | undefined,
   ) {}
 
@@ -210,12 +200,7 @@ class ProjectLoader implements ServiceFileContext {
     const source: ServiceSource = { ...scope, document, read: (name) => model.services.get(name) };
     const services: Model['services'] = new Map();
     for (const name of model.services.keys()) {
-      const extender: Extender = {
-        open: (path) => this.#open(path, environment),
-        extend: this.extend,
-        note: (text, place) => this.notes.add(text, ['services', name], place),
-      };
-      const extended = resolveExtends(source, name, extender);
+      const extended = resolveExtends(source, name, (path) => this.#open(path, environment));
       services.set(name, withUniqueEntries(await extended.catch((thrown) => failAt(document, thrown))));
     }
     return { ...model, services };

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { PortConfig } from '../model/api-types.js';
-import { differences, formerDifferences } from './differences.js';
+import { differences } from './differences.js';
 import type { Model } from './schema.js';
 import type { ComposeFileReference, WrittenService } from './schema-service.js';
 import { withoutPart } from './tags.js';
@@ -50,25 +50,9 @@ export function mergeModels(
   return new Merger(onDifference).merge(without.reduce(withoutPart, earlier), over, []) as Model;
 }
 
-/** Of the differences between files, those that `extends` had in shoal 0.2.0. `docker stack` has no `extends`. */
-const differencesOfExtends = new Map([
-  [differences.emptyOverrides, formerDifferences.emptyOverrides],
-  [differences.filesByTarget, formerDifferences.filesByTarget],
-]);
-
-/** A service that `extends` another one. `onDifference` gets keys within the service. */
-export function extendService(
-  base: WrittenService,
-  own: WrittenService,
-  onDifference?: OnMergeDifference,
-): WrittenService {
-  const merger = new Merger((text, [, , ...below]) => {
-    const former = differencesOfExtends.get(text);
-    const value = below.reduce((part: unknown, key) => (part as Fields | undefined)?.[key], own);
-    // There, false and 0 did replace, and so did an empty variable.
-    if (former !== undefined && (value === '' || Array.isArray(value))) onDifference?.(former, below);
-  });
-  return merger.merge(base, own, ['services', '']) as WrittenService;
+/** A service that `extends` another one. */
+export function extendService(base: WrittenService, own: WrittenService): WrittenService {
+  return new Merger(() => {}).merge(base, own, ['services', '']) as WrittenService;
 }
 
 /** Within one file, too, the later of two entries with one key counts. */

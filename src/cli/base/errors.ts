@@ -23,7 +23,7 @@ export class CliError extends Error {
 /** An error response of the daemon. */
 export class DaemonError extends CliError {
   readonly status: number;
-  /** Docker's engine and Shoal before 0.3.0 give none. */
+  /** Docker's engine gives none. */
   code: ErrorCode | undefined;
   Reasons: Reason[] | undefined;
 

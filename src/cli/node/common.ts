@@ -73,8 +73,7 @@ async function postNodeSpec<T>(context: CommandContext, node: Node, body: Node['
 export function printCostOfDrain(context: CommandContext, { Tasks: tasks, Warnings: warnings }: Preview): void {
   for (const warning of warnings ?? []) context.err.write(`${oneLine(warning)}\n`);
   for (const task of tasks ?? []) {
-    // A daemon of 0.2.0 gives no reasons to choose by.
-    const isHeld = !task.Reasons || waitsForData(task) || hasReason(task, 'namespaces');
+    const isHeld = waitsForData(task) || hasReason(task, 'namespaces');
     if (task.Action === 'wait' && task.FromNodeID && isHeld)
       context.err.write(`${task.Name} ${oneLine(task.Reason ?? '')}\n`);
   }

@@ -1,5 +1,5 @@
 import type { Node, Service, Task } from '../../model/api-types.js';
-import { logSearchHeader, stdoutStream } from '../../model/encoding/log-frames.js';
+import { stdoutStream } from '../../model/encoding/log-frames.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
@@ -40,18 +40,6 @@ export async function printLogs(context: CommandContext, values: FlagValues, ref
       timestamps,
     },
   });
-  const isOlderDaemon = stream.headers[logSearchHeader.toLowerCase()] === undefined;
-  const refuse = (message: string) => {
-    stream.destroy();
-    throw new CliError(message);
-  };
-  if (isOlderDaemon && (filters.grep || filters.until))
-    refuse('the daemon cannot apply --grep or --until: it needs Shoal 0.5.0 or newer');
-  if (isOlderDaemon && source.isTty) {
-    if (!isRaw) refuse('tty service logs only supported with --raw');
-    for await (const chunk of stream) context.out.write(chunk);
-    return;
-  }
   const style = {
     details: values.get(detailsFlag) ?? false,
     taskIDs: !values.get(noTaskIDsFlag),
@@ -80,7 +68,6 @@ export async function printLogs(context: CommandContext, values: FlagValues, ref
 interface Source {
   path: string;
   serviceID: string;
-  isTty: boolean;
   slotDigits: number;
 }
 
@@ -91,7 +78,6 @@ async function findLogSource(context: CommandContext, reference: string): Promis
     return {
       path: objectPath('services', service.ID ?? reference, 'logs'),
       serviceID: service.ID ?? reference,
-      isTty: service.Spec?.TaskTemplate?.ContainerSpec?.TTY ?? false,
       slotDigits: String(service.Spec?.Mode?.Replicated?.Replicas ?? 1).length,
     };
   } catch (thrown) {
@@ -102,7 +88,6 @@ async function findLogSource(context: CommandContext, reference: string): Promis
     return {
       path: objectPath('tasks', task.ID ?? reference, 'logs'),
       serviceID: task.ServiceID ?? '',
-      isTty: task.Spec?.ContainerSpec?.TTY ?? false,
       slotDigits: 1,
     };
   } catch (thrown) {

@@ -13,7 +13,7 @@ const peerStates: Record<PeerStatus['State'], string> = {
   unknown: 'goes to its last known tasks: it does not report them',
 };
 
-/** Prints nothing, and returns false, if the node has a manager, is in no cluster, or is too old to tell. Templates are written for the cluster's status. */
+/** Prints nothing, and returns false, if the node has a manager or is in no cluster. Templates are written for the cluster's status. */
 export async function printStatusWithoutManager(
   { client, out, clock }: CommandContext,
   format: string,

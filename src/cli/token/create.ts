@@ -56,11 +56,7 @@ export const tokenCreate: CommandSpec = {
         },
       },
     );
-    // A daemon that knows the grant always explains it.
-    if (AllowsBuilds)
-      printWarnings(context, {
-        Warnings: Warnings ?? ['this token cannot build: the daemon is older than shoal 0.5.0'],
-      });
+    printWarnings(context, { Warnings });
     context.err.write('The access token, which is shown only now:\n');
     context.out.write(`${Token}\n`);
   },

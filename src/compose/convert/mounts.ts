@@ -65,7 +65,7 @@ function convertMount(stack: string, project: Project, composeMount: ComposeMoun
   } else if (type === 'image') {
     if (!composeMount.source) throw new ComposeError('invalid image source, source cannot be empty');
     mount.Source = normaliseImageName(composeMount.source);
-    // Also when it is empty: by this field a cluster with older managers refuses the mount.
+    // Also when it is empty, as deployed services have it: a difference would replace their tasks.
     mount.ImageOptions = { Subpath: composeMount.image?.subpath ?? '' };
   } else {
     if (!composeMount.source) throw new ComposeError(`invalid ${type} source, source cannot be empty`);

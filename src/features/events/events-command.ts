@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import type { Query } from '../../cli/base/client/client.js';
 import type { CommandSpec } from '../../cli/base/command-line/command.js';
 import { booleanFlag, choiceFlag, type FlagValues, listFlag, textFlag } from '../../cli/base/command-line/flag.js';
-import { CliError, type DaemonError, isUnknownToDaemon } from '../../cli/base/errors.js';
+import { CliError } from '../../cli/base/errors.js';
 import { formatList, listFormatFlag } from '../../cli/base/output/list-format.js';
 import { sinceSeconds } from '../../cli/service/log-filters.js';
 import { type ClusterEvent, type EventPage, eventTypes } from '../../model/events/cluster-event.js';
@@ -32,12 +32,7 @@ export const eventsCommand: CommandSpec = {
   usage: '[OPTIONS]',
   flags: [followFlag, listFormatFlag, sinceFlag, tailFlag, untilFlag, ...filterFlags],
   async run({ client, clock, out, err }, values) {
-    const response = await client.stream('/shoal/events', { query: queryOf(values, clock.now()) }).catch((thrown) => {
-      if (!isUnknownToDaemon(thrown) || (thrown as DaemonError).code === 'invalid-argument') throw thrown;
-      throw new CliError(
-        `the daemon at ${client.host} is too old for this command: upgrade it to shoal 0.4.0 or newer`,
-      );
-    });
+    const response = await client.stream('/shoal/events', { query: queryOf(values, clock.now()) });
     const format = newFormatter(values);
     let isComplete = false;
     for await (const { Events, Warnings, Omitted } of pagesOf(response)) {

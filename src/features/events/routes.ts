@@ -10,7 +10,6 @@ import {
   type EventPage,
   eventCategories,
 } from '../../model/events/cluster-event.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
 import { fail } from '../../model/validate/check.js';
 import { shortTime } from '../../model/wording.js';
@@ -48,10 +47,10 @@ async function sendEvents(api: Api, context: RequestContext): Promise<void> {
     const Omitted = Math.max(0, found.length - tail);
     const Events = found.slice(Omitted);
     const shownFrom = Omitted > 0 || tail === 0 ? (Events[0]?.timeNano ?? Number.POSITIVE_INFINITY) : since;
-    const IsDurable = isEnabled('event-history', manager.view.cluster());
-    const Warnings = [...gapWarnings(api, shownFrom / 1e6), ...lag, ...(IsDurable ? [] : [upgradeWarning])];
+    const Warnings = [...gapWarnings(api, shownFrom / 1e6), ...lag];
     if (found.length === 0) Warnings.push(...unknownServiceWarnings(manager.view, context));
-    stream.writePast(lineOf({ Events, Warnings, Omitted, IsDurable }));
+    // Clients of 0.5.0 take a missing `IsDurable` to mean that messages are not recorded.
+    stream.writePast(lineOf({ Events, Warnings, Omitted, IsDurable: true }));
   };
   await api.events.follow({ since, until }, closed, sendPast, (event) => {
     const Events = follows ? select([event]) : [];
@@ -81,9 +80,6 @@ function withNodeName(view: View, event: ClusterEvent): ClusterEvent {
   const name = !Attributes[key] && view.get('Node', nodeID)?.Description?.Hostname;
   return name ? { ...event, Actor: { ID, Attributes: { ...Attributes, [key]: name } } } : event;
 }
-
-const upgradeWarning =
-  'Until all managers run shoal 0.4.0 or newer, changes have no person or message, a restart may lose events, and each manager lists only its own shells.';
 
 /** Waits until the manager has all acknowledged changes, or says why it cannot. */
 async function lagWarnings(manager: ManagerBackend): Promise<string[]> {

@@ -1,5 +1,4 @@
 import { isOneOf } from '../../model/collections.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { complete } from '../../model/encoding/codec.js';
 import { hasReason } from '../../model/reasons/reasons.js';
 import { isNetworkFailure } from '../../model/service/registry-failure.js';
@@ -63,13 +62,6 @@ export function findUnpulledRun(view: View, source: GitSource): GitRun | undefin
   if (!objectsOfStack(whole, 'Service', source.ID).some(lacksImage)) return undefined;
   const isLatest = userDeploymentsOf(whole, source.ID).at(-1)?.ID === deployment.ID;
   return isLatest && driftedServicesOf(view, source).length === 0 ? run : undefined;
-}
-
-/** Nobody reads the warnings of a run, and no node has its checkout. */
-export function findUnsafeSettings(view: View): string | undefined {
-  const cluster = view.cluster();
-  if (settingOf('data-loss', cluster) === 'refuse' && settingOf('project-paths', cluster) === 'stack') return undefined;
-  return 'deployments from git need the 0.5 defaults, which protect data. To adopt them: shoal swarm update --defaults latest';
 }
 
 /** Commits that touch nothing of the stack must not push out the others. */

@@ -6,6 +6,5 @@ export const notifyLabels = {
     help: 'Set to "off" to mute notifications about problems of the service',
     default: 'on',
     guide: 'notifications.md',
-    level: 4,
   }),
 };

@@ -1,4 +1,3 @@
-import { overriding } from '../../model/defaults/table.js';
 import { labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
 import { isUnscheduledJob } from '../../model/service/release-jobs.js';
@@ -8,15 +7,7 @@ export const deploymentLabels = {
     help: 'Whether a completed job runs again with every deployment of its stack ("always"), or only with those that change something ("on-change")',
     default: 'on-change',
     guide: '../reference/deployments.md#redeploying-a-stack',
-    level: 5,
     conflict: (value, spec) =>
       value === 'always' && !isUnscheduledJob(spec) ? 'applies only to jobs without a schedule' : undefined,
-  }),
-  missingExternal: labelRow('shoal.volume.missing-external', oneOf('fail', 'wait'), {
-    on: 'cluster',
-    ...overriding('volume-missing-external'),
-    help: 'Whether a deployment fails when an external volume does not exist ("fail"), or only reports the waiting tasks ("wait")',
-    guide: '../reference/volumes.md#shared-and-external-volumes',
-    level: 5,
   }),
 };

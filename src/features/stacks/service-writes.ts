@@ -8,7 +8,7 @@ export const stackRules: ServiceRules = { updated: withAddedVolumes };
 
 /**
  * Only a compose file declares a volume as external. One that a program adds with options such as `NoCopy` looks the same, so it gets the empty driver
- * that Docker's client sends with `--mount-add`. That survives clients that send the spec back, and managers of earlier releases read it alike.
+ * that Docker's client sends with `--mount-add`. That survives clients that send the spec back.
  */
 function withAddedVolumes(after: Service, { before, given, isRestored }: ServiceUpdate): Service {
   if (given === undefined || isRestored || isFromComposeFile(given)) return after;

@@ -1,12 +1,10 @@
 import { atRest, type FeatureStatus, type JudgedService } from '../../manager/status/judgement.js';
 import { isTaskWanted } from '../../manager/status/service-slots.js';
-import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { constraintMatcher } from '../../model/node/constraints.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import { isSkippedJob } from '../../model/service/release-jobs.js';
 import type { Task } from '../../model/types.js';
 import { wholeView } from '../../store/view.js';
-import { deploymentLabels } from './labels.js';
 
 /** Time for a node to report a volume that was created just before the deployment. */
 const volumeReport_ms = 15_000;
@@ -19,7 +17,6 @@ export const stacksStatus: FeatureStatus = {
     const { view, service } = of;
     if (isSkippedJob(service)) return { ...found, IsReached: true, Note: { Subject: 'job', Message: skipped } };
     if (found.Waiting === undefined || found.FinalFailure !== undefined) return found;
-    if (clusterSetting(deploymentLabels.missingExternal, wholeView(view).cluster()) !== 'fail') return found;
     const task = [...view.tasksOfService(service.ID)].find((one) => lacksExternalVolume(of, one));
     return task ? { ...found, FinalFailure: { Message: task.Status!.Err } } : found;
   },

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import type { Service } from '../../../src/model/api-types.js';
+import { measureRollout } from '../../../src/model/status/rollout.js';
 import { cli } from '../../helpers/cli.js';
 import { ErrorResponse, type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 import { renderTerminal } from '../../helpers/terminal.js';
@@ -8,7 +10,7 @@ const states = ['new', 'pending', 'assigned', 'accepted', 'preparing', 'ready', 
 describe('service progress', () => {
   let daemon: FakeDaemon;
   let looks = 0;
-  let service: { UpdateStatus?: { State: string; Message?: string }; Spec: object };
+  let service: Service;
   let tasks: () => object[];
 
   beforeEach(async () => {
@@ -29,11 +31,10 @@ describe('service progress', () => {
       'POST /services/create': { ID: 'svcid' },
       'POST /services/svcid/update': {},
       'GET /services/*': () => ({ ID: 'svcid', Version: { Index: 1 }, ...service }),
-      'GET /tasks': () => {
+      'GET /shoal/rollouts': () => {
         looks++;
-        return tasks();
+        return [measureRollout({ ID: 'svcid', ...service }, tasks(), (id) => id === 'n1')];
       },
-      'GET /nodes': [{ ID: 'n1', Status: { State: 'ready' } }],
     });
   });
   afterEach(() => daemon.close());
@@ -54,13 +55,9 @@ describe('service progress', () => {
     ]);
   });
 
-  it('only considers tasks of the current spec', async () => {
+  it('is that of the service that was created', async () => {
     await create();
-    const asked = daemon.requests.find(({ path }) => path === '/tasks');
-    assert.deepEqual(JSON.parse(asked?.query.filters ?? ''), {
-      service: { svcid: true },
-      '_up-to-date': { true: true },
-    });
+    assert.deepEqual(daemon.requests.find(({ path }) => path === '/shoal/rollouts')?.query, { service: 'svcid' });
   });
 
   it('is one line per task on a terminal, redrawn in place', async () => {
@@ -114,7 +111,7 @@ describe('service progress', () => {
   });
 
   it('says that the operation continues when the daemon becomes unavailable', async () => {
-    daemon.routes['GET /tasks'] = new ErrorResponse(503, 'The swarm does not have a leader.');
+    daemon.routes['GET /shoal/rollouts'] = new ErrorResponse(503, 'The swarm does not have a leader.');
     const { code, out, err } = await create();
     assert.deepEqual([code, out], [1, 'svcid\n']);
     assert.equal(
@@ -122,7 +119,7 @@ describe('service progress', () => {
       'Error response from daemon: The swarm does not have a leader.\n' +
         'The change is saved and continues in the background. To check it, run on any manager: shoal service ps svcid\n',
     );
-    daemon.routes['GET /services/*'] = new ErrorResponse(404, 'service svcid not found');
+    daemon.routes['GET /shoal/rollouts'] = new ErrorResponse(404, 'service svcid not found', 'not-found');
     assert.equal((await create()).err, 'Error response from daemon: service svcid not found\n');
   });
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { describeNextRun, measureRollout } from '../../../src/model/status/rollout.js';
 import { cli } from '../../helpers/cli.js';
 import { type FakeDaemon, startFakeDaemon } from '../../helpers/fake-daemon.js';
 
@@ -21,8 +22,14 @@ describe('schedules on the command line', () => {
       'GET /services/backup': backup,
       'GET /services/new': { ...backup, ID: 'new', ScheduleStatus: { NextRun } },
       'GET /services/web': { ID: 'id2', Version: { Index: 8 }, Spec: { Name: 'web', Mode: { Replicated: {} } } },
-      'GET /tasks': [],
-      'GET /nodes': [],
+      'GET /shoal/rollouts': [
+        {
+          ...measureRollout({ ID: 'new', Spec }, [], () => true),
+          IsReached: true,
+          Runs: [],
+          Note: { Subject: 'schedule', Message: describeNextRun(NextRun) },
+        },
+      ],
       'POST /services/create': { ID: 'new' },
       'POST /services/id1/update': {},
     });

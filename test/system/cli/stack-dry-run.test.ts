@@ -299,17 +299,10 @@ describe('a deployment and its dry run', () => {
     for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 the stack is too large for a proxy/);
   });
 
-  it('send nothing to a daemon that would ignore --run-jobs', async () => {
-    const commands = ['deploy -d --run-jobs', 'deploy --dry-run --run-jobs'];
-    const { results, sent } = await runAgainst({ 'GET /shoal/stacks/shop/history': {} }, commands);
-    for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 --run-jobs needs shoal 0.4.0 or newer/);
-    assert.deepEqual(sent, []);
-  });
-
-  it('send nothing to an older daemon, and say what to do', async () => {
-    for (const status of [404, 403]) {
+  it('send nothing to a Docker Engine, and say what it is', async () => {
+    for (const status of [404, 400]) {
       const { results, sent } = await runAgainst({ 'GET /shoal/*': new ErrorResponse(status, 'no') });
-      for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 .* is older than this command.*upgrade/);
+      for (const { code, err } of results) assert.match(`${code} ${err}`, /^1 .*it is a Docker Engine/s);
       assert.deepEqual(sent, []);
     }
   });

@@ -47,7 +47,7 @@ const cases: Record<string, { deployed: string; files: Files; env?: Files; says:
     deployed: `${withData}volumes: {data: {name: old_data}}`,
     files: { 'a.yml': `${withData}volumes: {data: {name: "\${COMPOSE_PROJECT_NAME}_data"}}` },
     env: { COMPOSE_PROJECT_NAME: 'old' },
-    says: /is old_data, and would be s_data \(as read by shoal 0.2.0 and docker stack\)/,
+    says: /is old_data, and would be s_data \(as read by docker stack\)/,
   },
   'the name of a network was lost': {
     deployed: `${db('networks: [back]')}networks: {back: }`,
@@ -69,18 +69,6 @@ const cases: Record<string, { deployed: string; files: Files; env?: Files; says:
     deployed: db('tty: false'),
     files: { 'a.yml': db('network_mode: host') },
     says: /networks is s_default, and would be host \(as read by docker stack\)/,
-  },
-  'a value began with #': {
-    deployed: `${db('secrets: [key]')}secrets: {key: {content: "password="}}`,
-    files: { 'a.yml': `${db('secrets: [key]')}secrets: {key: {content: "password=\${P-x}"}}`, '.env': 'P=#x1' },
-    says: /secret s_key would get different content \(as read by shoal 0.2.0\)/,
-  },
-  'extends moved a secret': {
-    deployed: `${db('secrets: [{source: k, target: y}]')}secrets: {k: {content: k}}`,
-    files: {
-      'a.yml': `${db('extends: base, secrets: [{source: k, target: y}]').replace('{db', '{base: {image: db, secrets: [k]}, db')}secrets: {k: {content: k}}`,
-    },
-    says: /service s_db: the secret at \/run\/secrets\/k is none, and would be s_k \(as read by shoal 0.2.0\)/,
   },
   'a later file moved a config': {
     deployed: `${db('configs: [{source: c, target: /y}]')}configs: {c: {content: c}}`,

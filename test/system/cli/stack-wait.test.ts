@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ServerResponse } from 'node:http';
+import { measureRollout } from '../../../src/model/status/rollout.js';
 import { cli } from '../../helpers/cli.js';
 import { type FakeDaemon, type Recorded, startFakeDaemon } from '../../helpers/fake-daemon.js';
 import { stackRoutes } from '../../unit/cli/golden/stacks.js';
@@ -24,21 +25,21 @@ describe('stack deploy waits', () => {
     update = undefined;
     spec = {};
     const service = () => ({ ID: 'web', Spec: { Name: 's_web', ...spec }, UpdateStatus: update });
+    const tasks = (): object[] =>
+      tasksAt(looks++).map(({ ID, State, Err, DesiredState = 'running', Slot = 1 }, at) => ({
+        ID,
+        ServiceID: 'web',
+        NodeID: State === 'pending' ? '' : 'node',
+        Slot,
+        CreatedAt: `2026-05-04T12:00:0${at}Z`,
+        DesiredState,
+        Status: { State, Err, Timestamp: ID },
+      }));
     const isCreated = () => daemon.requests.some(({ path }) => path.endsWith('/deploy'));
     daemon = await startFakeDaemon({
       ...stackRoutes,
       'GET /services': () => (isCreated() ? [service()] : []),
-      'GET /nodes': [{ ID: 'node', Status: { State: 'ready' } }],
-      'GET /tasks': () =>
-        tasksAt(looks++).map(({ ID, State, Err, DesiredState = 'running', Slot = 1 }, at) => ({
-          ID,
-          ServiceID: 'web',
-          NodeID: State === 'pending' ? '' : 'node',
-          Slot,
-          CreatedAt: `2026-05-04T12:00:0${at}Z`,
-          DesiredState,
-          Status: { State, Err, Timestamp: ID },
-        })),
+      'GET /shoal/rollouts': () => [measureRollout(service(), tasks(), (id) => id === 'node')],
       'GET /tasks/*': (_: Recorded, response: ServerResponse) => {
         const line = Buffer.from('no database\n');
         const header = Buffer.from([2, 0, 0, 0, 0, 0, 0, line.length]);
@@ -86,7 +87,7 @@ describe('stack deploy waits', () => {
 
   it('no longer once a service was removed', async () => {
     tasksAt = (look) => {
-      if (look === 2) daemon.routes['GET /services'] = [];
+      if (look === 2) daemon.routes['GET /shoal/rollouts'] = [];
       return [{ ID: 't', State: 'starting' }];
     };
     const { code, err } = await deploy();
@@ -134,7 +135,7 @@ describe('stack deploy waits', () => {
     tasksAt = startEach(150);
     const { code, waited_ms } = await deploy();
     assert.deepEqual([code, waited_ms > 600_000], [0, true]);
-    const first = daemon.requests.filter(({ path }) => path === '/tasks').length;
+    const first = daemon.requests.filter(({ path }) => path === '/shoal/rollouts').length;
     tasksAt = (look) => startEach(150)(look - first);
     assert.match((await deploy('--wait-timeout', '10m')).err, /^not running after 60\d seconds/);
   });

@@ -25,11 +25,6 @@ describe('shoal token', () => {
     });
   });
 
-  it('create says when an older daemon ignores --allow-builds', async () => {
-    const { err } = await cli(daemon, ['token', 'create', '--role=operate', '--stack=shop', '--allow-builds', 'ci']);
-    assert.match(err, /^this token cannot build/);
-  });
-
   it('create needs a role, and a time to come', async () => {
     const { code, err } = await cli(daemon, ['token', 'create', 'ci']);
     assert.deepEqual([code, err], [1, '--role is needed: view, operate, admin\n']);

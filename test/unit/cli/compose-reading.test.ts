@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { CommandContext } from '../../../src/cli/base/context.js';
-import { differences, formerDifferences } from '../../../src/compose/differences.js';
+import { differences } from '../../../src/compose/differences.js';
 import { type LoadOptions, loadProject } from '../../../src/compose/load.js';
 import { surroundingsOf } from '../../../src/features/stacks/cli/surroundings.js';
 import { readingCases } from '../../helpers/compose-judge/cases.js';
@@ -98,21 +98,6 @@ describe('compose files are read as by Docker Compose', () => {
   it('refuses an inherited port that is published again, with the remedy', async () => {
     const files = { 'a.yml': inheriting('ports: ["80:8080"]', 'ports: ["80:80"]') };
     await assert.rejects(read(files, ['a.yml']), /80\/tcp is published twice: .*!override.*a\.yml:5\)/);
-  });
-
-  it('says what shoal 0.2.0 read in another way, and nothing where it read the same', async () => {
-    const cases: [Record<string, string>, string?, (keyof typeof formerDifferences)?][] = [
-      [{ 'a.yml': inheriting('user: ""', 'user: a') }, 'a.yml:5', 'emptyOverrides'],
-      [{ 'a.yml': inheriting('secrets: [{source: k, target: y}]', 'secrets: [k]') }, 'a.yml:5', 'filesByTarget'],
-      [{ 'a.yml': web('command: grep "a\\.b"') }, 'a.yml:4', 'backslashInQuotes'],
-      [{ 'a.yml': web('user: $A'), '.env': '\nA=   # optional\n' }, '.env:2', 'hashInValue'],
-      [{ 'a.yml': web('env_file: e.env'), 'e.env': 'A=a\t# one\n' }, 'e.env:1', 'hashInValue'],
-      [{ 'a.yml': inheriting('tty: false\n    environment: {A: ""}', 'tty: true, environment: {A: a}') }],
-      [{ 'a.yml': inheriting('ports: ["80"]', 'ports: ["81"]') }],
-      [{ 'a.yml': web('command: grep "\\"a\\\\.b" \'\\.\''), '.env': 'A="#a"\nB=b#b # c\n' }],
-    ];
-    for (const [files, place, note] of cases)
-      assert.deepEqual((await read(files, ['a.yml'])).said, note ? [`${place}: ${formerDifferences[note]}`] : []);
   });
 
   it('refuses a path of Windows, and a quote or bracket that is never closed', async () => {

@@ -86,10 +86,12 @@ export function createClient(
     return socket.on('close', () => sockets.delete(socket));
   }
 
-  function advised(error: CliError): CliError {
+  function advised(error: CliError, path: string): CliError {
     // A Docker Engine knows none of Shoal's endpoints, and outside a swarm it refuses those of Swarm.
     const isOfEngine = error instanceof DaemonError && error.code === undefined && [404, 503].includes(error.status);
     if (advice && (isOfEngine || error instanceof DaemonUnreachableError)) error.message += `\n${advice()}`;
+    else if (path.startsWith('/shoal/') && isUnknownEndpoint(error))
+      error.message += `\nThe daemon at ${host} does not support this command: it is a Docker Engine, or another version of Shoal. To see which: shoal version`;
     return error;
   }
 
@@ -102,7 +104,7 @@ export function createClient(
     return new Promise((resolve, reject) => {
       // This timeout includes connecting, unlike that of setTimeout().
       const outgoing = transport.request({ timeout, isUnattended, ...message }, resolve);
-      outgoing.on('error', (error: NodeJS.ErrnoException) => reject(advised(connectionError(host, error))));
+      outgoing.on('error', (error: NodeJS.ErrnoException) => reject(advised(connectionError(host, error), path)));
       outgoing.on('timeout', () => outgoing.destroy(new Error('no response')));
       if (call.upload === undefined) outgoing.end(payload);
       else sendFile(call.upload, outgoing, reject);
@@ -114,7 +116,7 @@ export function createClient(
     const once = 'socketPath' in target && call.upload === undefined && { Connection: 'close' };
     const response = await openRequest(method, path, { ...call, headers: { ...once, ...call.headers } });
     const body = await readBody(response, host);
-    if ((response.statusCode ?? 500) >= 400) throw advised(errorFrom(response, body));
+    if ((response.statusCode ?? 500) >= 400) throw advised(errorFrom(response, body), path);
     if (body === '') return undefined as T;
     try {
       return withRoundedIntegers(parseJSON(body)) as T;
@@ -134,7 +136,7 @@ export function createClient(
     delete: (path, call) => requestJSON('DELETE', path, call),
     async stream(path, call) {
       const response = await openRequest(call?.method ?? 'GET', path, call);
-      if ((response.statusCode ?? 500) >= 400) throw errorFrom(response, await readBody(response, host));
+      if ((response.statusCode ?? 500) >= 400) throw advised(errorFrom(response, await readBody(response, host)), path);
       return response;
     },
     upgrade(path, protocol, headers, method = 'POST') {
@@ -150,7 +152,7 @@ export function createClient(
           resolve(own(socket));
         });
         outgoing.on('response', (response) => {
-          readBody(response, host).then((body) => reject(errorFrom(response, body)), reject);
+          readBody(response, host).then((body) => reject(advised(errorFrom(response, body), path)), reject);
         });
         outgoing.on('error', (error: NodeJS.ErrnoException) => reject(connectionError(host, error)));
         outgoing.end();
@@ -217,6 +219,11 @@ function errorFrom(response: IncomingMessage, body: string): DaemonError {
   if (message === '') message = `${status} ${response.statusMessage ?? ''}`.trim();
   const error = new DaemonError(status, message, `Error response from daemon: ${withShoalCommands(message)}`);
   return Object.assign(error, { code, Reasons });
+}
+
+/** Shoal's own errors have a code. An engine responds with 400 if it lacks the API version. */
+function isUnknownEndpoint(error: CliError): boolean {
+  return error instanceof DaemonError && error.code === undefined && [400, 404].includes(error.status);
 }
 
 /** Messages of the daemon mention `docker` commands; here the program is `shoal`. */

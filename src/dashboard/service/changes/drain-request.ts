@@ -5,20 +5,18 @@ import { bytesText } from '../../data/format.js';
 import type { NodeObject, PreviewObject } from '../api-objects.js';
 import type { ChangeRequest } from './send-change.js';
 
-/** As `shoal node drain`. `plain`: for a cluster that moves no volumes yet. */
-export function drainRequest({ ID }: NodeObject, movesData: boolean, plain: ChangeRequest): ChangeRequest {
+/** As `shoal node drain`. */
+export function drainRequest({ ID }: NodeObject, movesData: boolean): ChangeRequest {
   return {
     method: 'POST',
     path: `/shoal/nodes/${ID}/drain`,
     body: { KeepData: !movesData },
     previewOf,
-    fallback: plain,
   };
 }
 
 function previewOf(answer: unknown): PreviewObject {
-  const { Preview, Moves = [], Kept = [] } = answer as ApiType<NodeDrain>;
-  if (Preview === undefined) return answer as PreviewObject; // of the plain drain
+  const { Preview = {}, Moves = [], Kept = [] } = answer as ApiType<NodeDrain>;
   const moves = Moves.map(({ Volumes = [], ToNode, TotalBytes = -1 }) => {
     const size = TotalBytes < 0 ? '' : ` (${bytesText(TotalBytes)})`;
     return `${joinedNames(Volumes, 'and')}${size} will move to ${ToNode}. Keep this node running until the Volumes page shows that the move is done.`;

@@ -50,10 +50,8 @@ export function NodeActions({ node }: { node: NodeRow }) {
   const offered = mayAct(role) && session.value?.stack === '' ? names.filter((name) => name !== node.availability) : [];
   const chosen = names.find((name) => name === open);
   const [movesData, setMovesData] = useState(true);
-  const requestOf = (availability: Availability) => (object: NodeObject) => {
-    const plain = setAvailability(availability)(object);
-    return availability === 'drain' ? drainRequest(object, movesData, plain) : plain;
-  };
+  const requestOf = (availability: Availability) => (object: NodeObject) =>
+    availability === 'drain' ? drainRequest(object, movesData) : setAvailability(availability)(object);
   return (
     <>
       {offered.length > 0 && (

@@ -10,8 +10,6 @@ export interface ChangeRequest {
   body?: unknown;
   /** If the answer to a dry run is more than a preview. */
   previewOf?: (answer: unknown) => PreviewObject;
-  /** Is sent instead if the cluster does not support this one yet. */
-  fallback?: ChangeRequest;
 }
 
 /** An object of the API, as far as its version goes. */
@@ -63,10 +61,7 @@ export function isOutdated(error: unknown): boolean {
 }
 
 function send(object: Versioned, change: ChangeRequest, more: Record<string, string>): Promise<Response> {
-  const { method, path, query, body, fallback } = change;
+  const { method, path, query, body } = change;
   const parameters = new URLSearchParams({ version: String(object.Version?.Index ?? ''), ...query, ...more });
-  return request(method, `${path}?${parameters}`, { body }).catch((error: unknown) => {
-    if (fallback && error instanceof ApiError && error.code === 'not-supported') return send(object, fallback, more);
-    throw error;
-  });
+  return request(method, `${path}?${parameters}`, { body });
 }

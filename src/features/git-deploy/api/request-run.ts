@@ -7,8 +7,6 @@ import { parseDotenv } from '../../../compose/dotenv.js';
 import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { matchesStack } from '../../../model/access/roles.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { tryParseJSON } from '../../../model/text.js';
 import type { GitRequest, GitResult, GitRunOptions, GitSettings, GitSource } from '../../../model/types.js';
@@ -16,7 +14,7 @@ import { fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
 import { isClearTextURL, parseGitLocation, pathInRepository } from '../location.js';
 import { removeLogsOfFormerRuns } from '../run-logs.js';
-import { findUnsafeSettings, lastAttemptOf, openRunOf, withCancelledRuns, withNewRun } from '../runs.js';
+import { lastAttemptOf, openRunOf, withCancelledRuns, withNewRun } from '../runs.js';
 import { generateStackKeys, readGitCredentials } from './credentials.js';
 import { requireSource } from './describe-source.js';
 import { authorizeSourceChange, mayChangeVariables, planRights } from './source-rights.js';
@@ -37,10 +35,6 @@ export async function requestRun(
     throw limitedError(caller, `${JSON.stringify(stack)} is not one of them`);
   return retryOnConflict(async () => {
     const view = await manager.read();
-    if (!isEnabled('git-sources', view.cluster()))
-      throw new ShoalError('failed-precondition', 'deployments from git need shoal 0.5.0 or newer on all managers');
-    const obstacle = findUnsafeSettings(view);
-    if (obstacle) throw new ShoalError('failed-precondition', obstacle);
     const stored = request.Location === undefined ? requireSource(view, stack) : view.get('GitSource', stack);
     const { Location, Credentials, RegistryLogins, ResetsHostKey, IsWatched, Prunes, Variables } = request;
     if (ResetsHostKey || [Location, Credentials, RegistryLogins, IsWatched, Prunes].some((one) => one !== undefined))

@@ -4,7 +4,7 @@ import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, choiceFlag, type Flag, type FlagValues, textFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { acceptLossFlag } from '../../../cli/base/data-loss.js';
-import { CliError, DaemonError } from '../../../cli/base/errors.js';
+import { CliError } from '../../../cli/base/errors.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { readReferencedFile } from '../../../compose/environment.js';
 import type { ApiType } from '../../../model/encoding/api-type.js';
@@ -104,15 +104,7 @@ async function deployFromGit(
   settings: ApiType<GitRequest>,
 ) {
   const body = { ...settings, ...(await readRequest(context, values)) };
-  const result = await context.client
-    .post<ApiType<GitResult>>(stackEndpoint(stack, 'git'), { body })
-    .catch((thrown) => {
-      // An older daemon passes the request to its engine, whose errors have no code.
-      if (!(thrown instanceof DaemonError && thrown.status === 404 && thrown.code === undefined)) throw thrown;
-      throw new CliError(
-        `deployments from git need shoal 0.5.0 or newer, and the daemon at ${context.client.host} is older`,
-      );
-    });
+  const result = await context.client.post<ApiType<GitResult>>(stackEndpoint(stack, 'git'), { body });
   printWarnings(context, result);
   if (values.get(detachFlag))
     return void context.out.write(`Run ${result.Run} is queued. To follow it: shoal git logs --follow ${stack}\n`);

@@ -9,7 +9,6 @@ import { userDeploymentsOf } from '../../stacks/history/user-deployments.js';
 import type { DeployJob, ProgramReport, ProgramResult } from '../protocol.js';
 import {
   findUnpulledRun,
-  findUnsafeSettings,
   lastDigestOf,
   openRunOf,
   ownTokenName,
@@ -76,8 +75,6 @@ export class ActiveRun {
 
   async #runProgram(): Promise<AttemptResult> {
     const { context, source } = this;
-    const obstacle = findUnsafeSettings(context.manager.view);
-    if (obstacle) return { state: 'failed', error: obstacle };
     let isJobTaken = false;
     if (this.#run.Attempts > 1) this.#log.add(`Attempt ${this.#run.Attempts}\n`);
     try {

@@ -1,10 +1,8 @@
 import { randomBytesOf, readCertificates } from '../../../model/certificates/pem.js';
 import { joinPEM } from '../../../model/certificates/pem-blocks.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { messageOf } from '../../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import type { Random } from '../../../model/random.js';
-import type { Cluster, ReceiverSettings, ReceiverSpec } from '../../../model/types.js';
+import type { ReceiverSettings, ReceiverSpec } from '../../../model/types.js';
 import { formatDuration } from '../../../model/units.js';
 import { checkOneOf, fail } from '../../../model/validate/check.js';
 import { checkObjectName } from '../../../model/validate/names.js';
@@ -22,7 +20,6 @@ export function receiverSpecOf(
   given: ReceiverSettings,
   before: ReceiverSpec | undefined,
   random: Random,
-  cluster: Cluster | undefined,
 ): ReceiverSpec {
   const text = (field: Exclude<keyof ReceiverSettings, 'Interval' | `Includes${string}`>) =>
     given[field] ?? before?.[field] ?? '';
@@ -41,8 +38,6 @@ export function receiverSpecOf(
     );
   const subscription = (field: 'IncludesDeployments' | 'IncludesImageUpdates') => {
     if (given[field] && Format === 'heartbeat') fail(field, 'a heartbeat carries no messages');
-    if (given[field] && !isEnabled('event-history', cluster))
-      fail(field, `needs managers of shoal ${versionOfLevel(levelOf('event-history'))} or newer: upgrade all managers`);
     return given[field] ?? before?.[field] ?? false;
   };
   return {
@@ -54,7 +49,7 @@ export function receiverSpecOf(
     Severity: severityOf(text('Severity'), Format),
     Interval: intervalOf(given.Interval ?? before?.Interval ?? 0, Format),
     RootsPEM: rootsOf(text('RootsPEM'), address),
-    IncludesLogs: includesLogs(given.IncludesLogs ?? before?.IncludesLogs, Format, cluster),
+    IncludesLogs: includesLogs(given.IncludesLogs ?? before?.IncludesLogs, Format),
     IncludesDeployments: subscription('IncludesDeployments'),
     IncludesImageUpdates: subscription('IncludesImageUpdates'),
   };
@@ -122,13 +117,9 @@ function severityOf(severity: string, format: string): string {
   return severity || receiverSeverities[0];
 }
 
-/** The owners of older clusters have chosen their receivers, and written their scripts, for messages without logs. */
-function includesLogs(given: boolean | undefined, format: string, cluster: Cluster | undefined): boolean {
-  const level = levelOf('task-output');
+function includesLogs(given: boolean | undefined, format: string): boolean {
   if (given && format === 'heartbeat') fail('IncludesLogs', 'a heartbeat does not report problems');
-  if (given && !isEnabled('task-output', cluster))
-    fail('IncludesLogs', `needs managers of shoal ${versionOfLevel(level)} or newer: upgrade all managers`);
-  return given ?? (format !== 'heartbeat' && settingOf('notification-logs', cluster) === 'on');
+  return given ?? format !== 'heartbeat';
 }
 
 function intervalOf(given_ns: number, format: string): number {

@@ -8,7 +8,6 @@ import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-
 import { timestamp } from '../../../model/async/clock.js';
 import { fromJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { newID } from '../../../model/ids.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Receiver, ReceiverResult, ReceiverSettings } from '../../../model/types.js';
@@ -38,14 +37,7 @@ export async function createReceiver(api: Api, context: RequestContext): Promise
   const manager = requireManager(api);
   const given = fromJSON('ReceiverSettings', await readRequiredJSON(api, context));
   const view = await manager.read();
-  const Spec = receiverSpecOf(given, undefined, api.random, view.cluster());
-  if (!isEnabled('notifications', view.cluster())) {
-    const version = versionOfLevel(levelOf('notifications'));
-    throw new ShoalError(
-      'failed-precondition',
-      `notifications need managers of shoal ${version} or newer: upgrade all managers`,
-    );
-  }
+  const Spec = receiverSpecOf(given, undefined, api.random);
   if (view.byName('Receiver', Spec.Name)) throw new ShoalError('name-conflict', `receiver ${Spec.Name} already exists`);
   if (view.count('Receiver') >= receivers_max)
     throw new ShoalError('failed-precondition', `a cluster has ${receivers_max} receivers at most: remove one first`);
@@ -61,7 +53,7 @@ export async function updateReceiver(api: Api, context: RequestContext): Promise
   const result = await retryOnConflict(async () => {
     const view = await manager.read();
     const before = resolveReference(view, 'Receiver', context.params.id!);
-    const receiver = { ...before, Spec: receiverSpecOf(given, before.Spec!, api.random, view.cluster()) };
+    const receiver = { ...before, Spec: receiverSpecOf(given, before.Spec!, api.random) };
     if (!isDryRun(context)) await propose(api, manager, [updateIfUnchanged('Receiver', receiver)]);
     return resultOf(api, context, view, receiver, given);
   });

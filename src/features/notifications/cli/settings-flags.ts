@@ -1,4 +1,3 @@
-import { lacksEventHistory } from '../../../cli/base/change-message.js';
 import {
   booleanFlag,
   choiceFlag,
@@ -69,10 +68,6 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
   const fromInput = [urlFileFlag, tokenFileFlag, keyFileFlag, caFileFlag].filter((flag) => values.get(flag) === '-');
   if (fromInput.length > 1)
     throw new CliError(`--${fromInput[0]!.name} and --${fromInput[1]!.name} cannot both read standard input`);
-  // An older daemon would ignore them.
-  const subscription = [deploymentsFlag, imageUpdatesFlag].find((flag) => values.get(flag));
-  if (subscription && (await lacksEventHistory(context)))
-    throw new CliError(`--${subscription.name} needs managers of shoal 0.4.0 or newer: upgrade all managers`);
   /** `other`: a flag that gives the value without a file, or empties it. */
   const read = async (file: Flag<string>, other: Flag<string | boolean>) => {
     const [path, value] = [values.get(file), values.get(other)];

@@ -101,7 +101,7 @@ apt_install ${needsEngine ? '--install-recommends docker.io $(if_available docke
 systemctl start shoal
 rm -rf ${directory}`;
 
-/** Prints the Debian package that is installed. It needs no root, and no command that earlier releases lack. */
+/** Prints the Debian package that is installed. It needs no root. */
 export const repackScript = (version: string) => `set -e
 grep -qF ${quoteShellWord(`"version": "${version}"`)} /usr/lib/shoal/package.json ||
   { echo 'the daemon does not run the installed version: run "shoal upgrade" there' >&2; exit 1; }

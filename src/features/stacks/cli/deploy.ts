@@ -122,7 +122,7 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
     await followTakeover(context, stack);
     return true;
   }
-  const { project: selected, names, readings } = await loadSelectedProject(context, values, stack, target);
+  const { project: selected, names, readFormer } = await loadSelectedProject(context, values, stack, target);
   const source = await sourceOf(context, selected.directory, target);
   await target.check?.({ project: selected, names, source });
   const { project: chosen, present } = await chooseImages(context, stack, selected, buildMode);
@@ -130,10 +130,10 @@ export async function deployFiles(context: CommandContext, values: FlagValues, t
   // Everything is read and validated before anything is built.
   const plan = await planStack(surroundingsOf(context), stack, withoutBuildSecrets(project, selected));
   project.notes.print(context, project.services);
-  if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readings);
+  if (!values.get(newReadingFlag)) await checkReading(context, stack, plan, readFormer);
   for (const [spec] of plan.services) target.changeService?.(spec);
   const runsJobs = values.get(runJobsFlag);
-  await checkCluster(context, stack, plan, runsJobs);
+  await checkCluster(context, stack, plan);
   const kept = values.get(pruneFlag) ? names.map((name) => stackServiceName(stack, name)) : undefined;
   await target.checkPlan?.(plan, kept);
   const takeover =

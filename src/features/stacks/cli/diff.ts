@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, type FlagValues, integerFlag, textFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { CliError, type DaemonError, isUnknownToDaemon } from '../../../cli/base/errors.js';
+import { CliError } from '../../../cli/base/errors.js';
 import { formatChanges, formatSummary, printPreview } from '../../../cli/base/output/dry-run.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { withoutBuildSecrets } from '../../../compose/convert/files.js';
@@ -61,10 +61,7 @@ function getComparison({ client }: CommandContext, values: FlagValues, stack: st
   const other = fileFlags.find((flag) => values.has(flag));
   if (other) throw new CliError(`--from compares recorded deployments, and cannot be combined with --${other.name}`);
   const query = { from: values.get(fromFlag), to: values.get(toFlag) };
-  return client.get<DeployResult>(stackEndpoint(stack, 'history/diff'), { query }).catch((thrown) => {
-    if (!isUnknownToDaemon(thrown) || (thrown as DaemonError).code === 'not-found') throw thrown;
-    throw new CliError(`the daemon at ${client.host} is too old for --from: upgrade it to shoal 0.4.0 or newer`);
-  });
+  return client.get<DeployResult>(stackEndpoint(stack, 'history/diff'), { query });
 }
 
 const signs = {

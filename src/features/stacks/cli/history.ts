@@ -47,7 +47,7 @@ export const stackHistory: CommandSpec = {
     const { Deployments = [], ChangedServices = [] } = await getHistory(context, stack);
     if (Deployments.length === 0) {
       throw new CliError(
-        `stack ${stack} has no deployment history. The history omits "docker stack deploy", and starts once all managers run shoal 0.3.0 or newer. To list the stacks: shoal stack ls`,
+        `stack ${stack} has no deployment history. The history omits "docker stack deploy". To list the stacks: shoal stack ls`,
       );
     }
     context.out.write(await formatList(listingOf(stack, Deployments), Deployments, values));

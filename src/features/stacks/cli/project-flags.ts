@@ -4,7 +4,7 @@ import { filesOfEnvironment } from '../../../cli/project/find-project.js';
 import { keysWithPreStartJobs, withPreStartJobs } from '../../../compose/convert/pre-start.js';
 import { loadProject } from '../../../compose/load.js';
 import { type Project, requestedProfiles, selectProfiles } from '../../../compose/project.js';
-import { type FormerReading, formerReadings, type Reload, withRepeatableInput } from './readings/former-readings.js';
+import { type Reload, readAsDockerStack, withRepeatableInput } from './readings/former-readings.js';
 import { surroundingsOf } from './surroundings.js';
 
 export const composeFileFlag = {
@@ -51,14 +51,14 @@ export const projectFilesOf = (context: CommandContext, values: FlagValues): Pro
 
 /**
  * Loads the project that the flags select for a stack, and says what was left out. `names` are the keys of all services, with those of profiles that are
- * not enabled; `readings` gives what other tools make of the same files.
+ * not enabled; `readFormer` gives what `docker stack` makes of the same files.
  */
 export async function loadSelectedProject(
   context: CommandContext,
   values: FlagValues,
   stack: string,
   { files, envFiles } = projectFilesOf(context, values),
-): Promise<{ project: Project; names: string[]; readings: () => Promise<FormerReading[]> }> {
+): Promise<{ project: Project; names: string[]; readFormer: () => Promise<Project | undefined> }> {
   const options = { envFiles, profiles: values.get(profileFlag), projectName: stack };
   const repeatable = withRepeatableInput(context);
   const reload: Reload = (within, others) => loadProject(surroundingsOf(within), files, { ...options, ...others });
@@ -73,6 +73,6 @@ export async function loadSelectedProject(
   return {
     project: withPreStartJobs(project),
     names: keysWithPreStartJobs(loaded),
-    readings: () => formerReadings(repeatable, loaded, options.envFiles ?? [], reload),
+    readFormer: () => readAsDockerStack(repeatable, loaded, options.envFiles ?? [], reload),
   };
 }

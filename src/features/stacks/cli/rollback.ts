@@ -7,7 +7,7 @@ import type { DeployResult } from '../../../model/api-types.js';
 import { shortImage } from '../../../model/wording.js';
 import { detachFlag, followDeployment, noProgressFlag, printIfStopped, timeoutFlag } from './apply/follow.js';
 import { previewsOf } from './apply/preview.js';
-import { getHistory, sendDeployment, tryDeployment } from './apply/send.js';
+import { sendDeployment, tryDeployment } from './apply/send.js';
 import { printObjects } from './diff.js';
 
 const toFlag = integerFlag('to', 'Number of the deployment in "shoal stack history"', {
@@ -22,7 +22,6 @@ export const stackRollback: CommandSpec = {
   flags: [detachFlag, dryRunFlag, noProgressFlag, runJobsFlag, toFlag, timeoutFlag],
   async run(context, values, [stack = '']) {
     checkStackName(stack);
-    await getHistory(context, stack); // an older daemon is told from a deployment that is not there
     const dryRun = values.get(dryRunFlag);
     const RunJobs = values.get(runJobsFlag);
     const planned = await tryDeployment(context, stack, 'rollback', {

@@ -1,5 +1,4 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { Deployment, OperationInit, StackHistory } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
 import type { Rehearsal } from '../deploy/rehearsal.js';
@@ -17,7 +16,7 @@ import { userDeploymentsOf } from './user-deployments.js';
  */
 export function recordAsFound(rehearsal: Rehearsal, stack: string): OperationInit[] {
   const { before, api } = rehearsal;
-  if (!isEnabled('stack-history', before.cluster()) || userDeploymentsOf(before, stack).length > 0) return [];
+  if (userDeploymentsOf(before, stack).length > 0) return [];
   if (objectsOfStack(before, 'Service', stack).length === 0) return [];
   const entry = newEntry(before, stack, api.random, { Content: contentOf(before, stack) });
   const Deployment = { ...entry, Outcome: finalOutcome(before, entry, api.clock.now()) };
@@ -26,7 +25,7 @@ export function recordAsFound(rehearsal: Rehearsal, stack: string): OperationIni
   return operations;
 }
 
-/** Records the stack as the rehearsal has left it. The number is 0 where the cluster keeps no history yet. */
+/** Records the stack as the rehearsal has left it. */
 export function recordDeployment(
   rehearsal: Rehearsal,
   stack: string,
@@ -34,7 +33,6 @@ export function recordDeployment(
 ): { number: number; operations: OperationInit[] } {
   const { before, store, api } = rehearsal;
   const operations: OperationInit[] = [];
-  if (!isEnabled('stack-history', store.cluster())) return { number: 0, operations };
   const write = (operation: OperationInit) => {
     rehearsal.apply([operation]);
     operations.push(operation);
@@ -81,5 +79,6 @@ export function shownHistory(view: View, stack: string): StackHistory {
   const whole = wholeView(view); // what is covered for the caller would differ
   const last = whole.get('Deployment', Deployments.findLast((one) => !isImageUpdate(one))?.ID ?? '');
   const ChangedServices = last ? servicesChangedSince(whole, last) : [];
+  // Clients of 0.5.0 refuse --run-jobs without `CanRunJobs`.
   return { Deployments, ChangedServices, CanRunJobs: true };
 }

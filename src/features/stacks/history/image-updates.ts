@@ -1,5 +1,4 @@
 import { complete } from '../../../model/encoding/codec.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { Random } from '../../../model/random.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { OperationInit, Service } from '../../../model/types.js';
@@ -10,7 +9,6 @@ import { automaticAuthor, isImageUpdate } from './summary.js';
 
 /** What adds the leader's image updates to the histories of their stacks, in the transaction that stores the `updated` services. */
 export function recordImageUpdates(view: View, updated: readonly Service[], random: Random): OperationInit[] {
-  if (!isEnabled('deployment-outcomes', view.cluster())) return [];
   const stacks = new Set(updated.map(stackOf).filter((stack) => stack !== ''));
   return [...stacks].flatMap((stack) => {
     const own = updated.filter((service) => stackOf(service) === stack);

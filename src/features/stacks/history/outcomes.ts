@@ -72,7 +72,7 @@ export function finalOutcome(view: View, entry: Deployment, now_ms: number): Dep
 }
 
 /**
- * The names of the services that do not count against a deployment: those that its command does not wait for, and with any defaults the unchanged ones
+ * The names of the services that do not count against a deployment: those that its command does not wait for, and the unchanged ones
  * that stopped working after a deployment that worked. They must not make a rollback skip every release since. `last`: the deployment before, with its
  * final outcome.
  */

@@ -2,9 +2,6 @@ import { judgeService } from '../../../manager/status/judge-service.js';
 import { judgeSpec } from '../../../manager/status/spec-outcome.js';
 import { rollbackShown_ms } from '../../../manager/status/update-report.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
-import { rollbackTargetLabel } from '../../../model/service/rollback-target-label.js';
 import { scheduleOf } from '../../../model/service/schedule.js';
 import type { Deployment, DeployStep } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
@@ -92,16 +89,9 @@ export function chooseRollbackTarget(
   number: number,
   now_ms: number,
 ): { target: Deployment; warnings: string[] } {
-  if (!isEnabled('stack-history', view.cluster())) {
-    const version = versionOfLevel(levelOf('stack-history'));
-    throw new ShoalError(
-      'failed-precondition',
-      `stacks have no history before all managers run shoal ${version} or newer`,
-    );
-  }
   const all = deploymentsOf(view, stack);
   if (all.length === 0) throw new ShoalError('not-found', `stack ${stack} has no deployment history`);
-  const skipsFailed = number === 0 && clusterSetting(rollbackTargetLabel, wholeView(view).cluster()) === 'working';
+  const skipsFailed = number === 0;
   const later = skipsFailed
     ? findLaterFailure(wholeView(view), deploymentsOf(wholeView(view), stack), now_ms)
     : undefined;
@@ -109,13 +99,12 @@ export function chooseRollbackTarget(
     const { Number: last } = later.target;
     return { target: all.find((one) => one.Number === last)!, warnings: [later.warning] };
   }
-  const candidates =
-    number === 0
-      ? rollbackCandidates(view, userDeploymentsOf(view, stack))
-      : all.filter((one) => one.Number === number);
+  const candidates = skipsFailed
+    ? rollbackCandidates(view, userDeploymentsOf(view, stack))
+    : all.filter((one) => one.Number === number);
   const [previous] = candidates;
   if (previous === undefined) {
-    const missing = number === 0 ? `earlier deployment that differs from the last one` : `deployment ${number}`;
+    const missing = skipsFailed ? `earlier deployment that differs from the last one` : `deployment ${number}`;
     throw new ShoalError('not-found', `stack ${stack} has no ${missing}: its history has ${describeNumbers(all)}`);
   }
   const command = (to: Deployment) => `shoal stack rollback --to ${to.Number} ${stack}`;
@@ -135,7 +124,6 @@ export function chooseRollbackTarget(
   const warnings = skipped.map((one) => `Skipping deployment ${one.Number}: ${describeOutcome(one)}`);
   if (outcomeStateOf(target) !== 'succeeded')
     warnings.push(`Deployment ${target.Number} is not known to have worked. Its outcome: ${describeOutcome(target)}`);
-  if (hasFailed(target) && working) warnings.push(`To skip failed deployments: ${command(working)}`);
   return { target, warnings };
 }
 

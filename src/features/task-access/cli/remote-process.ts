@@ -17,7 +17,6 @@ import {
   stdinStream,
 } from '../process/protocol.js';
 import { enterRawMode, terminalSizeOf } from './local-terminal.js';
-import { explainMissingCommand } from './old-daemon.js';
 
 /** Counted, not timed: a client that was suspended has missed only one. */
 const missedHeartbeats_max = 12;
@@ -27,7 +26,7 @@ const brokenPipe = 141;
 /** Connects this process's streams to a process in the cluster. Resolves only if that has exited with 0 and all its output is written; else throws `CliError`. */
 export async function runRemoteProcess<R extends ProcessRequestBody>(
   context: CommandContext,
-  command: string,
+  _command: string,
   path: string,
   request: R,
   headers: Readonly<Record<string, string>> = {},
@@ -39,9 +38,12 @@ export async function runRemoteProcess<R extends ProcessRequestBody>(
       exitCode: 125,
     });
   }
-  const connection = await context.client
-    .upgrade(path, processProtocol, { ...headers, [processHeader]: json.toString('base64') }, 'GET')
-    .catch(explainMissingCommand(command));
+  const connection = await context.client.upgrade(
+    path,
+    processProtocol,
+    { ...headers, [processHeader]: json.toString('base64') },
+    'GET',
+  );
   const result = await exchange(context, connection, request);
   if (result === undefined) throw await explainLostDaemon(context);
   const { exitCode, error } = result;

@@ -12,7 +12,6 @@ import { interruptible } from '../../../cli/base/interrupt.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { expandShortName } from '../../../cli/project/short-names.js';
 import { messageOf } from '../../../model/errors.js';
-import { explainMissingCommand } from '../cli/old-daemon.js';
 import { measurePath, packPath } from './pack-path.js';
 import { absoluteCopyPath, type CopyEnd, chooseCopyTarget, parseCopyOperand } from './path-rules.js';
 import type { PathStat, PathType } from './path-stat.js';
@@ -158,8 +157,6 @@ async function statRemote(
   path: string,
   followsLink = false,
 ): Promise<PathStat & { path: string }> {
-  const stat = await context.client
-    .get<PathStat>(objectPath('shoal/tasks', reference, 'stat'), { query: { path } })
-    .catch(explainMissingCommand('cp'));
+  const stat = await context.client.get<PathStat>(objectPath('shoal/tasks', reference, 'stat'), { query: { path } });
   return followsLink && stat.Type === 'symlink' ? statRemote(context, stat.TaskID, stat.LinkTarget) : { ...stat, path };
 }

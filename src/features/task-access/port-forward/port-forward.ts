@@ -6,7 +6,6 @@ import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { exponentialDelay } from '../../../model/async/backoff.js';
 import { messageOf } from '../../../model/errors.js';
-import { explainMissingCommand } from '../cli/old-daemon.js';
 import { LocalPorts, type PortMapping } from './local-ports.js';
 import { RelayClient } from './relay-client.js';
 import { forwardedConnections_max, forwardProtocol, resetSocket } from './relay-link.js';
@@ -56,9 +55,7 @@ export class PortForward {
     const { client, clock } = this.context;
     const ports = [...new Set(this.mappings.map(({ remote }) => remote))];
     const path = objectPath('shoal/tasks', this.reference, 'port-forward') + queryString({ ports: ports.join() });
-    const connection = await client
-      .upgrade(path, forwardProtocol, {}, 'GET')
-      .catch(explainMissingCommand('port-forward'));
+    const connection = await client.upgrade(path, forwardProtocol, {}, 'GET');
     const relay = new RelayClient(connection, clock);
     const closed = await relay.describeClosed(ports).catch((cause) => {
       relay.close();

@@ -9,7 +9,7 @@ import { switchProtocols } from '../../../api/http/switch-protocols.js';
 import { recordActivity } from '../../../api/system/record-activity.js';
 import { startPortRelay } from '../../../manager/engine-tunnel/client.js';
 import { stdoutStream } from '../../../model/encoding/log-frames.js';
-import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
+import { messageOf, ShoalError } from '../../../model/errors.js';
 import { OutputPieces } from '../../../worker/helper-containers/output-pieces.js';
 import { inspectTaskContainer } from '../inspect-container.js';
 import { whileNodeResponds } from '../node-watch.js';
@@ -63,10 +63,8 @@ async function openRelay(api: Api, { caller }: RequestContext, target: TaskTarge
     TaskName: `${name} on ${nodeName}`,
     Ports,
   }).catch((cause) => {
-    const lacksMethod = codeOf(cause) === 'unknown-method';
-    const reason = lacksMethod ? 'it needs Shoal 0.4.0 or newer' : messageOf(cause);
-    const message = `node ${nodeName} cannot forward ports to ${name}: ${reason}`;
-    throw new ShoalError(lacksMethod ? 'not-supported' : 'unavailable', message, { cause });
+    const message = `node ${nodeName} cannot forward ports to ${name}: ${messageOf(cause)}`;
+    throw new ShoalError('unavailable', message, { cause });
   });
   return openUpgraded(target.connect, `/containers/${ContainerID}/attach?stream=1&stdin=1&stdout=1&stderr=1`);
 }

@@ -403,8 +403,8 @@ describe('shoal stack deploy --takeover', () => {
     assert.match((await deploy('--takeover=old --resolve-image=never')).err, /several nodes have this Compose project/);
   });
 
-  it('refuses a daemon that would ignore the flag', async () => {
+  it('refuses a Docker Engine', async () => {
     const { err } = await cli(engines[0]!, ['stack', 'deploy', '--takeover', 'shop']);
-    assert.match(err, /--takeover needs shoal 0.5.0/);
+    assert.match(err, /it is a Docker Engine/);
   });
 });

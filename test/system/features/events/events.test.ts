@@ -8,7 +8,6 @@ import { smallSpec } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { eventually } from '../../../helpers/eventually.js';
-import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
 
 describe('who changed what', () => {
   let cluster: ReleasingCluster;
@@ -206,7 +205,7 @@ describe('who changed what', () => {
     assert.equal((await get(await tokenHeaders('other', 'operate', 'blog'))).status, 404);
   });
 
-  it('refuses wrong flags, and names a daemon that is too old', async () => {
+  it('refuses wrong flags', async () => {
     for (const [line, says] of [
       ['events --until yesterday', /invalid value for "until"/],
       ['events --since 1h --until 2h', /not be earlier than since/],
@@ -221,18 +220,5 @@ describe('who changed what', () => {
       ['stack diff --from 1 -c x shop', /--compose-file/],
     ] as const)
       assert.match((await shoal(line)).err, says);
-    const old = await startFakeDaemon({ 'DELETE /services/web': {} });
-    try {
-      for (const line of [
-        'events',
-        'stack diff --from 1 shop',
-        'notify update --deployments chat',
-        'service rm -m why web',
-      ])
-        assert.match((await cli(old, line.split(' '))).err, /0\.4\.0 or newer/, line);
-      assert.ok(old.requests.some(({ method }) => method === 'DELETE'));
-    } finally {
-      await old.close();
-    }
   });
 });

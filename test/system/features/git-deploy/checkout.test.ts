@@ -218,17 +218,6 @@ describe('a deployment from git', () => {
     assert.deepEqual(cluster.requests, ['/moved/info/refs']);
   });
 
-  itInFull('needs the defaults that protect data, also if they are changed later', async () => {
-    cluster.tree.commit(web());
-    await cluster.shoal(deploy(' --watch'));
-    await cluster.shoal('swarm update --defaults 0.4 --yes');
-    await cluster.push(web('', 'web:2'));
-    assert.deepEqual([image(), (await cluster.runs()).at(-1)?.State], ['web:1', 'failed']);
-    await cluster.shoal([...argumentsIn(await refusal('git redeploy shop'), 'swarm update'), '--yes']);
-    await cluster.shoal('git redeploy shop');
-    assert.equal(image(), 'web:2');
-  });
-
   it('has only the rights of a token for its stack, until an admin grants more', async () => {
     cluster.tree.commit(web('volumes: ["/etc:/host"]'));
     const refused = await refusal();

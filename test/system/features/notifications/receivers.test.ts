@@ -66,19 +66,18 @@ describe('the settings of receivers', () => {
     assert.equal(api.backend.view.count('Receiver'), 0);
   });
 
-  it('include logs in a cluster from before 0.4.0 only on request', async () => {
-    api.backend.useDefaults('0.3');
+  it('include logs unless they are switched off', async () => {
     const seen = [];
     for (const line of [
       `add --format slack --url ${address}`,
-      'update --logs',
-      'update --severity error',
       'update --logs=false',
+      'update --severity error',
+      'update --logs',
     ]) {
       assert.equal((await notify(`${line} ops`)).code, 0);
       seen.push(stored().Spec?.IncludesLogs);
     }
-    assert.deepEqual(seen, [false, true, true, false]);
+    assert.deepEqual(seen, [true, false, false, true]);
   });
 
   it('get a warning where they are hardly meant', async () => {
@@ -92,19 +91,10 @@ describe('the settings of receivers', () => {
     assert.match(await warningsOf('ntfy', 'http://localhost/x'), /sent unencrypted.*whichever manager is the leader/);
   });
 
-  it('need a free name, room, and managers that all know them', async () => {
+  it('need a free name, and room', async () => {
     for (let at = 0; at < 20; at++) assert.equal((await create({ Name: `ops${at}` })).status, 201);
     assert.equal((await create({ Name: 'ops0' })).status, 409);
     assert.match((await create()).body.message, /20 receivers at most/);
-    const old = await new ApiFixture().start();
-    try {
-      Object.assign(old.backend, { state: 'active', isManager: true });
-      old.backend.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'old', FeatureLevel: 3 } }] });
-      const { body } = await old.call('POST', '/shoal/receivers/create', { Name: 'a', Format: 'slack', URL: address });
-      assert.match(body.message, /need managers of shoal 0\.3\.0 or newer/);
-    } finally {
-      await old.stop();
-    }
   });
 
   it('come from flags, files and standard input, and an update changes only what it names', async () => {

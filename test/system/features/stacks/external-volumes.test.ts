@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
 describe('a volume of a stack that no node has', () => {
@@ -30,13 +29,6 @@ describe('a volume of a stack that no node has', () => {
     createVolume();
     cluster.pass(30);
     assert.deepEqual([mounted(), await cluster.history()], [['data'], ['succeeded']]);
-  });
-
-  it('leaves the exit code at 0 in an upgraded cluster, until the setting is changed', async () => {
-    cluster.setCluster(defaultsFields('0.3'));
-    assert.deepEqual([(await cluster.wait(withExternal())).code, await cluster.history()], [0, ['pending']]);
-    await cluster.change('swarm update --volume-missing-external fail');
-    assert.equal((await cluster.wait(withExternal())).code, 1);
   });
 
   it('includes one on a node that constraints exclude, but not one on a drained node', async () => {

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import type { StatusReport } from '../../../../src/model/status/report.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
@@ -35,16 +34,6 @@ describe('the status of a stack that may be healthy', () => {
     assert.deepEqual(await problems(), []);
     assert.match((await cluster.shoal('status')).out, /1 of 1 are up/);
     cluster.report({ State: 'running', Listening: { ...Listening, WaitedMilliseconds: 60_000 } });
-    assert.deepEqual(await problems(), ['not-listening']);
-  });
-
-  it('only notes a published port that is never used in an upgraded cluster, until the setting is changed', async () => {
-    cluster.setCluster(defaultsFields('0.3'));
-    await cluster.deploy('1', 'ports: ["8080:80"]');
-    cluster.report({ State: 'running', Listening: { Closed: [80], WaitedMilliseconds: 60_000 } });
-    assert.deepEqual(await problems(), []);
-    assert.match((await cluster.shoal('status')).out, /note: shop_web.1 listens on no TCP port/);
-    await cluster.change('swarm update --on-listen-timeout fail');
     assert.deepEqual(await problems(), ['not-listening']);
   });
 });

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { app } from '../../../helpers/image-updates/following-cluster.js';
 
@@ -121,21 +120,15 @@ describe('the outcome of a deployment', () => {
     assert.match((await cluster.history('{{.Outcome}}')).join(), /^failed .*is not restarted/);
   });
 
-  for (const [defaults, state] of [
-    ['0.4', 'failed'],
-    ['0.5', 'unknown'],
-  ] as const) {
-    it(`is ${state} while a service that it left unchanged keeps failing, until that recovers: defaults ${defaults}`, async () => {
-      cluster.setCluster(defaultsFields(defaults));
-      const web = `web: {image: "${cluster.push('bad')}"}`;
-      for (const tag of ['1', '2'])
-        await cluster.change(`${cluster.deployment(`services: {${web}, db: {image: "db:${tag}"}}`)} -d`);
-      assert.deepEqual(await cluster.history(), ['failed', state]);
-      cluster.isBroken = () => false;
-      cluster.pass(60);
-      assert.deepEqual(await cluster.history(), ['failed', 'succeeded']);
-    });
-  }
+  it('is unknown while a service that it left unchanged keeps failing, until that recovers', async () => {
+    const web = `web: {image: "${cluster.push('bad')}"}`;
+    for (const tag of ['1', '2'])
+      await cluster.change(`${cluster.deployment(`services: {${web}, db: {image: "db:${tag}"}}`)} -d`);
+    assert.deepEqual(await cluster.history(), ['failed', 'unknown']);
+    cluster.isBroken = () => false;
+    cluster.pass(60);
+    assert.deepEqual(await cluster.history(), ['failed', 'succeeded']);
+  });
 
   for (const [age_s, end, state] of [
     [30, 'failed', 'failed'],

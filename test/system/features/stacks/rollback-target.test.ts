@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { cli } from '../../../helpers/cli.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 import { app } from '../../../helpers/image-updates/following-cluster.js';
@@ -183,19 +182,6 @@ describe('a rollback', () => {
       await cluster.followAdvice((await cluster.shoal('stack rollback shop')).err);
       assert.equal(cluster.build, 'good');
     });
-
-    it('takes the previous deployment in an upgraded cluster, and names the one that worked', async () => {
-      cluster.setCluster(defaultsFields('0.3'));
-      await deployAll('good', 'bad1', 'bad2');
-      const said = await rollBack();
-      assert.equal(cluster.build, 'bad1');
-      await cluster.followAdvice(said);
-      assert.equal(cluster.build, 'good');
-      await cluster.change('swarm update --rollback-target working');
-      await deployAll('bad3', 'bad4');
-      await rollBack();
-      assert.equal(cluster.build, 'good');
-    });
   });
 
   describe('of a stack with automatic image updates', () => {
@@ -325,12 +311,6 @@ describe('a rollback', () => {
       cluster.pass(60);
       await update('attempt');
       assert.equal(await afterRollback(), 'good');
-    });
-
-    it('skips nothing in an upgraded cluster', async () => {
-      cluster.setCluster(defaultsFields('0.3'));
-      for (const tag of ['bad1', 'bad2']) await update(tag);
-      assert.equal(await afterRollback(), 'bad1');
     });
   });
 });

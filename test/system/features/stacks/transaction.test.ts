@@ -248,29 +248,6 @@ describe('the deployment of a stack', () => {
     assert.match((await deploy(configs('B'), {}, '?dryRun=true')).body.message, /has 16.8 MiB, above the limit/);
   });
 
-  it('has no history before all managers are upgraded, and its dry run refuses what they would not know', async () => {
-    const { store } = api.backend.proposer;
-    const older = { ...store.cluster()!, ID: 'older', FeatureLevel: 3 };
-    api.backend.commit({
-      Operations: [
-        { Action: 'remove', Kind: 'Cluster', ID: store.cluster()!.ID },
-        { Action: 'create', Cluster: older },
-      ],
-    });
-    assert.deepEqual(
-      [(await deploy(whole(1))).body.Number, store.count('Deployment'), images().length],
-      [undefined, 0, 2],
-    );
-    const { body } = await api.call('POST', '/shoal/stacks/shop/rollback', {});
-    assert.equal(body.message, 'stacks have no history before all managers run shoal 0.3.0 or newer');
-    const { Spec } = service('c');
-    const Services = [{ Spec: { ...Spec, Labels: { ...Spec.Labels, 'shoal.tmpfs': '/run:exec' } } }];
-    assert.match(
-      (await deploy({ Services }, {}, '?dryRun=true')).body.message,
-      /not available before all managers run/,
-    );
-  });
-
   describe('of many services', () => {
     const Services = Array.from({ length: 200 }, (_, at) => service(`web${at}`, `web:${at}`));
 

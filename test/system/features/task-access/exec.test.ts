@@ -126,19 +126,10 @@ describe('shoal exec', () => {
     assert.match((await cluster.exec(['shop_db'])).err, /cannot reach node node2/);
   });
 
-  it('says that an older daemon does not have it', async () => {
-    const older = await cluster.api.addEngine('older');
-    const forAdmins = {
-      message: 'GET /shoal/tasks/web/exec needs the role admin; the access token …',
-      code: 'forbidden',
-    };
-    for (const [status, body] of [
-      [404, { message: 'page not found' }],
-      [403, forAdmins],
-    ] as const) {
-      older.handle = (_request, response) => response.writeHead(status).end(JSON.stringify(body));
-      assert.match((await cli({ host: `unix://${older.path}` }, ['exec', 'web'])).err, /newer than 0.3.0/);
-    }
+  it('says that a Docker Engine does not have it', async () => {
+    const engine = await cluster.api.addEngine('plain');
+    engine.handle = (_request, response) => response.writeHead(404).end('{"message":"page not found"}');
+    assert.match((await cli({ host: `unix://${engine.path}` }, ['exec', 'web'])).err, /it is a Docker Engine/);
   });
 
   it('needs the role operate, and tells a token nothing of other stacks', async () => {

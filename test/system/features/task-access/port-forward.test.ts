@@ -162,14 +162,14 @@ describe('shoal port-forward with a relay in this process', () => {
     assert.equal((await result).code, 1);
   });
 
-  it('explains a busy port, a wrong port or address, and an old daemon', async () => {
+  it('explains a busy port, a wrong port or address, and a Docker Engine', async () => {
     assert.match((await run(['db', `${task.port}`])).err, /the port is in use.* any free one with :\d+/);
     for (const port of ['0', '65536', '70000:80', '53/udp', 'http', '1:2:3', '80:'])
       assert.match((await run(['db', port])).err, /^invalid port/);
     assert.match((await run(['--address', 'nowhere', 'db', '80'])).err, /must be an IP address/);
     assert.match((await run(['db'])).err, /requires at least 2 arguments/);
     refusal = { status: 404 };
-    assert.match((await run(['db', ':80'])).err, /does not support the command port-forward/);
+    assert.match((await run(['db', ':80'])).err, /it is a Docker Engine/);
     assert.equal(links.length, 0);
   });
 

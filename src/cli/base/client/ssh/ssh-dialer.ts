@@ -55,7 +55,7 @@ export class SSHDialer {
     this.#login?.close();
   }
 
-  /** Docker's client serves where `shoal` is older than 0.3.0, runs in a container, or is not on the login's PATH. */
+  /** Docker's client serves where `shoal` runs in a container, or is not on the login's PATH. */
   #remoteCommands(): string[] {
     const { remoteSocket } = this.#address;
     const host = remoteSocket === undefined ? '' : `--host unix://${remoteSocket} `;

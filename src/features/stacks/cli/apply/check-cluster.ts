@@ -6,15 +6,8 @@ import type { Network } from '../../../../model/api-types.js';
 import { getHistory } from './send.js';
 
 /** Throws if the daemon takes no deployments, or lacks an external network: nobody should wait for a build to learn that. */
-export async function checkCluster(
-  context: CommandContext,
-  stack: string,
-  { networks }: StackPlan,
-  runsJobs = false,
-): Promise<void> {
-  const { CanRunJobs } = await getHistory(context, stack);
-  if (runsJobs && !CanRunJobs)
-    throw new CliError(`--run-jobs needs shoal 0.4.0 or newer, and the daemon at ${context.client.host} is older`);
+export async function checkCluster(context: CommandContext, stack: string, { networks }: StackPlan): Promise<void> {
+  await getHistory(context, stack);
   for (const name of networks.external) await checkExternalNetwork(context, name);
 }
 

@@ -17,15 +17,8 @@ const pause_ms = 1_000;
 
 export const stackEndpoint = (stack: string, part: string) => `/shoal${objectPath('stacks', stack, part)}`;
 
-/** Throws if the daemon is too old for deployments. It passes what it does not know to its engine, which is for admins only. */
 export function getHistory({ client }: CommandContext, stack: string): Promise<StackHistory> {
-  return client.get<StackHistory>(stackEndpoint(stack, 'history')).catch((thrown: unknown) => {
-    const isUnknown = thrown instanceof DaemonError && [403, 404].includes(thrown.status);
-    if (!isUnknown) throw thrown;
-    throw new CliError(
-      `the daemon at ${client.host} is older than this command, and does not support atomic stack deployments: upgrade it ("shoal upgrade"), or use the shoal command of its version, or "docker stack deploy"`,
-    );
-  });
+  return client.get<StackHistory>(stackEndpoint(stack, 'history'));
 }
 
 export function tryDeployment(

@@ -6,7 +6,7 @@ import { getHistory } from './send.js';
 
 /**
  * A command waits for services, so it also sees the release of a later deployment run. Throws if one has changed the `changed` services before the
- * deployment `number` succeeded. Where releases are not verified, it only warns.
+ * deployment `number` succeeded.
  */
 export async function checkNotSuperseded(
   context: CommandContext,
@@ -22,8 +22,8 @@ export async function checkNotSuperseded(
   for (const { Number: later = 0, Steps = [] } of entries.filter(({ Number: other = 0 }) => other > number)) {
     const names = services.filter(({ ID }) => Steps.some((step) => step.ID === ID)).map(({ Name }) => Name);
     if (names.length === 0) continue;
-    const message = `Deployment ${number} was superseded before it finished: deployment ${later} has changed ${names.join(', ')}. To see what runs now: shoal stack history ${stack}`;
-    if (services.some(({ Release }) => Release)) throw new CliError(message);
-    return void context.err.write(`${message}\n`);
+    throw new CliError(
+      `Deployment ${number} was superseded before it finished: deployment ${later} has changed ${names.join(', ')}. To see what runs now: shoal stack history ${stack}`,
+    );
   }
 }

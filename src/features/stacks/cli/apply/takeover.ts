@@ -48,12 +48,9 @@ export function takeoverRequestOf(
   };
 }
 
-/** Empty if the stack has had none. Throws for an older daemon, which would deploy beside the project. */
+/** Empty if the stack has had none. */
 export function getTakeover({ client }: CommandContext, stack: string): Promise<ComposeTakeover> {
-  return client.get<ComposeTakeover>(stackEndpoint(stack, 'takeover')).catch((thrown: unknown) => {
-    if (!(thrown instanceof DaemonError && thrown.status === 404)) throw thrown;
-    throw new CliError(`--takeover needs shoal 0.5.0 or newer, and the daemon at ${client.host} is older`);
-  });
+  return client.get<ComposeTakeover>(stackEndpoint(stack, 'takeover'));
 }
 
 /** The bind mounts of the project's containers. Throws if there is no such project, before anything is built. */

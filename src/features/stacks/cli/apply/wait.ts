@@ -201,7 +201,7 @@ class StackWatcher {
     return { state: isUnplaced ? 'unplaced' : waiting, text: `${text}: ${Waiting.Message}` };
   }
 
-  /** Prints the last lines that the failed tasks logged, unless a problem had them: nodes before 0.4.0 report none. */
+  /** Prints the last lines that the failed tasks logged, unless a problem had them. */
   async #fail(failed: Verdicts, services: readonly Rollout[], ...heading: string[]): Promise<never> {
     for (const [name, { failedTask }] of failed) {
       const { Problems } = services.find(({ Name }) => Name === name)!;

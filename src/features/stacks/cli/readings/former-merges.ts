@@ -1,23 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
 import { interpolate, variableOf } from '../../../../compose/interpolate.js';
-import { extendService } from '../../../../compose/merge.js';
 import type { Project } from '../../../../compose/project.js';
 import { composeFile } from '../../../../compose/schema.js';
-import type { ComposeFileReference, ComposeService, WrittenService } from '../../../../compose/schema-service.js';
+import type { ComposeFileReference, ComposeService } from '../../../../compose/schema-service.js';
 import { FieldPath } from '../../../../compose/validators.js';
 
-// How `docker stack` and shoal 0.2.0 merge several files, where that decides which objects a service has.
+// How `docker stack` merges several files, where that decides which objects a service has.
 
 export const sections = ['networks', 'volumes', 'secrets', 'configs'] as const;
 const scalarKeys = ['network_mode', 'volume_driver'] as const;
 const fileKeys = ['secrets', 'configs'] as const;
 
-/** A declaration is that of the last file that has it; with `countsEmpty` also one without any key. */
-export function withFormerMerges(project: Project, countsEmpty: boolean): Project {
+/** A declaration is that of the last file that has it, even without any key. */
+export function withFormerMerges(project: Project): Project {
   const declared = sections.map((section) => {
     const objects = [...project[section]].map(([key, merged]) => {
       const written = versionsOf(project, [section, key]).map((file) => file[section]!.get(key)!);
-      return [key, written.findLast((one) => countsEmpty || Object.keys(one).length > 0) ?? merged] as const;
+      return [key, written.at(-1) ?? merged] as const;
     });
     return [section, new Map(objects)];
   });
@@ -35,14 +34,6 @@ function formerService(project: Project, name: string, merged: ComposeService): 
     const lists = written(key).map((list) => list ?? []);
     if (lists.length > 0) service[key] = lists.reduce(mergeBySource);
   }
-  return service;
-}
-
-/** `extends` of shoal 0.2.0, which had the rules of a later file. */
-export function formerlyExtended(base: WrittenService, own: WrittenService): WrittenService {
-  const service = extendService(base, own);
-  for (const key of scalarKeys) service[key] ||= base[key];
-  for (const key of fileKeys) service[key] &&= mergeBySource(base[key] ?? [], own[key] ?? []);
   return service;
 }
 

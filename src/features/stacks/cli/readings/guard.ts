@@ -21,53 +21,45 @@ import {
   deployedBindings,
   narrowed,
 } from './bindings.js';
-import type { FormerReading } from './former-readings.js';
 
 export const newReadingFlag = {
   ...booleanFlag(
     'accept-new-reading',
-    'Deploy even if the files now resolve to different volumes, networks or secrets than with docker stack or shoal 0.2.0',
+    'Deploy even if the files now resolve to different volumes, networks or secrets than with docker stack',
   ),
   isShoalOnly: true,
 };
 
 interface Difference {
-  /** The same for all readers. */
   what: string;
-  reader: string;
   keys: readonly string[];
   remedy: string;
 }
 
 /**
  * Throws `CliError` if a deployed stack would get another volume, network, secret or config only because its files are read in another way than before:
- * what is deployed is what a former reader makes of the files as they are, and not what the plan has. A change in the files is none of that.
+ * what is deployed is what `docker stack` makes of the files as they are, and not what the plan has. A change in the files is none of that.
  */
 export async function checkReading(
   context: CommandContext,
   stack: string,
   plan: StackPlan,
-  readings: () => Promise<FormerReading[]>,
+  readFormer: () => Promise<Project | undefined>,
 ): Promise<void> {
   const services = await getStackServices(context, stack);
   if (services.length === 0) return;
+  const former = await readFormer();
+  if (former === undefined) return;
   const deployed = deployedBindings(services, await context.client.get<Network[]>('/networks'));
-  const differences = new Map<string, Difference>();
-  for (const former of await readings()) {
-    const found = [
-      ...otherBindings(stack, plan.project, former, deployed),
-      ...(await otherContents(context, stack, plan, former, 'secret')),
-      ...(await otherContents(context, stack, plan, former, 'config')),
-    ];
-    for (const one of found) {
-      const known = differences.get(one.what);
-      differences.set(one.what, known ? { ...known, reader: `${known.reader} and ${one.reader}` } : one);
-    }
-  }
-  if (differences.size === 0) return;
-  const lines = [...differences.values()].map(
-    ({ what, reader, keys, remedy }) =>
-      `${locate(plan.project.documents, keys)}: ${what} (as read by ${reader}).\n  To keep it, ${remedy}.`,
+  const differences = [
+    ...otherBindings(stack, plan.project, former, deployed),
+    ...(await otherContents(context, stack, plan, former, 'secret')),
+    ...(await otherContents(context, stack, plan, former, 'config')),
+  ];
+  if (differences.length === 0) return;
+  const lines = differences.map(
+    ({ what, keys, remedy }) =>
+      `${locate(plan.project.documents, keys)}: ${what} (as read by docker stack).\n  To keep it, ${remedy}.`,
   );
   throw new CliError(
     [
@@ -78,8 +70,8 @@ export async function checkReading(
   );
 }
 
-function otherBindings(stack: string, project: Project, former: FormerReading, deployed: Bindings): Difference[] {
-  const formerly = bindingsOfProject(stack, former.project);
+function otherBindings(stack: string, project: Project, former: Project, deployed: Bindings): Difference[] {
+  const formerly = bindingsOfProject(stack, former);
   return [...bindingsOfProject(stack, project)].flatMap(([owner, planned]) => {
     const [present, read] = [deployed.get(owner), formerly.get(owner)];
     if (present === undefined || read === undefined) return [];
@@ -92,14 +84,11 @@ function otherBindings(stack: string, project: Project, former: FormerReading, d
       const what = `${owner}: ${slot} is ${is?.shown ?? 'none'}, and would be ${would?.shown ?? 'none'}`;
       const [old, now] = narrowed(is, would);
       const binding = (old ?? now)!;
-      const [before, after] = [
-        old && declarationOf(stack, former.project, old),
-        now && declarationOf(stack, project, now),
-      ];
+      const [before, after] = [old && declarationOf(stack, former, old), now && declarationOf(stack, project, now)];
       // Either a declaration means something else, or the service names another one.
       const declaration = binding.key !== 'name' || isDeepStrictEqual(before, after) ? (before ?? after) : undefined;
       const found = declaration ? remedyIn(declaration, binding, old) : remedyInService(service ?? '', binding);
-      return [{ what, reader: former.reader, ...found }];
+      return [{ what, ...found }];
     });
   });
 }
@@ -125,23 +114,22 @@ async function otherContents(
   context: CommandContext,
   stack: string,
   { project, files }: StackPlan,
-  former: FormerReading,
+  former: Project,
   kind: FileKind,
 ): Promise<Difference[]> {
   const section = `${kind}s` as const;
   const found: Difference[] = [];
-  for (const [key, declared] of former.project[section]) {
+  for (const [key, declared] of former[section]) {
     const name = objectName(stack, key, declared);
     const planned = files[kind].find(({ Name }) => Name === name)?.Data;
     if (planned === undefined || !project[section].has(key)) continue;
-    const content = await readDeclaredContent(context, former.project, section, key).catch((thrown) => {
+    const content = await readDeclaredContent(context, former, section, key).catch((thrown) => {
       if (!(thrown instanceof ShoalError)) throw thrown;
     });
     const data = content?.toString('base64');
     if (!data || data === planned || !(await hasContent(context, stack, kind, name, data))) continue;
     found.push({
       what: `${kind} ${name} would get different content`,
-      reader: former.reader,
       keys: [section, key],
       remedy: `make ${section}.${key} external with "name: ${name}", or give its variables the values that they had`,
     });
