@@ -2,7 +2,7 @@ import type { Plan } from '../../../src/manager/reconcile/plan/plan.js';
 import { reconcile } from '../../../src/manager/reconcile/reconcile.js';
 import { type DefaultsVersion, defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
-import { buildLabels, featureLevelOf } from '../../../src/model/feature-level.js';
+import { buildLabels } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
 import { type Random, seededRandom } from '../../../src/model/random.js';
 import { isSpared } from '../../../src/model/task/spared-tasks.js';
@@ -65,14 +65,6 @@ export class ReconcileHarness {
 
   useDefaults(version: DefaultsVersion): void {
     this.commit([{ Action: 'update', Cluster: { ...this.store.cluster(), ...defaultsFields(version) } }]);
-  }
-
-  /** As if a manager of 0.2.0 took part: what needs a higher level is not stored, until the level is raised. */
-  lowerFeatureLevel(): void {
-    const { ID, Spec } = this.store.cluster()!;
-    this.commit([{ Action: 'remove', Kind: 'Cluster', ID }]);
-    this.commit([{ Action: 'create', Cluster: { ID, Spec, FeatureLevel: 3 } }]);
-    this.apply = (transaction) => this.proposer.commit(transaction, featureLevelOf(this.store.cluster()));
   }
 
   // ---- what users and managers do

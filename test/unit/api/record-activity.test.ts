@@ -14,8 +14,8 @@ import { MemoryBackend } from '../../helpers/memory-backend.js';
 const caller: Caller = { kind: 'token', name: 'ci', role: 'operate', stack: 'shop', expires: '', tokenID: 't' };
 const service = complete('Service', { ID: 's', Spec: { Name: 'shop_db', Labels: { [stackLabel]: 'shop' } } });
 
-function startManager(level = 5, external?: EventStore) {
-  const [backend, clock] = [new MemoryBackend().initCluster(level), new ManualClock(2e12)];
+function startManager(external?: EventStore) {
+  const [backend, clock] = [new MemoryBackend().initCluster(), new ManualClock(2e12)];
   const events = new EventLog(clock, () => external);
   const [logged, published]: [unknown[], unknown[]] = [[], []];
   events.attachTo(backend.manager());
@@ -32,21 +32,15 @@ function startManager(level = 5, external?: EventStore) {
 }
 
 describe('a recorded activity', () => {
-  for (const [when, level] of [
-    ['without quorum', 5],
-    ['below feature level 5', 4],
-  ] as const) {
-    it(`is logged and shown at once ${when}, and replicated later`, async () => {
-      const { api, backend, counts } = startManager(level);
-      backend.hasLeader = level === 4;
-      recordActivity(api, caller, { action: 'exec', service });
-      recordActivity(api, caller, { action: 'exec', service });
-      assert.deepEqual(await counts(), { logged: 2, published: 2, shown: 2, replicated: 0 });
-      backend.hasLeader = true;
-      backend.commit({ Operations: [{ Action: 'update', Cluster: { ...backend.view.cluster(), FeatureLevel: 5 } }] });
-      assert.deepEqual(await counts(), { logged: 2, published: 2, shown: 2, replicated: 2 });
-    });
-  }
+  it('is logged and shown at once without quorum, and replicated later', async () => {
+    const { api, backend, counts } = startManager();
+    backend.hasLeader = false;
+    recordActivity(api, caller, { action: 'exec', service });
+    recordActivity(api, caller, { action: 'exec', service });
+    assert.deepEqual(await counts(), { logged: 2, published: 2, shown: 2, replicated: 0 });
+    backend.hasLeader = true;
+    assert.deepEqual(await counts(), { logged: 2, published: 2, shown: 2, replicated: 2 });
+  });
 
   it('is reported as missing if 1,000 others wait', async () => {
     const { api, backend, shown } = startManager();
@@ -68,7 +62,7 @@ describe('a recorded activity', () => {
 
   it('is copied to an external event store, and listed once beside what only that store has', async () => {
     const copies: Awaited<ReturnType<EventStore['read']>> = [];
-    const { api, counts } = startManager(5, {
+    const { api, counts } = startManager({
       append: (_, events) => copies.push(...events),
       read: async () => copies,
       close: async () => {},

@@ -3,6 +3,7 @@ import { createReservationController } from '../../../../src/features/isolation/
 import { ClaimOwners } from '../../../../src/manager/access/claims.js';
 import type { ControllerInputs } from '../../../../src/manager/controllers/controller.js';
 import { PublishedPorts } from '../../../../src/manager/reconcile/networking/endpoint.js';
+import { planMigration } from '../../../../src/migrations/plan-migration.js';
 import { systemRandom } from '../../../../src/model/random.js';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { NetworkTable } from '../../../../src/network/routes/network-table.js';
@@ -44,6 +45,11 @@ describe("a stack's access token", () => {
     api.backend.commit({
       Operations: [{ Action: 'update', Service: { ...api.backend.view.byName('Service', name), ...fields } }],
     });
+  function storeAsBeforeTheRules(name: string, fields: object): void {
+    rewrite(name, { ...fields, IsAuthorized: undefined });
+    const { operations } = planMigration(api.backend.view, new Date().toISOString());
+    if (operations.length > 0) api.backend.commit({ Operations: operations });
+  }
 
   it('adds no setting that affects the node, and neither does an operator of all stacks', async () => {
     const labels =
@@ -91,7 +97,7 @@ describe("a stack's access token", () => {
     const parts = { ...unkillable, task: { Networks: [{ Target: 'shop_lan' }] } };
     const rest = { Networks: [{ Name: 'shop_lan', Labels: stackLabels('shop'), ...subnet('192.168.50.0/24') }] };
     await allowed(admin.deploy(parts, rest));
-    rewrite('shop_web', { HasLabelsOfStackToken: true, LastChange: { Kind: 'token', Name: 'cishop' } });
+    storeAsBeforeTheRules('shop_web', { HasLabelsOfStackToken: true, LastChange: { Kind: 'token', Name: 'cishop' } });
     await allowed(shop.update({ Mode: { Replicated: { Replicas: 2 } } }));
     await allowed(shop.deploy(parts, rest));
     await allowed(shop.deploy());
@@ -237,7 +243,7 @@ describe("a stack's access token", () => {
     await allowed(admin.call('POST', '/shoal/tokens/create', { Name: 'root', Role: 'admin' }));
     await allowed(admin.deploy(unkillable));
     for (const Name of ['root', 'cishop']) {
-      rewrite('shop_web', { LastChange: { Kind: 'token', Name } });
+      storeAsBeforeTheRules('shop_web', { LastChange: { Kind: 'token', Name } });
       assert.equal(/token-privileges/.test((await shop.call('GET', '/shoal/status')).text), Name !== 'root');
     }
   });

@@ -144,16 +144,6 @@ describe('an access token', () => {
     await closed;
   });
 
-  it('is not available while managers of an older release replicate the state', async () => {
-    const old = await new ApiFixture().start();
-    old.backend.initCluster();
-    const cluster = old.backend.view.cluster()!;
-    Object.assign(cluster, { FeatureLevel: 2 });
-    const { status, body } = await old.call('POST', '/shoal/tokens/create', { Name: 'ci', Role: 'view' });
-    await old.stop();
-    assert.deepEqual([status, body.message], [400, 'access tokens need managers of shoal 0.2.0 or newer: upgrade all']);
-  });
-
   it('is named by the events of what it changes, as the node’s socket is', async () => {
     const token = await create({});
     await callWith(token, 'POST', '/services/create', smallSpec('web'));

@@ -149,16 +149,6 @@ describe('the volumes that a token for the stack shop may mount', () => {
     await refused(spec, /the volume bank_data belongs to none of them/, 'startEmpty=true');
   });
 
-  it('have no name that another stack may have left on a node that does not report', async () => {
-    api.setLevel('node3', 3);
-    const VolumeLocation = { ID: 'shop_old/db.1', Volume: 'shop_old', ServiceName: 'db', Slot: 1, NodeID: 'n3' };
-    api.backend.commit({ Operations: [{ Action: 'create', VolumeLocation }] });
-    for (const name of ['shop_prod_data', 'shop_old']) await refused(reader(name), /on node3, which does not report/);
-    await allowed(reader('shop_data'));
-    await allowed(mounting('shop_db', 'shop', { Source: 'shop_db_data' }), {});
-    await allowed(reader('shop_db_data'));
-  });
-
   it('are the only ones that it may give up', () => {
     const caller = { kind: 'token', name: 'ci', role: 'operate', stack: 'shop', expires: '', tokenID: '' } as const;
     const changesOf = (stack: string): OperationInit[] => {

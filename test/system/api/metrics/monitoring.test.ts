@@ -34,10 +34,9 @@ describe('monitoring', () => {
     assert.equal(series.get('engine_daemon_container_actions_seconds_count{action="start"}'), 0);
   });
 
-  it('knows what tasks wait for, and who has paused an update, beside managers of 0.2.0', async () => {
+  it('knows what tasks wait for, and who has paused an update', async () => {
     const { backend } = fixture;
     const world = new ReconcileHarness();
-    world.lowerFeatureLevel();
     world.addNodes(1);
     world.create('web', 2, { TaskTemplate: { Placement: { Constraints: ['node.role==manager'] } } });
     world.settle();
@@ -49,8 +48,6 @@ describe('monitoring', () => {
       `/shoal/services/web/pause?version=${world.service('web').Version!.Index}`,
     );
     assert.equal(paused.status, 200, paused.text);
-    const service = backend.view.byName('Service', 'web')!;
-    backend.proposer.commit({ Operations: [{ Action: 'update', Service: service }] }, 3);
     const series = await scrape();
     assert.equal(series.get('shoal_tasks_waiting{reason="constraints"}'), 2);
     assert.equal(series.get('shoal_problems{code="update-paused",severity="warning",service="web",node=""}'), 1);

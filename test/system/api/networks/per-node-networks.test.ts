@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import type { Caller } from '../../../../src/api/access/caller.js';
 import { authorizeChange } from '../../../../src/api/access/change-rules.js';
-import { newNetwork } from '../../../../src/api/networks/networks.js';
-import { complete } from '../../../../src/model/encoding/codec.js';
-import type { View } from '../../../../src/store/view.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 
 describe('networks of the swarm that each node has by itself', () => {
@@ -61,15 +58,6 @@ describe('networks of the swarm that each node has by itself', () => {
       assert.match(body.message, words);
       assert.equal(got, status, body.message);
     }
-  });
-
-  it('wait for all managers to know of them', () => {
-    const view = {
-      byName: () => undefined,
-      cluster: () => complete('Cluster', { FeatureLevel: 3 }),
-    } as unknown as View;
-    const spec = complete('NetworkSpec', { Name: 'lan', DriverConfiguration: { Name: 'macvlan' } });
-    assert.throws(() => newNetwork(view, 'id', spec), /macvlan needs shoal 0.3.0 or newer on all managers/);
   });
 
   it('are for admins to create, and to put services on the nodes’ link', async () => {

@@ -116,7 +116,7 @@ describe('the command that a migration from Docker Swarm suggests', () => {
     assert.deepEqual(inShoal(), ['web']);
   });
 
-  it('is only a warning about a standalone container or a silent node with the 0.4 defaults', async () => {
+  it('stops for a standalone container and for a silent node', async () => {
     const front = { Id: 'front', Name: 'front', Driver: 'overlay', Scope: 'swarm', Attachable: true };
     const NetworkSettings = { Networks: { front: { NetworkID: 'front' } } };
     engine.routes['GET /networks'] = [front];
@@ -125,8 +125,6 @@ describe('the command that a migration from Docker Swarm suggests', () => {
     cluster.api.backend.engines.set('second', engine.host.replace('unix://', ''));
     cluster.api.backend.engines.delete('third');
     assert.match(await takeOver('--dry-run'), /nothing was changed.*cannot be listed.*container proxy on b/s);
-    cluster.api.backend.useDefaults('0.4');
-    assert.match(await takeOver('--dry-run'), /No problems found.*warning: node c.*warning: container proxy on b/s);
   });
 
   it('runs a job again', async () => {

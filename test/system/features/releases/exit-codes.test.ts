@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
 const routed = 'deploy: {labels: {shoal.http.host: shop.test, shoal.http.port: "80"}}';
@@ -69,10 +68,8 @@ describe('a command that waits for a release', () => {
     assert.equal(await waitWith(file(service('web', '1', routed)), slow), '0 ');
   });
 
-  it('does not wait for a port that is only published, or with the defaults of 0.4', async () => {
+  it('does not wait for a port that is only published', async () => {
     assert.match(await waitWith(file(service('ftp', '1', 'ports: ["81:80"]')), () => closed()), /^0 /);
-    cluster.setCluster(defaultsFields('0.4'));
-    assert.match(await waitWith(file(service('web', '1', routed)), () => closed()), /^0 /);
   });
 
   it('fails if a first version responds only with 500', async () => {
@@ -114,7 +111,7 @@ describe('a command that waits for a release', () => {
     return `${code} ${err}`;
   }
 
-  it('fails if a later deployment or a rollback supersedes it, and only warns with the defaults of 0.4', async () => {
+  it('fails if a later deployment or a rollback supersedes it', async () => {
     const web = (tag: string) => file(service('web', tag));
     await deploy(service('web', '1'));
     const text = await waitDuring(web('2'), () => web('3'));
@@ -122,8 +119,6 @@ describe('a command that waits for a release', () => {
     assert.equal(cluster.build, '3');
     assert.match((await cluster.shoal(/: shoal (.*)\n$/.exec(text)![1]!)).out, /^2 .*superseded/m);
     assert.match(await waitDuring(web('4'), () => 'stack rollback shop'), /^1 Deployment 4 was superseded/);
-    cluster.setCluster(defaultsFields('0.4'));
-    assert.match(await waitDuring(web('5'), () => web('6')), /^0 .*was superseded/s);
   });
 
   it('succeeds if a later deployment is the same, or changes only other services', async () => {
@@ -140,12 +135,10 @@ describe('a command that waits for a release', () => {
     assert.match(text, /shop_worker now runs 1 task of the previous version/);
   });
 
-  it('fails if no node can run a new service, except with the defaults of 0.4', async () => {
+  it('fails if no node can run a new service', async () => {
     const text = await cluster.exits(1, file(service('db', '1', huge), service('web', '1', 'depends_on: [db]')));
     assert.match(text, /No node can run shop_db now.\n.*insufficient.*shop_db has no ready task/s);
     assert.match(await cluster.exits(1, 'service update --env-add A=1 shop_db'), /keeps waiting for a node/);
-    cluster.setCluster(defaultsFields('0.4'));
-    await cluster.exits(0, file(service('db', '2', huge)));
   });
 
   it('says what it was waiting for when its time is over', async () => {

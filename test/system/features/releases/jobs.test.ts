@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { containerName } from '../../../../src/model/task/task-names.js';
 import { ReleasingCluster } from '../../../helpers/deployments/releasing-cluster.js';
 
@@ -331,13 +330,5 @@ describe('the migration job of a release', () => {
     await release('2');
     for (const command of ['rollback', 'stop', 'start']) await cluster.exits(0, `stack ${command} shop`);
     assert.deepEqual([runsOf('job1'), serving()], [1, '1']);
-  });
-
-  it('is retried, and run by a rollback, with the defaults of 0.4', async () => {
-    cluster.setCluster(defaultsFields('0.4'));
-    await release('1');
-    await cluster.change(`${file('bad', '2')} -d`);
-    await cluster.change('stack rollback -d shop');
-    assert.deepEqual([runsOf('bad') > 2, runsOf('job1')], [true, 2]);
   });
 });

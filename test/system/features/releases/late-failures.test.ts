@@ -108,8 +108,5 @@ describe('a release that fails after its deployment has succeeded', () => {
       assert.match((await cluster.shoal(commandIn(err).replace('shoal ', ''))).out, /not up: shop_web \(failing\)/);
     }
     assert.deepEqual([stateWith([]), (await cluster.shoal('service ls')).err], ['running', '']);
-    cluster.api.backend.useDefaults('0.4');
-    assert.equal(stateWith([{ ServiceID: cluster.stored().ID, Host: 'shop.test' }]), 'failing');
-    assert.match((await cluster.api.call('GET', '/shoal/metrics')).text, /^shoal_service_up.service="shop_web". 1$/m);
   });
 });

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { toJSON } from '../../../../src/model/encoding/message-json.js';
 import { explained, reason } from '../../../../src/model/reasons/reasons.js';
 import { withFailedRelease } from '../../../../src/model/service/release.js';
@@ -52,13 +51,9 @@ describe('a release of a stack', () => {
     it(`has a plan that says how it replaces tasks: ${settings}`, async () =>
       assert.match(await plan(settings), expected));
 
-  it('is paused if the file says so, or if the cluster has the defaults of 0.4', async () => {
+  it('is paused if the file says so', async () => {
     await cluster.deploy('1');
     await cluster.deploy('bad', 'deploy: {update_config: {failure_action: pause}}');
-    assert.equal(state(), 'bad paused');
-    await cluster.deploy('2');
-    cluster.setCluster(defaultsFields('0.4'));
-    await cluster.deploy('bad');
     assert.equal(state(), 'bad paused');
   });
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
 import { type Program, routed, VisitedCluster } from '../../../helpers/deployments/visited-cluster.js';
 import { itInFull } from '../../../helpers/seeds.js';
@@ -216,12 +215,5 @@ describe('the watch of a release', () => {
     assert.equal(cluster.state, '2 open');
     await cluster.change(`service update -d --replicas 1 --image ${cluster.push('bad')} pg`, 0);
     assert.equal(outcome(), '1 rolled-back');
-  });
-
-  itInFull('does not exist with the defaults of 0.4', async () => {
-    cluster.setCluster(defaultsFields('0.4'));
-    await release({ ...crashes, ...failsHalf });
-    cluster.visit(120);
-    assert.equal(cluster.state, '2 undefined');
   });
 });

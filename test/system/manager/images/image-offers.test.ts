@@ -5,7 +5,6 @@ import { pipeline } from 'node:stream';
 import winston from 'winston';
 import { ImageOffers } from '../../../../src/manager/images/image-offers.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
 import type { Node } from '../../../../src/model/types.js';
@@ -61,7 +60,7 @@ describe('a manager that asks nodes for an image', () => {
     clock = new ManualClock();
     isGone = false;
     const get = (_kind: string, ID: string) => (ID === 'manager' ? { ...node, ID, Spec: { Role: 'manager' } } : node);
-    const view = { list, get, cluster: () => defaultsFields() } as unknown as View;
+    const view = { list, get, cluster: () => undefined } as unknown as View;
     offers = new ImageOffers({
       view,
       isGone: () => isGone,

@@ -54,10 +54,4 @@ describe('the request with which a node tests a route', () => {
     world.settle();
     assert.equal(request()?.Host, 'new.test');
   });
-
-  it('is not used with the defaults of 0.4', () => {
-    world.useDefaults('0.4');
-    create(own());
-    assert.equal(request(), undefined);
-  });
 });

@@ -4,7 +4,6 @@ import { failMoreOften } from '../../../../src/features/canaries/failure-rates.j
 import { AssignmentLedger } from '../../../../src/manager/dispatcher/publishing/assignments.js';
 import { previewChange } from '../../../../src/manager/dry-run/preview.js';
 import { noLoad, type RequestCounts } from '../../../../src/manager/usage/service-load.js';
-import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { isUpToDate } from '../../../../src/model/service/background-writes.js';
@@ -40,15 +39,6 @@ describe('canaries', () => {
       for (const transaction of controller.plan(cluster.store, cluster.now).transactions) cluster.apply(transaction);
       cluster.advanceClock(1_000);
     }
-  };
-  const useDefaults = (defaults?: DefaultsVersion) => {
-    const stored = cluster.store.cluster();
-    cluster.commit([
-      {
-        Action: stored ? 'update' : 'create',
-        Cluster: { ID: 'c', ...stored, FeatureLevel: 5, ...defaultsFields(defaults) },
-      },
-    ]);
   };
   const deploy = (image = 'web:2') => {
     cluster.setImage('web', image);
@@ -104,14 +94,12 @@ describe('canaries', () => {
     assert.equal(images(), 'web:2 web:2');
   });
 
-  for (const [what, defaults, Labels, State] of [
-    ['wait, and fail by their first request,', newestDefaults, {}, 'failed'],
-    ['pass with a minimum of 0 requests', newestDefaults, { 'shoal.canary.min-requests': '0' }, 'promoted'],
-    ['pass with a share of 0%', newestDefaults, { 'shoal.canary.share': '0%' }, 'promoted'],
-    ['pass in a cluster of 0.3.0', '0.3', {}, 'promoted'],
+  for (const [what, Labels, State] of [
+    ['wait, and fail by their first request,', {}, 'failed'],
+    ['pass with a minimum of 0 requests', { 'shoal.canary.min-requests': '0' }, 'promoted'],
+    ['pass with a share of 0%', { 'shoal.canary.share': '0%' }, 'promoted'],
   ] as const) {
     it(`${what} if clients keep their connections to the other tasks`, () => {
-      useDefaults(defaults);
       start(2, { Labels });
       deploy();
       pass(5);
@@ -126,7 +114,6 @@ describe('canaries', () => {
   }
 
   it('pass without traffic though requests from before their start are reported late', () => {
-    useDefaults();
     start(2);
     deploy();
     pass(1);

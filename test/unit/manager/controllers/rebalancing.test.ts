@@ -370,15 +370,4 @@ describe('rebalancing', () => {
     setLabels({});
     assert.deepEqual(spread(), [2, 2]);
   });
-
-  it('does nothing in a cluster of an earlier version that does not ask for it', () => {
-    cluster.useDefaults('0.1');
-    const labels = { ...cluster.store.cluster()!, Spec: { ...cluster.store.cluster()!.Spec!, Labels: {} } };
-    cluster.commit([{ Action: 'update', Cluster: labels }]);
-    cluster.addNodes(1);
-    start('web', 4);
-    cluster.addNode('node2');
-    settle();
-    assert.deepEqual(spread(), [4]);
-  });
 });

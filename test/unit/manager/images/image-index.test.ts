@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import type { FeatureSession } from '../../../../src/manager/dispatcher/dispatcher-feature.js';
 import { ImageIndex } from '../../../../src/manager/images/image-index.js';
-import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import type { ReportedImageInit } from '../../../../src/model/types.js';
 import type { Store } from '../../../../src/store/store.js';
@@ -9,13 +8,13 @@ import { ManualClock } from '../../../helpers/manual-clock.js';
 
 describe('the index of the images of nodes', () => {
   /** Every node has reported the same `web:latest`, which the last one got last. */
-  function indexOf(count: number, defaults?: DefaultsVersion) {
+  function indexOf(count: number) {
     const ids = Array.from({ length: count }, (_, at) => String(at));
     const requested: string[] = [];
     const sessions = ids.map((nodeID): FeatureSession => ({ nodeID, send: () => requested.push(nodeID) }));
     const get = () => ({ Status: { State: 'ready' } });
     const store = {
-      cluster: () => defaultsFields(defaults),
+      cluster: () => undefined,
       count: () => count,
       list: () => ids.map((ID) => ({ ID })),
       get,
@@ -31,13 +30,12 @@ describe('the index of the images of nodes', () => {
     return { index, sessions, requested, report, asked };
   }
 
-  it('requests reports once from each node, and only in a large cluster that 0.3.0 has not created', () => {
-    for (const [count, defaults, requests] of [
-      [64, newestDefaults, 0],
-      [65, '0.3', 0],
-      [65, newestDefaults, 65],
+  it('requests reports once from each node, and only in a large cluster', () => {
+    for (const [count, requests] of [
+      [64, 0],
+      [65, 65],
     ] as const) {
-      const { index, requested } = indexOf(count, defaults);
+      const { index, requested } = indexOf(count);
       for (const _ of [1, 2]) index.recordCommit();
       assert.equal(requested.length, requests);
     }

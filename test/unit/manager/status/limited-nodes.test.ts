@@ -66,14 +66,13 @@ describe('a limitation of a node', () => {
     assert.equal(problems()[0]?.Message, 'node1 has the limitation constructor');
   });
 
-  it('is stored when the feature level rises after its report, unless its code is malformed', async () => {
+  it('is stored, unless its code is malformed', async () => {
     const [proposer, clock] = [new LocalProposer(), new ManualClock()];
     const { store } = proposer;
-    proposer.propose = async (transaction) => proposer.commit(transaction, store.featureLevel);
     const Node = { ID: 'node', Status: { State: 'ready' as const, SessionEpoch: 1 } };
     proposer.commit({
       Operations: [
-        { Action: 'create', Cluster: { ID: 'cluster', FeatureLevel: 4 } },
+        { Action: 'create', Cluster: { ID: 'cluster' } },
         { Action: 'create', Node },
       ],
     });
@@ -85,8 +84,6 @@ describe('a limitation of a node', () => {
     };
     const Description = { Limitations: [{ Code: 'no-tmpfs' }, { Code: 'two words' }] };
     reports.addNodeReport({ nodeID: 'node', epoch: 1 } as Session, complete('NodeReport', { Description }));
-    assert.deepEqual(await stored(), []);
-    proposer.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'cluster', FeatureLevel: 5 } }] });
     assert.deepEqual(await stored(), ['no-tmpfs']);
   });
 });

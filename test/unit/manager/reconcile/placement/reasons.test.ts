@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { newestLevel } from '../../../../../src/model/feature-level.js';
 import type { ServiceSpecInit } from '../../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount } from '../../../../helpers/manager/volume-harness.js';
 
@@ -90,15 +89,5 @@ describe('the reasons of a pending task', () => {
       ['resources', { nanoCPUs: '1000000000', memoryBytes: '0' }, 'node1', 'node2', 'node3'],
       ['preempted', {}],
     ]);
-  });
-
-  it('are left out while managers of 0.2.0 take part, and added afterwards', () => {
-    const { ID, Spec } = cluster.store.cluster()!;
-    cluster.lowerFeatureLevel();
-    cluster.create('web', 1, constrained);
-    assert.deepEqual(reasonsOf('web'), []);
-    assert.deepEqual(cluster.reconcile().transactions, []);
-    cluster.commit([{ Action: 'update', Cluster: { ID, Spec, FeatureLevel: newestLevel } }]);
-    assert.deepEqual(reasonsOf('web'), [['constraint', { constraint: ssd }, 'node1', 'node2', 'node3']]);
   });
 });

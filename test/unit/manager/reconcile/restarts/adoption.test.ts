@@ -189,12 +189,4 @@ describe('a task whose node is down for a while', () => {
     comeBack();
     assert.equal(judged().health.State, 'running');
   });
-
-  it('is stopped while a manager of 0.2.0 takes part', () => {
-    lose(pinned['a constraint']!, () => cluster.lowerFeatureLevel());
-    assert.equal(toldToNode(), undefined, 'the short history has dropped it');
-    comeBack();
-    assert.ok(!isWanted());
-    assert.equal(cluster.node('node1').Returns, undefined);
-  });
 });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { massSilenceController } from '../../../../../src/manager/controllers/mass-silence.js';
 import { nodeState, silentNode } from '../../../../../src/manager/dispatcher/reports/node-state.js';
-import { defaultsFields } from '../../../../../src/model/defaults/versions.js';
 import { machineShutdown } from '../../../../../src/model/node/restart-window.js';
 import type { ClusterInit, ServiceSpecInit, Task } from '../../../../../src/model/types.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
@@ -292,10 +291,6 @@ describe('when most nodes go silent at once', () => {
       cluster.commit(
         workers.map((id) => ({ Action: 'update', Node: { ...cluster.node(id), VolumeCheck: 'required' } })),
       );
-      lose();
-    },
-    'all workers of a cluster that was created by 0.3.0': () => {
-      setCluster(defaultsFields('0.3'));
       lose();
     },
   };

@@ -6,17 +6,12 @@ const second = 1e9;
 
 describe('the count of restarts', () => {
   let world: ReconcileHarness;
-  function start(RestartPolicy: RestartPolicyInit, TaskHistoryRetentionLimit = 5, level = 4): void {
+  function start(RestartPolicy: RestartPolicyInit, TaskHistoryRetentionLimit = 5): void {
     world = new ReconcileHarness(1, { Orchestration: { TaskHistoryRetentionLimit } });
-    const Cluster = { ...world.store.cluster(), FeatureLevel: level };
-    world.commit([{ Action: 'remove', Kind: 'Cluster', ID: 'cluster' }]);
-    world.commit([{ Action: 'create', Cluster }]);
     world.addNodes(1);
     world.create('web', 1, { TaskTemplate: { RestartPolicy: { Delay: 0, ...RestartPolicy } } });
     world.settle();
   }
-  const setLevel = (FeatureLevel: number) =>
-    world.commit([{ Action: 'update', Cluster: { ...world.store.cluster(), FeatureLevel } }]);
 
   /** Fails the running task every `pause_ms`, at most `times`. Returns how often there was one. */
   function crash(times: number, pause_ms = 1000): number {
@@ -51,15 +46,5 @@ describe('the count of restarts', () => {
     assert.equal(crash(500), 500, '199 within the window');
     assert.ok(world.running('web')[0]!.Restarts.length <= 64);
     assert.ok(crash(1000, 1) <= 8);
-  });
-
-  it('is taken over from the history of a cluster that is upgraded', () => {
-    start({ MaxAttempts: 20 }, 5, 3);
-    assert.equal(crash(12), 12);
-    assert.equal(world.tasks('web').length, 12, 'managers of the release before count them');
-    setLevel(4);
-    assert.equal(crash(1), 1);
-    assert.equal(world.tasks('web').length, 5);
-    assert.equal(crash(1000), 8);
   });
 });

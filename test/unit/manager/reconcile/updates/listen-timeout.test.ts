@@ -5,7 +5,6 @@ describe('the listen timeout of a start-first update', () => {
   for (const Availability of ['drain', 'active'] as const) {
     it(`${Availability === 'drain' ? 'stops' : 'keeps'} the old task on a node set to ${Availability}`, () => {
       const world = new ReconcileHarness();
-      world.useDefaults('0.4');
       world.addNodes(2);
       world.create('web', 1, {
         Labels: { 'shoal.listen': 'required', 'shoal.listen.timeout': '12s' },

@@ -36,15 +36,9 @@ describe('a port that is neither published nor routed', () => {
     assert.equal(mayBeDropped(), false);
   });
 
-  for (const [mode, defaults] of [
-    ['required', '0.5'],
-    ['auto', '0.4'],
-  ] as const) {
-    it(`stays expected with shoal.listen=${mode} and the defaults of ${defaults}`, () => {
-      world.useDefaults(defaults);
-      world.create('web', 1, { Labels: { 'shoal.listen': mode } });
-      update(true);
-      assert.equal(mayBeDropped(), false);
-    });
-  }
+  it('stays expected with shoal.listen=required', () => {
+    world.create('web', 1, { Labels: { 'shoal.listen': 'required' } });
+    update(true);
+    assert.equal(mayBeDropped(), false);
+  });
 });

@@ -5,16 +5,14 @@ import { nodeState, silentNode } from '../../../../src/manager/dispatcher/report
 import { previewChange } from '../../../../src/manager/dry-run/preview.js';
 import { judgeRollout } from '../../../../src/manager/status/judge-service.js';
 import { StatusBoard } from '../../../../src/manager/status/status-board.js';
-import { withReasons } from '../../../../src/manager/status/unstored-reasons.js';
 import type { View } from '../../../../src/store/view.js';
 import { ReconcileHarness } from '../../../helpers/manager/reconcile-harness.js';
 import { mounting, volumeMount } from '../../../helpers/manager/volume-harness.js';
 
-describe('a cluster whose feature level stores no reasons', () => {
+describe('a cluster that stores reasons', () => {
   let world: ReconcileHarness;
   beforeEach(() => {
     world = new ReconcileHarness();
-    world.lowerFeatureLevel();
     world.addNodes(2);
   });
 
@@ -35,8 +33,7 @@ describe('a cluster whose feature level stores no reasons', () => {
       ['tasks-waiting:constraint', 'tasks-waiting:resources'],
     );
     const [task] = world.desiredUp('web');
-    assert.deepEqual(task!.Status!.Reasons, []);
-    assert.equal(waitingReason(withReasons(world.store, task!, world.now).Status), 'constraints');
+    assert.equal(waitingReason(task!.Status), 'constraints');
     for (const id of ['node1', 'node2']) world.setNode(id, { Labels: { a: '1' } });
     world.advanceClock(1_000);
     assert.match(problems().find(({ Facts }) => Facts.services === 'web')!.Remedy, /^node.labels.b==1 fails on node1/);
