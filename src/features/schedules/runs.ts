@@ -56,7 +56,7 @@ export function withNextRun(view: View, service: Service, now: number, run: NewR
   const fails = (task: Task) => task.SpecVersion === service.SpecVersion && hasTaskFailed(task);
   const isDisproved = isPaused(service.UpdateStatus) && !tasks.some(fails);
   const renewed = tasks.some(isDesiredUp)
-    ? withRestart(view, service, 'by its schedule', now)
+    ? withRestart(service, 'by its schedule', now)
     : { ...withForceUpdate(service, forceUpdateOf(service) + 1), ...(isDisproved && { UpdateStatus: null }) };
   const Spec = renewed.Spec!;
   const Mode = Spec.Mode?.Replicated ? { ...Spec.Mode, Replicated: { Replicas: run.replicas ?? 1 } } : Spec.Mode;

@@ -126,6 +126,7 @@ describe('the migration of services', () => {
       const task = world.running('web')[0]!;
       const Readiness = { ...task.Readiness, ExpectedPorts: [80] };
       world.commit([{ Action: 'update', Task: { ...task, Readiness } }]);
+      world.report(task, 'running', { Listening: { Closed: [80], Awaited: [80] } });
       world.advanceClock(6 * 60_000);
       world.report(task, 'running', { Listening: { Ports: [80] } });
       assert.equal(

@@ -1,5 +1,4 @@
 import type { Service, ServiceSpec } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
 import { updateInProgress } from '../policy.js';
 import { differenceBetween } from './spec-match.js';
 
@@ -19,7 +18,7 @@ export function withForceUpdate(
 export const forceUpdateOf = ({ Spec }: Service): number => Spec?.TaskTemplate?.ForceUpdate ?? 0;
 
 /** The fields of a service whose tasks are to be restarted, by a rolling update. `now`: milliseconds since 1970. */
-export function withRestart(_view: View, service: Service, cause: string, now: number): Partial<Service> {
+export function withRestart(service: Service, cause: string, now: number): Partial<Service> {
   const { State = '', Message = '', Restart } = service.UpdateStatus ?? {};
   return {
     ...withForceUpdate(service, forceUpdateOf(service) + 1),

@@ -29,7 +29,7 @@ export function restartAfterUpdates(reconciler: ServiceReconciler): boolean {
     return other?.JobStatus === null && wasUpdatedSince(reconciler, other) && !leadsTo(context.view, other, service);
   });
   if (updated === undefined || !plan.mayWriteService()) return false;
-  reconciler.writeService(withRestart(context.view, service, `after the update of ${updated.service}`, context.now));
+  reconciler.writeService(withRestart(service, `after the update of ${updated.service}`, context.now));
   return true;
 }
 

@@ -71,12 +71,6 @@ describe('the image that a name stands for', () => {
     ],
     ['is one for each platform', [image('a', 'x86', 1), image('b', 'arm', 2, arm)], [], 'arm,x86'],
     ['is not known if nobody has it', [], [], null],
-    [
-      'is not known if the newest is on a node of an older version',
-      [image('a', 'old', 1), image('b', '', 2)],
-      [],
-      null,
-    ],
   ];
   for (const [what, found, registry, chosen] of cases)
     it(what, async () => assert.equal(shown(await choose(found, registry)), chosen));

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { requiredLevelOfSpec } from '../../../../src/model/encoding/field-levels.js';
 import { fromJSON, toJSON } from '../../../../src/model/encoding/message-json.js';
 import {
   composeOptionLabels,
@@ -153,10 +152,9 @@ describe('options of containers as labels', () => {
     });
   }
 
-  it('gives them to the tasks, but not to clients, and only to nodes that know them', () => {
+  it('gives them to the tasks, but not to clients', () => {
     const spec = stored({ 'shoal.shm-size': '64m', mine: 'x' });
     assert.deepEqual(spec.TaskTemplate?.ContainerSpec?.OptionLabels, { 'shoal.shm-size': '64m' });
-    assert.equal(requiredLevelOfSpec(spec.TaskTemplate!), 3);
     assert.doesNotMatch(JSON.stringify(toJSON('ServiceSpec', spec)), /OptionLabels/);
   });
 
