@@ -2,6 +2,7 @@ import { countsTraffic, labelGroup, labelRow, type TrafficOptions } from '../../
 import { durationFrom, integerFrom, numberLike } from '../../model/labels/label-values.js';
 import { isAutoscaled, scaleLabelNames } from '../../model/service/autoscaling.js';
 import { isIngressPort } from '../../model/service/published-ports.js';
+import { hasSchedule } from '../../model/service/schedule-labels.js';
 import { serviceMode, tasksMax } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { ServiceSpec } from '../../model/types.js';
@@ -88,7 +89,7 @@ function minConflict(min: number, spec: ServiceSpec): string | undefined {
 function maxConflict(max: number, { Mode, Labels }: ServiceSpec): string | undefined {
   const mode = serviceMode(Mode);
   if (mode !== 'replicated') return `needs the mode replicated and no schedule; this service is ${mode}`;
-  if (Labels['swarm.cronjob.schedule'] !== undefined) return 'needs a service without a schedule';
+  if (hasSchedule(Labels)) return 'needs a service without a schedule';
   if (max > tasksMax) return `${max} is not from 1 to ${tasksMax}`;
   const targets = scaleMetrics.map((metric) => scaleLabels[metric].name);
   if (max <= Math.max(scaleLabels.min.read(Labels), 1) || targets.some((name) => name in Labels)) return undefined;

@@ -5,11 +5,9 @@ import { isUnderWay } from '../../manager/volumes/changes.js';
 import { isSchedulable } from '../../model/node/availability.js';
 import { isAutoscaled } from '../../model/service/autoscaling.js';
 import { openCanariesOf } from '../../model/service/canary-status.js';
-import { isEndingCronjob } from '../../model/service/cronjob.js';
 import { isSuspended } from '../../model/service/downtime.js';
 import { takeoverLabel } from '../../model/service/import-hold.js';
-import { isScheduledJob } from '../../model/service/schedule-labels.js';
-import { isJob } from '../../model/service/service-mode.js';
+import { hasEndingRuns, isScheduledJob } from '../../model/service/schedule-labels.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Service, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -30,7 +28,7 @@ export function whyBusy(view: View, service: Service): string | undefined {
   if (isScheduledJob(spec.Labels)) return undefined; // the update applies from the next run on
   const tasks = [...view.tasksOfService(service.ID)];
   const live = tasks.filter(isDesiredUp);
-  if (isJob(spec.Mode) || isEndingCronjob(spec)) return live.length > 0 ? 'its run has not finished' : undefined;
+  if (hasEndingRuns(spec)) return live.length > 0 ? 'its run has not finished' : undefined;
   // The tasks that wake an idle service count as its update. Those of `service scale` do not, and nothing would take a broken image back.
   if (spec.Mode?.Replicated?.Replicas === 0 && !isAutoscaled(spec.Labels))
     return 'the service has no replicas to test an image with';

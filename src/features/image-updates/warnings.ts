@@ -1,7 +1,5 @@
 import type { LabelMap } from '../../model/labels/label-row.js';
-import { isEndingCronjob } from '../../model/service/cronjob.js';
-import { isScheduledJob } from '../../model/service/schedule-labels.js';
-import { isJob } from '../../model/service/service-mode.js';
+import { isUnscheduledJob } from '../../model/service/release-jobs.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { remembersImages } from './followed-image.js';
 import { followPolicyOf, imageLabels } from './labels.js';
@@ -12,7 +10,7 @@ const politeInterval_ms = 60_000;
 
 /** About labels that do not do what their owner may believe. */
 export function followWarnings(spec: ServiceSpec): string[] {
-  const { Name, Labels, Mode, UpdateConfig } = spec;
+  const { Name, Labels, UpdateConfig } = spec;
   if (!remembersImages(spec))
     return otherUpdaterWarnings(Name, { ...spec.TaskTemplate?.ContainerSpec?.Labels, ...Labels });
   const policy = followPolicyOf(spec);
@@ -26,8 +24,7 @@ export function followWarnings(spec: ServiceSpec): string[] {
     const idle = [window, backup].filter(({ name }) => name in Labels);
     return [...warnings, ...idle.map((row) => `${row} has no effect on ${Name} with ${action}=report`)];
   }
-  if (isJob(Mode) && !isScheduledJob(Labels) && !isEndingCronjob(spec))
-    warnings.push(`job ${Name} runs again with each newer image: it has the label ${follow}`);
+  if (isUnscheduledJob(spec)) warnings.push(`job ${Name} runs again with each newer image: it has the label ${follow}`);
   else if (UpdateConfig?.FailureAction === 'continue')
     warnings.push(`a broken newer image replaces all tasks of ${Name}: the failure action of its updates is continue`);
   return warnings;

@@ -7,7 +7,7 @@ import { DayAndTime } from '../../dashboard/components/time.js';
 import { useCluster } from '../../dashboard/data/live-connection.js';
 import type { FeaturePanels } from '../../dashboard/feature-panels.js';
 import { loadService, type ServiceObject } from '../../dashboard/service/api-objects.js';
-import { scheduleLabels } from '../../model/service/schedule-labels.js';
+import { scheduleLabels, scheduleTextOf } from '../../model/service/schedule-labels.js';
 
 const runTones: Readonly<Record<string, Tone>> = {
   running: 'busy',
@@ -24,7 +24,7 @@ export const schedulePanels: FeaturePanels = {
 function Schedule({ service, details }: { service: ServiceRow; details: ServiceObject }) {
   const { NextRun, Timezone, Runs = [] } = useScheduleStatus(service, details) ?? {};
   const labels = details.Spec?.Labels ?? {};
-  const times = labels[scheduleLabels.times.name] ?? labels['swarm.cronjob.schedule'];
+  const times = scheduleTextOf(labels);
   const [, ownZone] = /^\s*(?:CRON_)?TZ=(\S+)/.exec(times ?? '') ?? [];
   const none = labels[scheduleLabels.suspend.name] === 'true' ? 'none: it is suspended' : 'none';
   return (

@@ -1,14 +1,12 @@
 import type { Service, ServiceSpec } from '../types.js';
-import { isCronjob } from './cronjob.js';
-import { isScheduledJob } from './schedule-labels.js';
+import { hasSchedule } from './schedule-labels.js';
 import { isJob } from './service-mode.js';
 
 // What follows from Service.Release for jobs, such as migrations.
 
 type Released = Pick<Service, 'Spec' | 'Release'>;
 
-export const isUnscheduledJob = (spec: ServiceSpec): boolean =>
-  isJob(spec.Mode) && !isScheduledJob(spec.Labels) && !isCronjob(spec);
+export const isUnscheduledJob = (spec: ServiceSpec): boolean => isJob(spec.Mode) && !hasSchedule(spec.Labels);
 
 export const isReleaseJob = ({ Spec, Release }: Released): boolean => Boolean(Release) && isUnscheduledJob(Spec!);
 

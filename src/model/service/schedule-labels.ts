@@ -1,8 +1,10 @@
-import { labelGroup, labelRow } from '../labels/label-row.js';
+import { type LabelMap, labelGroup, labelRow } from '../labels/label-row.js';
 import { durationFrom, oneOf, parseTimezone } from '../labels/label-values.js';
-import { cronjobLabels, isCronjob } from './cronjob.js';
+import type { ServiceSpec } from '../types.js';
+import { cronjobLabels, isEndingCronjob } from './cronjob.js';
 import { followLabelName, followsImage } from './image-following.js';
 import { isMovableName, withoutDigestOfTag } from './image-name.js';
+import { isJob } from './service-mode.js';
 
 const parseDeadline = durationFrom('1ns', 'a duration such as 10m, which must be more than 0');
 
@@ -57,7 +59,18 @@ export function isScheduledJob(labels: Readonly<Record<string, string>>): boolea
   return labels[scheduleLabels.times.name] !== undefined;
 }
 
+/** The cron expression: that of our label, or that of swarm-cronjob's, also while it is not enabled. */
+export function scheduleTextOf(labels: LabelMap | undefined): string | undefined {
+  return labels?.[scheduleLabels.times.name] ?? labels?.[cronjobLabels.schedule];
+}
+
+/** Whether the service has runs, and `--force` starts one. */
+export const hasSchedule = (labels: LabelMap): boolean => scheduleTextOf(labels) !== undefined;
+
+/** Whether the service has no tasks between its runs. */
+export const hasEndingRuns = (spec: ServiceSpec | null): boolean => isJob(spec?.Mode) || isEndingCronjob(spec);
+
 /** Whether the image's tag is looked up before each scheduled run. */
 export function runsCurrentImage(Labels: Readonly<Record<string, string>>): boolean {
-  return Labels[scheduleLabels.image.name] === 'current' && (isScheduledJob(Labels) || isCronjob({ Labels }));
+  return Labels[scheduleLabels.image.name] === 'current' && hasSchedule(Labels);
 }

@@ -1,15 +1,14 @@
 import { imageFallbackOf } from '../../../manager/images/decide-pin.js';
 import { type FeatureStatus, serviceProblem } from '../../../manager/status/judgement.js';
-import { isCronjob } from '../../../model/service/cronjob.js';
 import { imageNameOf } from '../../../model/service/image-pin.js';
-import { isScheduledJob } from '../../../model/service/schedule-labels.js';
+import { hasSchedule } from '../../../model/service/schedule-labels.js';
 
 export const imageFallbackStatus: FeatureStatus = {
   judge(found, { service }) {
     const fallback = imageFallbackOf(service);
     if (!fallback?.IsKept && !fallback?.IsOutdated) return found;
     const [{ Name, Labels }, image] = [service.Spec!, imageNameOf(service.Spec)];
-    const forceStartsRun = isScheduledJob(Labels) || isCronjob(service.Spec);
+    const forceStartsRun = hasSchedule(Labels);
     const problem = serviceProblem('image-fallback', service, {
       Severity: 'warning',
       Message: fallback.IsOutdated

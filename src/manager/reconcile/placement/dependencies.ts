@@ -1,7 +1,6 @@
 import { constraintMatcher } from '../../../model/node/constraints.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
-import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import {
   type DependencyCondition,
   dependenciesOf,
@@ -10,6 +9,7 @@ import {
 } from '../../../model/service/depends-on.js';
 import { currentIterationOf, isOfIteration } from '../../../model/service/job-iterations.js';
 import { isNeverRestarted, isReleaseJob, isSkippedJob, skipsJobs } from '../../../model/service/release-jobs.js';
+import { hasEndingRuns } from '../../../model/service/schedule-labels.js';
 import { isGlobal, isJob, totalCompletions } from '../../../model/service/service-mode.js';
 import { isRestarting } from '../../../model/task/local-restarts.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
@@ -69,7 +69,7 @@ export function awaitedDependency(reconciler: ServiceReconciler): Explanation | 
 
 /** A job that has only one attempt does not spend it on a database that is being replaced, or does not listen yet. */
 function isTooEarlyForJob(job: ServiceReconciler, dependency: Service, condition: DependencyCondition): boolean {
-  if (!isReleaseJob(job.service) || !isNeverRestarted(job.service) || mayEnd(dependency)) return false;
+  if (!isReleaseJob(job.service) || !isNeverRestarted(job.service) || hasEndingRuns(dependency.Spec)) return false;
   if (openCanariesOf(dependency)) return false; // they may wait for a person
   const { view } = job.context;
   const tasks = [...view.tasksOfService(dependency.ID)].filter(
@@ -85,7 +85,6 @@ function isTooEarlyForJob(job: ServiceReconciler, dependency: Service, condition
   return true;
 }
 
-const mayEnd = ({ Spec }: Service) => isJob(Spec?.Mode) || isEndingCronjob(Spec);
 const mayListen = (task: Task) => isTaskReady(task) && task.Status!.Listening?.Ports.length !== 0;
 
 /** The latest SpecVersion that the service has run with; 0 if it has not run. */
@@ -144,7 +143,7 @@ function isReady(view: View, service: Service, condition: DependencyCondition): 
   );
   // What is switched off will never start, and what is between its runs perhaps not for months.
   if (service.Spec?.Mode?.Replicated?.Replicas === 0 || awaitsFirstRun(service) || isSkippedJob(service)) return true;
-  if (service.ScheduleStatus !== null && (iteration !== undefined || isEndingCronjob(service.Spec))) {
+  if (service.ScheduleStatus !== null && hasEndingRuns(service.Spec)) {
     const run = service.ScheduleStatus.Runs.findLast(({ StartedAt }) => StartedAt !== '');
     if (run ? observedRun(service, run, tasks).State !== 'running' : iteration !== undefined) return true;
   }

@@ -1,6 +1,6 @@
 import { isOneOf } from '../../../model/collections.js';
-import { isEndingCronjob } from '../../../model/service/cronjob.js';
 import { dependenciesOf } from '../../../model/service/depends-on.js';
+import { hasEndingRuns } from '../../../model/service/schedule-labels.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isPaused, isUpdating } from '../policy.js';
@@ -18,7 +18,7 @@ import { withRestart } from './own-changes.js';
 export function restartAfterUpdates(reconciler: ServiceReconciler): boolean {
   const { context, service, plan } = reconciler;
   const dependencies = restartingDependencies(service);
-  if (dependencies.length === 0 || reconciler.jobIteration !== undefined || isEndingCronjob(service.Spec)) return false;
+  if (dependencies.length === 0 || hasEndingRuns(service.Spec)) return false;
   plan.awaitServices(
     service.ID,
     dependencies.map((dependency) => dependency.service),
