@@ -1,0 +1,157 @@
+// The first manager with this version gives the whole cluster the defaults of 0.5. The running 0.5.0 knows what that would change.
+import { oneLine } from '../../cli/base/output/table.js';
+import { abbreviatedList } from '../../model/node/node-names.js';
+import {
+  type CheckContext,
+  type CheckedCluster,
+  inspectNodes,
+  listUserRules,
+  type NodeFacts,
+} from './inspect-nodes.js';
+import { examineTunnels } from './tunnel-sources.js';
+
+/** A part of 0.5.0's response to POST /shoal/settings/plan. */
+export interface FormerPlan {
+  Changes: { Name: string }[];
+  /** What 0.5.0 would not change without `--confirm`. `Service` is '' for the whole cluster. */
+  Kept: { Name: string; Service: string; Reason: string }[];
+  Overridden: { Name: string; Value: string; Flag: string; Latest: string; Effect: string }[];
+}
+
+const removedFlags = [
+  'on-listen-timeout',
+  'rollback-target',
+  'volume-anonymous',
+  'volume-missing-external',
+  'task-ports',
+  'firewall-match',
+  'outbound-proxy',
+  'http-default-port',
+  'http-breaking-changes',
+  'adaptive-heartbeat',
+  'image-lookup',
+];
+
+export const rewriteRules = "must match the published port, not a container's port or address";
+const checkProxy =
+  'ACME servers, receivers, S3 repositories, registries and external CAs must be reachable through that proxy, or listed in NO_PROXY';
+const listProxies =
+  "grep -iz '^https\\?_proxy=' /proc/$(systemctl show --value -p MainPID shoal)/environ | xargs -0 -n 1";
+const confirmFirewall = '$ shoal swarm update --firewall-match published-port --confirm firewall-match';
+const confirmProxy = '$ shoal swarm update --outbound-proxy environment --confirm outbound-proxy';
+/** For settings without a flag. */
+const confirm = (name: string) => `$ shoal swarm update --defaults latest --confirm ${name} --yes`;
+
+/** A sentence, with lines below it. */
+export const obstacle = (...lines: string[]): string => lines.map(oneLine).join('\n  ');
+const namesOf = (nodes: CheckedCluster['Nodes']) => abbreviatedList(nodes.map(({ Name }) => Name));
+
+/** Resolves to the obstacles, and the names of the settings that would change. */
+export async function checkSettings(context: CheckContext, cluster: CheckedCluster) {
+  const plan = await context.client.post<FormerPlan>('/shoal/settings/plan', { body: { Defaults: 'latest' } });
+  const isKept = (name: string) => plan.Kept.some(({ Name }) => Name === name);
+  const changes = (name: string) => isKept(name) || plan.Changes.some(({ Name }) => Name === name);
+  const obstacles = chosenValues(plan);
+  if (changes('firewall-match') || isKept('outbound-proxy')) {
+    const facts = await inspectNodes(context, cluster);
+    if (changes('firewall-match')) obstacles.push(...firewallRules(cluster, facts));
+    if (isKept('outbound-proxy')) obstacles.push(...proxies(cluster, facts));
+  }
+  if (changes('tunnel-sources') && cluster.Nodes.length > 1) obstacles.push(...(await tunnelSources(context, cluster)));
+  // Last, because their advice also applies all other defaults that 0.5.0 sees no obstacle to.
+  obstacles.push(...(await dependentServices(context, plan)));
+  const changed = [
+    ...plan.Changes.map(({ Name }) => Name),
+    ...['task-ports', 'firewall-match', 'tunnel-sources', 'outbound-proxy'].filter(isKept),
+    // --volume-on-loss has also turned these off.
+    ...plan.Overridden.flatMap(({ Name, Flag }) => (Name === Flag ? [] : Name)),
+  ];
+  return { obstacles, changes: [...new Set(changed)] };
+}
+
+function chosenValues({ Overridden }: FormerPlan): string[] {
+  const preparations: Record<string, string[]> = {
+    'firewall-match': [`Your rules in DOCKER-USER ${rewriteRules}. Rewrite them on each node, then:`, confirmFirewall],
+    'outbound-proxy': [`If a daemon has a proxy, ${checkProxy}. Then:`, confirmProxy],
+  };
+  return Overridden.filter(({ Name }) => removedFlags.includes(Name)).map(({ Name, Value, Latest, Effect }) =>
+    obstacle(
+      `You have chosen --${Name} ${Value}, and the new version has only "${Latest}": ${Effect}.`,
+      // Without --confirm, a service that depends on the old value keeps it, and the migration takes care of it.
+      ...(preparations[Name] ?? ['To accept that:', `$ shoal swarm update --${Name} ${Latest}`]),
+    ),
+  );
+}
+
+async function dependentServices({ client }: CheckContext, { Kept }: FormerPlan): Promise<string[]> {
+  const obstacles: string[] = [];
+  const lists = Kept.find(({ Name }) => Name === 'http-allow-lists');
+  if (lists) {
+    const cause = 'An IP allow list contains containers or nodes only by a wider subnet, and would lock them out.';
+    obstacles.push(obstacle(cause, `${lists.Reason} Then:`, confirm(lists.Name)));
+  }
+  const kept = Kept.filter(({ Name }) => Name === 'bind-mount-placement');
+  // 0.5.0 also keeps values for services that were removed.
+  const services = kept.length > 0 ? await client.get<{ Spec: { Name: string } }[]>('/services') : [];
+  const reasons = kept.flatMap(({ Service, Reason }) =>
+    services.some(({ Spec }) => Spec.Name === Service) ? `${Service}: ${Reason}` : [],
+  );
+  if (reasons.length > 0) {
+    const cause = 'Tasks would run only on the node that has the data of their bind mounts.';
+    obstacles.push(obstacle(cause, ...reasons, 'Fix that, or accept it with:', confirm('bind-mount-placement')));
+  }
+  return obstacles;
+}
+
+const rulesShown_max = 5;
+
+function firewallRules({ Nodes }: CheckedCluster, facts: ReadonlyMap<string, NodeFacts>): string[] {
+  const unknown = Nodes.filter(({ ID }) => facts.get(ID)?.userRules === undefined);
+  const rules = Nodes.flatMap(({ ID, Name }) => {
+    const all = facts.get(ID)?.userRules ?? [];
+    return all.length > 0 ? `${Name}: ${abbreviatedList(all, rulesShown_max)}` : [];
+  });
+  if (rules.length + unknown.length === 0) return [];
+  return [
+    obstacle(
+      `Your own firewall rules in DOCKER-USER ${rewriteRules}, or they would no longer protect it.`,
+      ...rules,
+      ...(unknown.length > 0
+        ? [`The rules of ${namesOf(unknown)} could not be read. Look there:`, `$ ${listUserRules}`]
+        : []),
+      'Add a rule for the published port beside each such rule, and save it. Then:',
+      confirmFirewall,
+    ),
+  ];
+}
+
+function proxies({ Nodes }: CheckedCluster, facts: ReadonlyMap<string, NodeFacts>): string[] {
+  const [found, unknown] = [true, undefined].map((value) =>
+    Nodes.filter(({ ID }) => facts.get(ID)?.hasProxy === value),
+  );
+  if (found!.length + unknown!.length === 0) return [];
+  return [
+    obstacle(
+      `Daemons would begin to use their HTTP_PROXY and HTTPS_PROXY, so ${checkProxy}.`,
+      ...(found!.length > 0 ? [`A proxy is set on ${namesOf(found!)}.`] : []),
+      ...(unknown!.length > 0
+        ? [`The environment of ${namesOf(unknown!)} could not be read. Look there:`, `$ ${listProxies}`]
+        : []),
+      'When you have checked that:',
+      confirmProxy,
+    ),
+  ];
+}
+
+async function tunnelSources(context: CheckContext, cluster: CheckedCluster): Promise<string[]> {
+  const { cutOff, unknown } = await examineTunnels(context, cluster);
+  if (unknown.length === 0) return cutOff;
+  const unseen = obstacle(
+    `The VXLAN tunnel would accept only the addresses of nodes, and the packets of ${namesOf(unknown)} could not be observed.`,
+    'Bring each node back, and check there that this command does not report tunnel-source-unknown:',
+    '$ shoal doctor',
+    'If no NAT changes their source addresses, you can confirm that instead:',
+    confirm('tunnel-sources'),
+  );
+  return [...cutOff, unseen];
+}
