@@ -98,6 +98,18 @@ if (process.platform === 'linux') write(`koffi-${process.arch}.node`, readFileSy
 const bcrypt = await transform(readFileSync('node_modules/bcryptjs/umd/index.js', 'utf8'), { minify: true });
 write('bcrypt.cjs', bcrypt.code);
 
+// One file, which becomes part of a shell script. Any release may be installed when that runs, so it is for the oldest Node.js in their packages.
+const preinst = await build({
+  entryPoints: ['dist/src/migrations/check/preinst-program.js'],
+  bundle: true,
+  platform: 'node',
+  target: 'node24',
+  minify: true,
+  write: false,
+  logLevel: 'warning',
+});
+write('preinst.cjs', preinst.outputFiles[0].text);
+
 const licences = 'third-party-licences.txt';
 const dashboard = await buildDashboard(join(folder, 'ui'));
 written.add('ui');

@@ -9,9 +9,9 @@ import { installNode } from './machines/empty-servers.js';
 import { allEnded, copyTo, MachineCluster } from './machines/machine-cluster.js';
 import { packInto } from './npm-files.js';
 
-describe('a daemon that npm has installed from 0.4.0, whose command was a shell script', function () {
+describe('a daemon that npm has installed from the previous release', function () {
   this.timeout(900_000);
-  const release = useRelease(releases.find(({ version }) => version === '0.4.0')!);
+  const release = useRelease(releases.at(-1)!);
   let cluster: MachineCluster;
   after(() => cluster?.remove());
 
@@ -32,7 +32,7 @@ describe('a daemon that npm has installed from 0.4.0, whose command was a shell 
       shoal swarm init ${relaxedHeartbeat}`);
     await importImage(await buildImageArchive(folder), machine.path('/run/docker.sock'), labImages);
     await machine.shell('shoal service create --name web --no-resolve-image -p 8080:80 shoal/web:1');
-    assert.deepEqual(await cluster.versions(), ['0.4.0']);
+    assert.deepEqual(await cluster.versions(), [releases.at(-1)!.version]);
     const containers = await cluster.containers();
 
     await machine.shell(`npm install -g --ignore-scripts ${copyTo(machine, current)}`);

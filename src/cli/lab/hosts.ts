@@ -4,8 +4,12 @@ import { parseEngine } from '../../lab/engines/releases.js';
 import type { Host } from '../../lab/hosts/host.js';
 import { installationVersion, parseInstallation } from '../../lab/hosts/installation.js';
 import { runInteractive } from '../../lab/run.js';
+import { checkUpgrade, describeCheck, upgradeRefusal } from '../../migrations/check/check-upgrade.js';
+import { shoalVersion } from '../../model/version.js';
+import { createClient } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, integerFlag } from '../base/command-line/flag.js';
+import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { labName, nameFlag, openLab, writeStatus } from './common.js';
 
@@ -127,19 +131,31 @@ const restartFlag = booleanFlag('restart', 'Also restart the daemons, so that th
 export const labInstall: CommandSpec = {
   usage: '[OPTIONS] DIRECTORY [HOST...]',
   flags: [nameFlag, restartFlag],
-  async run({ out }, values, [word = '', ...names]) {
+  async run(context, values, [word = '', ...names]) {
     const folder = parseInstallation(word);
     const lab = openLab(values);
     for (const host of names.length === 0 ? lab.hosts : names.map((name) => lab.host(name))) {
+      const restarts = values.get(restartFlag) && (await host.isDaemonUp());
+      if (restarts && installationVersion(folder) === shoalVersion()) await checkHost(context, host);
       await host.install(folder);
-      if (values.get(restartFlag) && (await host.isDaemonUp())) {
+      if (restarts) {
         await host.signalDaemon('SIGTERM');
         await host.startDaemon();
       }
-      out.write(`${host.name} ${installationVersion(folder)}\n`);
+      context.out.write(`${host.name} ${installationVersion(folder)}\n`);
     }
   },
 };
+
+/** The check of `shoal upgrade`. */
+async function checkHost({ clock, sleep, err }: CommandContext, host: Host): Promise<void> {
+  const client = createClient(`unix://${host.apiSocket}`);
+  const runOnNode = (command: string, args: readonly string[]) => host.exec([command, ...args]);
+  const check = await checkUpgrade({ client, clock, sleep, runOnNode }).finally(() => client.close());
+  const override = `To upgrade ${host.name} anyway, leave out --restart, and run "shoal upgrade --force" there.`;
+  if (check.obstacles.length > 0) throw upgradeRefusal(check, false, override);
+  err.write(describeCheck(check));
+}
 
 export const labPartition = createHostCommand((host) => host.partition());
 export const labHeal = createHostCommand((host) => host.heal());

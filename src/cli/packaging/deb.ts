@@ -17,6 +17,11 @@ export function debEntries(
   identity: PackageIdentity,
 ): PackageEntry[] {
   const source = (name: string) => deploy[`package/debian/${name}`]!;
+  const check = program.find(({ path }) => path.endsWith('/dist/bundle/preinst.cjs'))!.content.toString();
+  const script = (name: string) =>
+    source(name)
+      .replace('@RUNNING_SOCKET@\n', () => source('running-socket.sh'))
+      .replace('@PROGRAM@\n', () => check);
   const changelog = changelogOf(source('changelog'), debianVersion(identity.version), identity.time_s);
   const data = [
     ...program.map(placeInUsr),
@@ -29,7 +34,7 @@ export function debEntries(
     ...data,
     packageEntry('DEBIAN/control', controlFile(identity, changelog, size_KiB)),
     packageEntry('DEBIAN/conffiles', '/etc/default/shoal\n'),
-    ...['postinst', 'prerm', 'postrm'].map((script) => packageEntry(`DEBIAN/${script}`, source(script), true)),
+    ...['preinst', 'postinst', 'prerm', 'postrm'].map((name) => packageEntry(`DEBIAN/${name}`, script(name), true)),
   ];
   // dpkg keeps the control files in a form of its own, and the settings are the owner's to change.
   const copies = files

@@ -11,16 +11,7 @@ export interface DaemonStatus extends Build {
   Tasks: { Assigned: number; Adopted: number };
 }
 
-/** The status of the running daemon; undefined if it is from before there was one. */
-export async function daemonStatus({ client }: CommandContext): Promise<DaemonStatus | undefined> {
-  try {
-    return await client.get<DaemonStatus>('/shoal/daemon');
-  } catch (error) {
-    // Such a daemon passes the request on to the engine.
-    if (error instanceof DaemonError) return undefined;
-    throw error;
-  }
-}
+export const daemonStatus = ({ client }: CommandContext): Promise<DaemonStatus> => client.get('/shoal/daemon');
 
 const pollInterval_ms = 100;
 const request_ms_max = 5_000;

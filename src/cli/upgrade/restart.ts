@@ -13,27 +13,20 @@ const stopTimeout_ms = 25_000;
 
 /**
  * Ends the daemon and starts the installed one: its systemd unit, or a process with the same arguments, environment and output. Resolves once it is
- * started, with its process unless it is systemd's. Containers, published ports and connections go on. `keepsNetworks`: the running daemon leaves
- * published ports and networks as they are when it is told to stop; released versions before that remove them.
+ * started, with its process unless it is systemd's. Containers, published ports and connections go on.
  */
-export async function restartDaemon(
-  daemon: DaemonProcess,
-  { keepsNetworks }: { keepsNetworks: boolean },
-): Promise<ProcessIdentity | undefined> {
-  const running = identifyProcess(daemon.pid);
+export async function restartDaemon(daemon: DaemonProcess): Promise<ProcessIdentity | undefined> {
   const unit = await managingUnit(daemon);
   if (unit !== undefined) {
     const { stdout } = await tryRun('systemctl', ['show', '--property=NeedDaemonReload', '--value', unit]);
     if (stdout.trim() === 'yes') await run('systemctl', ['daemon-reload']);
-    if (!keepsNetworks) await killDaemon(running);
     await run('systemctl', ['restart', unit]).catch((error) => {
       throw new CliError(messageOf(error));
     });
     return undefined;
   }
   const start = prepareStart(daemon);
-  if (keepsNetworks) await stopDaemon(running);
-  else await killDaemon(running);
+  await stopDaemon(identifyProcess(daemon.pid));
   return start();
 }
 
@@ -48,17 +41,6 @@ async function stopDaemon(running: ProcessIdentity | undefined): Promise<void> {
   signalProcess(running, 'SIGTERM');
   const ended = await waitFor(() => !isProcessAlive(running) || undefined, stopTimeout_ms);
   if (ended === undefined) throw new CliError(`the daemon (process ${running?.pid}) does not stop; see its log`);
-}
-
-/**
- * Ends a daemon whose ordered stop would remove published ports and networks. Its state on disk is made for that. If it leads, the others elect another
- * manager, which takes a second: to wait until it has handed over would be a race with the removal.
- */
-async function killDaemon(running: ProcessIdentity | undefined): Promise<void> {
-  const { holdNameQueries } = await import('../../daemon/host/hold-name-queries.js');
-  await holdNameQueries().catch(() => {}); // without it, names are not answered for a moment
-  signalProcess(running, 'SIGKILL');
-  await waitFor(() => !isProcessAlive(running) || undefined, stopTimeout_ms);
 }
 
 /** Reads what the new process needs of the old one while that still exists. */

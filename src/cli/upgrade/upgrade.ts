@@ -1,14 +1,13 @@
+import { tryRun } from '../../lab/run.js';
+import { checkUpgrade, describeCheck, upgradeRefusal } from '../../migrations/check/check-upgrade.js';
 import { type Build, installedBuild } from '../../model/build.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
-import type { CommandContext } from '../base/context.js';
 import { CliError } from '../base/errors.js';
 import { inspectFormatFlag } from '../base/output/inspect.js';
 import { parseTemplate } from '../base/output/list-format.js';
-import { mentionOldDefaults } from '../base/output/old-defaults.js';
 import { parseDuration } from '../base/output/units.js';
 import type { Info } from '../system/info.js';
-import type { ServerVersion } from '../system/version.js';
 import { awaitReady, daemonStatus } from './await-ready.js';
 import { examineNode, stateProblem } from './checks.js';
 import { findDaemon, localSocket } from './daemon-process.js';
@@ -77,14 +76,14 @@ export const upgrade: CommandSpec = {
     const labelProblem = isCheck ? undefined : await restoreSELinuxLabels();
     if (labelProblem !== undefined) context.err.write(`WARNING: ${labelProblem}\n`);
     const installed = installedBuild();
-    const status = await daemonStatus(context);
-    const running = status ?? { Version: await runningVersion(context), Build: '' };
+    const daemon = await findDaemon(socket);
+    const safety = await checkUpgrade({ ...context, runOnNode: tryRun });
+    const unsafe = safety.obstacles.length > 0 && upgradeRefusal(safety, true, 'To upgrade anyway, add --force.');
+    const running = await daemonStatus(context).catch((thrown) => Promise.reject(unsafe || thrown));
     const { Name = '', Swarm = {} } = await context.client.get<Info>('/info');
-    const isUpToDate =
-      running.Version === installed.Version && running.Build === installed.Build && status !== undefined;
+    const isUpToDate = running.Version === installed.Version && running.Build === installed.Build;
     print(`Running:    ${describe(running)}\nInstalled:  ${describe(installed)}`);
 
-    const daemon = await findDaemon(socket);
     const before = await examineNode(context, Swarm);
     const problems = [labelProblem, before.problem, await stateProblem(daemon.stateDirectory, before.unlockKey)].filter(
       (problem) => problem !== undefined,
@@ -94,13 +93,18 @@ export const upgrade: CommandSpec = {
       Running: { Version: running.Version, Build: running.Build },
       Installed: installed,
       UpToDate: isUpToDate,
-      Problems: problems,
+      Problems: [...safety.obstacles, ...problems],
       Restarted: false,
       Seconds: 0,
-      Tasks: status?.Tasks.Assigned ?? 0,
+      Tasks: running.Tasks.Assigned,
     };
     const finish = () => format !== '' && context.out.write(`${render(report)}\n`);
     const isNeeded = !isUpToDate || isForced;
+    if (unsafe && isNeeded && (isCheck || !isForced)) {
+      finish();
+      throw unsafe;
+    }
+    if (isNeeded && (unsafe || !isSilent)) context.err.write(describeCheck(safety));
     if (isCheck || !isNeeded || (problems.length > 0 && !isForced)) {
       finish();
       if (problems.length > 0 && isNeeded) throw new CliError(refusal(problems, isCheck));
@@ -111,7 +115,7 @@ export const upgrade: CommandSpec = {
     const began_ms = context.clock.monotonic();
     const mustHandOver = before.leads && (before.managers?.length ?? 0) > 1;
     print(`Restarting the daemon of ${Name}${mustHandOver ? '; another manager becomes the leader' : ''} …`);
-    const started = await restartDaemon(daemon, { keepsNetworks: status !== undefined });
+    const started = await restartDaemon(daemon);
     const timeout_ms = upgradeTimeout_ms(values);
     const ready = await awaitReady(context, { timeout_ms, unlockKey: before.unlockKey, started });
     if (ready.Version !== installed.Version || ready.Build !== installed.Build) {
@@ -124,7 +128,6 @@ export const upgrade: CommandSpec = {
     finish();
     const tasks = ready.Tasks.Adopted === 1 ? '1 task' : `${ready.Tasks.Adopted} tasks`;
     print(`${Name} runs ${describe(ready)}: ready after ${Seconds} s, with ${tasks} still running.`);
-    if (!isSilent) await mentionOldDefaults(context);
   },
 };
 
@@ -137,9 +140,4 @@ const startedFrom = (unit: string | undefined) =>
 
 function describe({ Version, Build }: Build): string {
   return Build === '' ? Version : `${Version} (build ${Build})`;
-}
-
-async function runningVersion({ client }: CommandContext): Promise<string> {
-  const { Components, Version } = await client.get<ServerVersion>('/version');
-  return Components?.find(({ Name }) => Name === 'Shoal')?.Version ?? Version ?? 'unknown';
 }

@@ -5,14 +5,7 @@ import type { Route } from '../../api/http/router.js';
 import { propose } from '../../api/objects/propose.js';
 import { retryOnConflict } from '../../manager/replicated-store/optimistic-updates.js';
 import { ShoalError } from '../../model/errors.js';
-import {
-  featureLevelOf,
-  isEnabled,
-  levelOf,
-  shoalVersionOf,
-  supportedLevelOf,
-  versionOfLevel,
-} from '../../model/feature-level.js';
+import { featureLevelOf, shoalVersionOf, supportedLevelOf } from '../../model/feature-level.js';
 import { valuesOf } from '../../model/generated/unions.js';
 import { nodeDisplayName, nodeNameByID } from '../../model/node/node-names.js';
 import type { OperationInit, UpgradeState } from '../../model/types.js';
@@ -93,10 +86,6 @@ async function recordRun(api: Api, context: RequestContext): Promise<void> {
   checkOneOf('State', told.State, valuesOf.UpgradeState);
   await retryOnConflict(async () => {
     const view = await manager.read();
-    if (!isEnabled('cluster-upgrades', view.cluster())) {
-      const version = versionOfLevel(levelOf('cluster-upgrades'));
-      throw new ShoalError('not-supported', `upgrading all nodes needs shoal ${version} or newer on all managers`);
-    }
     const now_ms = api.clock.now();
     const refusal = otherRun(view, told.RunID, now_ms);
     if (refusal !== undefined) throw new ShoalError('conflict', refusal);

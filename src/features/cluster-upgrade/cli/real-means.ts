@@ -1,6 +1,6 @@
 import { FlagValues } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { CliError, DaemonError, isUnknownToDaemon } from '../../../cli/base/errors.js';
+import { CliError, DaemonError } from '../../../cli/base/errors.js';
 import { awaitReady, type DaemonStatus } from '../../../cli/upgrade/await-ready.js';
 import { upgrade, upgradeFlags } from '../../../cli/upgrade/upgrade.js';
 import { run, tryRun } from '../../../lab/run.js';
@@ -34,11 +34,8 @@ export class RealUpgradeMeans implements UpgradeMeans {
     try {
       return await this.context.client.get('/shoal/upgrade', { query: { run: this.runID }, timeout_ms });
     } catch (thrown) {
-      const refusal = (text: string) => new DaemonError(400, text, text); // not one that may pass
-      if (hasErrorCode(thrown, 'not-a-manager'))
-        throw refusal('this node is not a manager: install the new version on a manager, and run the command there');
-      if (isUnknownToDaemon(thrown) && !hasErrorCode(thrown, 'forbidden'))
-        throw refusal('the running daemon is too old for --all: run "shoal upgrade" first');
+      const text = 'this node is not a manager: install the new version on a manager, and run the command there';
+      if (hasErrorCode(thrown, 'not-a-manager')) throw new DaemonError(400, text, text); // not one that may pass
       throw thrown;
     }
   }

@@ -2,10 +2,11 @@ import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag } from '../../../cli/base/command-line/flag.js';
 import { CliError } from '../../../cli/base/errors.js';
 import { dryRunFlag } from '../../../cli/base/output/dry-run.js';
-import { mentionOldDefaults } from '../../../cli/base/output/old-defaults.js';
 import { requireLinux } from '../../../cli/base/require-linux.js';
 import { localSocket } from '../../../cli/upgrade/daemon-process.js';
 import { upgrade, upgradeFlags, upgradeTimeout_ms } from '../../../cli/upgrade/upgrade.js';
+import { tryRun } from '../../../lab/run.js';
+import { checkUpgrade, describeCheck, upgradeRefusal } from '../../../migrations/check/check-upgrade.js';
 import { installedBuild } from '../../../model/build.js';
 import { newestLevel } from '../../../model/feature-level.js';
 import { thisInstallation } from '../package/installation.js';
@@ -31,6 +32,9 @@ const planFlag = {
     'Check whether the upgrade can start, without changing anything; with --all, show the plan (--dry-run=json for JSON)',
 };
 
+const noOverride =
+  'With --all, --force does not ignore this. To upgrade anyway, run "shoal upgrade --force" on each node.';
+
 /** `shoal upgrade`, and with --all the same for every node. */
 export const upgradeCommand: CommandSpec = {
   usage: '[OPTIONS]',
@@ -55,6 +59,10 @@ export const upgradeCommand: CommandSpec = {
     const isRemote = host.startsWith('ssh://');
     if (isRemote && !values.get(quiet)) context.err.write(`Using cluster ${host}\n`);
     if (!isRemote) localSocket(context); // the files here must be those of the node that is asked
+    const safety = await checkUpgrade({ ...context, ...(!isRemote && { runOnNode: tryRun }) });
+    // Despite --force, which two managers always need.
+    if (safety.obstacles.length > 0) throw upgradeRefusal(safety, !isRemote, noOverride);
+    if (!values.get(quiet)) context.err.write(describeCheck(safety));
     const target = {
       ...installedBuild(),
       ...(isRemote ? { Kind: 'deb' } : thisInstallation()),
@@ -70,7 +78,6 @@ export const upgradeCommand: CommandSpec = {
         force: values.get(force) ?? false,
         timeout_ms: upgradeTimeout_ms(values),
       });
-      if (!values.get(check) && !values.get(quiet) && !values.get(format)) await mentionOldDefaults(context);
     } finally {
       await means.removePackage();
     }

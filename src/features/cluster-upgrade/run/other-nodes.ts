@@ -1,5 +1,4 @@
 import { CliError } from '../../../cli/base/errors.js';
-import { levelOf } from '../../../model/feature-level.js';
 import type { NodeInstallation } from '../../../model/types.js';
 import {
   answerTextOf,
@@ -27,13 +26,11 @@ export class OtherNodes {
     private readonly cancel: AbortSignal,
   ) {}
 
-  async examine({ ID, IsDown, Version, FeatureLevel }: KnownNode): Promise<NodeFinding> {
+  async examine({ ID, IsDown }: KnownNode): Promise<NodeFinding> {
     if (IsDown) return { is: 'silent', cause: 'it is down' };
-    if (Version !== '' && FeatureLevel < levelOf('cluster-upgrades')) return { is: 'too-old' };
     try {
       return { is: 'described', installation: await this.describe(ID) };
     } catch (thrown) {
-      if (hasErrorCode(thrown, 'not-supported')) return { is: 'too-old' };
       if (!(thrown instanceof CliError)) throw thrown;
       return { is: 'silent', cause: `it does not respond (${answerTextOf(thrown)})` };
     }

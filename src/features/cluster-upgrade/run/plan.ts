@@ -18,7 +18,6 @@ export interface UpgradeTarget extends Build {
 export type NodeFinding =
   | { is: 'this-node'; Running: Build }
   | { is: 'described'; installation: NodeInstallation }
-  | { is: 'too-old' }
   | { is: 'silent'; cause: string };
 
 export interface PlannedNode {
@@ -62,7 +61,7 @@ export function planUpgrade(
   const managers = nodes.filter(({ Role }) => Role === 'manager');
 
   const leftOut = managers
-    .filter(({ Action, Version }) => Action === 'leave-out' && !isNewer(Version, target))
+    .filter(({ Action, Version }) => Action === 'leave-out' && !isOlderRelease(target.Version, Version))
     .map(({ Name }) => Name);
   for (const node of leftOut.length > 0 ? nodes : []) {
     if (node.Role === 'manager' || node.Action !== 'upgrade') continue;
@@ -82,9 +81,6 @@ export function planUpgrade(
   const problems = [lostNodeProblem(overview, findings, target), next && majorityProblem(known, next.ID)];
   return { Nodes: nodes, Problems: problems.filter((problem) => problem !== undefined) };
 }
-
-/** The version of 0.1.0's nodes is "before 0.2.0". */
-const isNewer = (version: string, target: Build) => /^\d/.test(version) && isOlderRelease(target.Version, version);
 
 /** Why the node cannot get this installation, and what to do; undefined if it can. */
 function obstacleOf(installation: NodeInstallation, target: UpgradeTarget): string | undefined {
@@ -107,8 +103,6 @@ function planNode(node: KnownNode, finding: NodeFinding, target: UpgradeTarget, 
   switch (finding.is) {
     case 'this-node':
       return planned(isSameBuild(finding.Running, target) ? 'none' : 'upgrade', finding.Running.Version);
-    case 'too-old':
-      return planned('leave-out', node.Version, `it is too old to receive a package: install ${target.Version} there`);
     case 'silent':
       if (node.Version === target.Version && !hasStoppedHere) return planned('none', node.Version);
       return planned('leave-out', node.Version, `${finding.cause}: bring it back, or ${removalAdvice(node)}`);

@@ -1,5 +1,5 @@
 import { SerialQueue } from '../../../model/async/serial-queue.js';
-import { despiteRestarts, hasErrorCode, type UpgradeMeans } from './means.js';
+import { despiteRestarts, type UpgradeMeans } from './means.js';
 import { type RunRecord, runLife_ms } from './stored-run.js';
 
 /** Keeps the stored run of a command, which shuts out other commands for as long as it is renewed. */
@@ -17,7 +17,7 @@ export class RunKeeper {
   async advance(progress: Omit<RunRecord, 'State' | 'Cause'>): Promise<void> {
     const run: RunRecord = { ...progress, State: 'running', Cause: '' };
     await this.writes.run(async () => {
-      await despiteRestarts(this.means, this.interrupt, () => this.write(run));
+      await despiteRestarts(this.means, this.interrupt, () => this.means.record(run));
       if (this.run === undefined) void this.keepRenewing();
       this.run = run;
     });
@@ -28,7 +28,7 @@ export class RunKeeper {
     this.ended.abort();
     const { run, means } = this;
     if (run === undefined) return;
-    const write = () => (stop === undefined ? means.forget() : this.write({ ...run, ...stop }));
+    const write = () => (stop === undefined ? means.forget() : means.record({ ...run, ...stop }));
     await this.writes.run(() => despiteRestarts(means, this.interrupt, write)).catch(() => {});
   }
 
@@ -37,16 +37,7 @@ export class RunKeeper {
       await this.means.sleep(runLife_ms / 3, this.ended.signal);
       if (this.ended.signal.aborted) return;
       // It fails while this node's daemon restarts. Whether another command has taken over shows before the next node.
-      await this.writes.run(() => this.write(this.run!)).catch(() => {});
-    }
-  }
-
-  private async write(run: RunRecord): Promise<void> {
-    try {
-      await this.means.record(run);
-    } catch (thrown) {
-      // While a manager of 0.2.0 is left no run can be stored. A node still does one installation at a time, and checks the quorum itself.
-      if (!hasErrorCode(thrown, 'not-supported')) throw thrown;
+      await this.writes.run(() => this.means.record(this.run!)).catch(() => {});
     }
   }
 }

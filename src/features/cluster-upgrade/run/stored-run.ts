@@ -1,7 +1,7 @@
 import { shoalVersionOf } from '../../../model/feature-level.js';
 import type { ClusterUpgrade, Node, UpgradeState } from '../../../model/types.js';
 
-// What the command and the daemon tell each other. The daemon may be of any older version that has the feature, so nothing here may change.
+// What the command and the daemon tell each other. The daemon may be of the previous release, so nothing here may change.
 
 export const upgradeID = 'upgrade';
 /** A command renews its run three times within this. */

@@ -1,6 +1,5 @@
 // The requests by which a command reaches another node, through the manager that it talks to. They throw `DaemonError`, with the code
-// `not-supported` for a node that is too old, `unavailable` for one that does not answer, `failed-precondition` for its refusal, and
-// `conflict` while it installs a package.
+// `unavailable` for a node that does not answer, `failed-precondition` for its refusal, and `conflict` while it installs a package.
 import { createReadStream } from 'node:fs';
 import { addAbortSignal } from 'node:stream';
 import type { Client } from '../../../cli/base/client/client.js';

@@ -3,7 +3,6 @@ import { type Api, type RequestContext, requireManager } from '../../../api/http
 import { sendJSON } from '../../../api/http/response.js';
 import type { Route } from '../../../api/http/router.js';
 import { ShoalError } from '../../../model/errors.js';
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { checkOfferedPackage } from './offer.js';
 import { UpgradePeer } from './upgrade-peer.js';
 
@@ -50,5 +49,5 @@ function peerOf(api: Api, { params }: RequestContext): UpgradePeer {
   const manager = requireManager(api);
   const node = manager.view.get('Node', params.id!);
   if (node === undefined) throw new ShoalError('not-found', `node ${params.id} not found`);
-  return new UpgradePeer(manager.nodes.endpointOf(node), supportedLevelOf(node) >= levelOf('cluster-upgrades'));
+  return new UpgradePeer(manager.nodes.endpointOf(node));
 }

@@ -8,13 +8,9 @@ const describe_ms_max = 10_000;
 /** The node waits for systemd. */
 const install_ms_max = 60_000;
 
-/** A manager's calls to a node's `PackageReceiver`. They throw its errors, `unavailable`, or `not-supported` if it is too old to have one. */
+/** A manager's calls to a node's `PackageReceiver`. They throw its errors, or `unavailable`. */
 export class UpgradePeer {
-  constructor(
-    private readonly endpoint: NodeEndpoint,
-    /** By the version that the node has last reported. */
-    private readonly hasReceiver = true,
-  ) {}
+  constructor(private readonly endpoint: NodeEndpoint) {}
 
   describe(): Promise<NodeInstallation> {
     const { address, credentials } = this.endpoint;
@@ -55,7 +51,6 @@ export class UpgradePeer {
   /** A daemon that is starting lacks the method too: it listens before it has all services. */
   private readonly explain = (error: unknown): never => {
     if (codeOf(error) !== 'unknown-method') throw error;
-    if (this.hasReceiver) throw new ShoalError('unavailable', 'its daemon is starting');
-    throw new ShoalError('not-supported', 'its version is too old to receive a package: install the new one there');
+    throw new ShoalError('unavailable', 'its daemon is starting');
   };
 }

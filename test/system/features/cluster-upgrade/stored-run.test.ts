@@ -8,7 +8,6 @@ import { levelLabel, versionLabel } from '../../../../src/model/feature-level.js
 import { seededRandom } from '../../../../src/model/random.js';
 import { ApiFixture } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';
-import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
 import { localNodeID } from '../../../helpers/memory-backend.js';
 
 describe('the stored run of an upgrade', () => {
@@ -19,20 +18,20 @@ describe('the stored run of an upgrade', () => {
     now_ms = Date.parse('2026-05-04T12:00:00Z');
     api = await new ApiFixture({}, { ...systemClock, now: () => now_ms }).start();
     api.backend.initCluster().addNode({ ID: 'worker' }, 'w1');
-    report(localNodeID, 'm1', '0.4.0');
-    report('worker', 'w1', '0.3.0');
+    report(localNodeID, 'm1', '0.6.0');
+    report('worker', 'w1', '0.5.0');
   });
   afterEach(() => api.stop());
 
-  function report(ID: string, Hostname: string, version: string, level = 4): void {
-    const Engine = { Labels: { [versionLabel]: version, [levelLabel]: String(level) } };
+  function report(ID: string, Hostname: string, version: string): void {
+    const Engine = { Labels: { [versionLabel]: version, [levelLabel]: '6' } };
     const Node = { ID, Description: { Hostname, Engine } };
     api.backend.commit({ Operations: [{ Action: 'observe', Node }] });
   }
 
   const record = (id: string, more: object = {}) =>
     api.call('POST', `/shoal/upgrade/runs/${id}`, {
-      ToVersion: '0.4.0',
+      ToVersion: '0.6.0',
       State: 'running',
       NodeID: 'worker',
       NodesDone: 1,
@@ -50,36 +49,30 @@ describe('the stored run of an upgrade', () => {
     assert.equal((await record('a')).status, 204);
     now_ms += runLife_ms - 5_000;
     assert.equal((await overview('a')).Busy, '');
-    assert.match((await overview('b')).Busy, /^an upgrade to 0\.4\.0 is already running, from m1.* in 5 s$/);
+    assert.match((await overview('b')).Busy, /^an upgrade to 0\.6\.0 is already running, from m1.* in 5 s$/);
     assert.equal((await record('b')).status, 409);
     await api.call('DELETE', '/shoal/upgrade/runs/b');
     assert.equal(api.backend.view.count('ClusterUpgrade'), 1);
     now_ms += 5_000;
-    assert.deepEqual((await overview('b')).Stopped, { ToVersion: '0.4.0', NodeID: 'worker' });
+    assert.deepEqual((await overview('b')).Stopped, { ToVersion: '0.6.0', NodeID: 'worker' });
     assert.equal((await record('b')).status, 204);
     assert.equal((await record('a')).status, 409);
     await api.call('DELETE', '/shoal/upgrade/runs/b');
     assert.equal(api.backend.view.count('ClusterUpgrade'), 0);
   });
 
-  it('is refused with wrong fields, and while a manager is of 0.2.0', async () => {
+  it('is refused with wrong fields', async () => {
     for (const wrong of [{ State: 'done' }, { ToVersion: '' }, { ToVersion: '1\n' }, { Nodes: -1 }, { Cause: 1 }])
       assert.equal((await record('a', wrong)).status, 400, JSON.stringify(wrong));
-    await api.stop();
-    api = await new ApiFixture().start();
-    Object.assign(api.backend, { state: 'active', isManager: true });
-    api.backend.commit({ Operations: [{ Action: 'create', Cluster: { ID: 'cluster', FeatureLevel: 3 } }] });
-    assert.equal((await record('a')).status, 501);
-    assert.equal((await overview('a')).FeatureLevel, 3);
   });
 
   it('is progress in shoal status while it runs, and a problem once it has stopped', async () => {
     await record('a');
-    assert.match(await status(), /^Upgrade: {3}to 0\.4\.0; 1 of 2 nodes are done, now at w1$/m);
+    assert.match(await status(), /^Upgrade: {3}to 0\.6\.0; 1 of 2 nodes are done, now at w1$/m);
     assert.doesNotMatch(await status(), /The upgrade to|different versions/);
     now_ms += runLife_ms;
     assert.match(await status(), /Nodes run different versions/);
-    assert.match(await status(), /The upgrade to 0\.4\.0 has stopped at w1\n {2}The upgrade command was killed/);
+    assert.match(await status(), /The upgrade to 0\.6\.0 has stopped at w1\n {2}The upgrade command was killed/);
     assert.doesNotMatch(await status(), /^Upgrade:/m);
     await record('a', { State: 'failed', Cause: 'no space left' });
     assert.match(await status(), /has failed at w1\n {2}no space left\n.* on m1:\n {2}\$ shoal upgrade --all\n/);
@@ -88,12 +81,12 @@ describe('the stored run of an upgrade', () => {
   it('is forgotten when its owner has brought all nodes to one version in another way', async () => {
     await record('a', { State: 'failed' });
     assert.equal(isForgotten(), false);
-    report('worker', 'w1', '0.4.0');
+    report('worker', 'w1', '0.6.0');
     assert.equal(isForgotten(), true);
   });
 
   it('stays while it runs, and after a failure that versions do not show', async () => {
-    report('worker', 'w1', '0.4.0');
+    report('worker', 'w1', '0.6.0');
     await record('a');
     assert.equal(isForgotten(), false);
     await record('a', { State: 'failed' });
@@ -102,11 +95,11 @@ describe('the stored run of an upgrade', () => {
 
   describe('and the command line', () => {
     it('shows the plan for --all with --dry-run or --check, and stores nothing', async () => {
-      report('worker', 'w1', '0.2.0', 3);
+      api.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: 'worker', Status: { State: 'down' } } }] });
       for (const flag of ['--dry-run', '--check']) {
         const { code, out } = await shoal('upgrade', '--all', flag);
         assert.equal(code, 0);
-        assert.match(out, /\nw1 +worker +0\.2\.0 +skipped: it is too old to receive a package/);
+        assert.match(out, /\nw1 +worker +0\.5\.0 +skipped: it is down/);
       }
       const { State, Installed, Nodes } = JSON.parse((await shoal('upgrade', '--all', '--dry-run=json')).out);
       assert.deepEqual([State, Installed, Nodes.length], ['planned', installedBuild(), 2]);
@@ -114,7 +107,7 @@ describe('the stored run of an upgrade', () => {
     });
 
     it('waits for its own node if that runs the installed build and is not ready, until the timeout or Ctrl-C', async () => {
-      report('worker', 'w1', '0.2.0', 3);
+      api.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: 'worker', Status: { State: 'down' } } }] });
       const { Version: version, Build: build } = installedBuild();
       const readiness = async () => ({ pendingReason: 'no routes', tasks: { assigned: 0, adopted: 0 } });
       Object.assign(api.backend, { version, build, readiness });
@@ -140,13 +133,11 @@ describe('the stored run of an upgrade', () => {
       assert.match((await shoal('upgrade', '--all')).err, /^this node is not a manager/);
     });
 
-    it('says what to do if the daemon here is of 0.2.0', async () => {
-      const daemon = await startFakeDaemon();
-      try {
-        assert.match((await cli(daemon, ['upgrade', '--all'])).err, /too old for --all: run "shoal upgrade" first/);
-      } finally {
-        await daemon.close();
-      }
+    it('stops for a node that is older than 0.5.0, even with --force', async () => {
+      report('worker', 'w1', '0.4.0');
+      const { code, err } = await shoal('upgrade', '--all', '--force');
+      assert.deepEqual([code, api.backend.view.count('ClusterUpgrade')], [1, 0]);
+      assert.match(err, /^w1 runs 0\.4\.0.*Upgrade it to 0\.5\.0 first/m);
     });
   });
 });

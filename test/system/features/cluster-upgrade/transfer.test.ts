@@ -19,7 +19,6 @@ import { UpgradePeer } from '../../../../src/features/cluster-upgrade/transfer/u
 import { tryRun } from '../../../../src/lab/run.js';
 import { systemClock } from '../../../../src/model/async/clock.js';
 import { serviceDefinition } from '../../../../src/model/encoding/rpc.js';
-import { buildLabels } from '../../../../src/model/feature-level.js';
 import { defaultDiskReserve, parseDiskReserve } from '../../../../src/model/node/disks.js';
 import type { UpgradePackage } from '../../../../src/model/types.js';
 import { ClusterListener } from '../../../../src/security/access/cluster-listener.js';
@@ -283,11 +282,9 @@ describe('a package on its way from a manager to a node', () => {
     assert.equal(unit.command, undefined);
   });
 
-  it('tells a node that is too old from one that starts, is down or is unknown', async () => {
+  it('tells whether a node starts, is down or is unknown', async () => {
     listener!.removeService(serviceDefinition('UpgradeTransfer'));
-    await assert.rejects(describeInstallation(client, node), { code: 'not-supported' });
-    api.backend.addNode({ ID: 'recent', Description: { Engine: { Labels: buildLabels() } } }, 'node3');
-    await assert.rejects(describeInstallation(client, 'recent'), { code: 'unavailable', message: /starting/ });
+    await assert.rejects(describeInstallation(client, node), { code: 'unavailable', message: /starting/ });
     await listener!.close();
     listener = undefined;
     await assert.rejects(describeInstallation(client, node), { code: 'unavailable' });

@@ -139,22 +139,20 @@ describe('shoal upgrade --all', () => {
   });
 
   it('upgrades the others, names each node that it leaves out with what to do, and fails', async () => {
-    cluster('m1', 'w1', 'w2', 'w3', 'w4', 'w5', 'w6', 'w7', 'w8');
+    cluster('m1', 'w1', 'w2', 'w3', 'w5', 'w6', 'w7', 'w8');
     node('w1').change({ Accepts: false });
     node('w2').change({ Architecture: 'arm64' });
     node('w3').change({ Kind: 'npm' });
-    known.w4 = { Version: '0.2.0', FeatureLevel: 3 };
     known.w5 = { IsDown: true };
     node('w6').isAnswering = false;
     node('w7').change({ Running: { Version: '0.10.0', Build: 'x' } });
     const { code, err } = await upgrade();
     assert.deepEqual([code, restarted, stored], [1, ['m1', 'w8'], undefined]);
     for (const line of [
-      /^The upgrade to 0\.4\.0 is done on 2 nodes of 9\. Not upgraded:$/m,
+      /^The upgrade to 0\.4\.0 is done on 2 nodes of 8\. Not upgraded:$/m,
       /^ {2}w1: .*SHOAL_ACCEPT_UPGRADES=yes/m,
       /^ {2}w2: .*arm64/m,
       /^ {2}w3: .*npm/m,
-      /^ {2}w4: it is too old to receive a package: install 0\.4\.0 there$/m,
       /^ {2}w5: it is down: bring it back/m,
       /^ {2}w6: it does not respond \(connection refused\)/m,
       /^ {2}w7: it has 0\.10\.0, which is newer/m,
