@@ -21,7 +21,6 @@ import { externalLinksLabel } from '../service/external-links.js';
 import { volumeLossLabel, volumePlacementLabel } from '../service/local-volumes.js';
 import { priorityLabel, strategyLabel } from '../service/placement-labels.js';
 import { discoveryLabel } from '../service/proxy-discovery.js';
-import { rollbackTargetLabel } from '../service/rollback-target-label.js';
 import { balancerLabels, portLabels } from '../service/shoal-labels.js';
 import { localRestartsLabel } from '../task/local-restarts.js';
 import { unpinnedLabel } from '../volume/host-mounts.js';
@@ -44,7 +43,6 @@ export const labelTable: readonly LabelRow[] = [
   dependsOnLabel,
   strategyLabel,
   priorityLabel,
-  rollbackTargetLabel,
   ...Object.values(massSilenceLabels),
   volumePlacementLabel,
   volumeOverlapLabel,
