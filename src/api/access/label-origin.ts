@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isEnabled } from '../../model/feature-level.js';
 import { imageLabel } from '../../model/service/stack-label.js';
 import type { OperationInit, ServiceInit } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -8,7 +7,7 @@ import type { Caller } from './caller.js';
 /** Marks a service whose labels a token that is limited to stacks has written. Other stacks must not rely on those, even after the token is revoked. */
 export function withLabelOrigin(operation: OperationInit, caller: Caller, view: View): OperationInit {
   const { Service } = operation;
-  if (!Service || !isEnabled('http-proxy-options', view.cluster())) return operation;
+  if (!Service) return operation;
   const before = view.get('Service', operation.ID || Service.ID || '');
   const isWritten = caller.stack !== '' && (!before || !isDeepStrictEqual(labelsOf(before), labelsOf(Service)));
   if (!isWritten && !before?.HasLabelsOfStackToken) return operation;

@@ -1,24 +1,21 @@
-import { overriding } from '../../model/defaults/table.js';
-import { levelOf } from '../../model/feature-level.js';
 import { type LabelDescription, labelGroup, labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../model/types.js';
-import { breakingChangesLabel, ordersPerTokenLabel } from './admission/labels.js';
+import { ordersPerTokenLabel } from './admission/labels.js';
 import {
   namedRouteForm,
   namedRoutesPrefix,
   namedValueProblem,
   routeKeys,
   routesConflict,
-  rowOfNamedLabel,
 } from './routes/declared-routes.js';
 import { parseHosts, parseSubnets } from './routes/label-values.js';
 import { routeLabels } from './routes/route-labels.js';
 import { definitionsOf } from './traefik/definitions.js';
 import { traefikEntryPointsLabel } from './traefik/labels.js';
 
-const common = { guide: 'https.md', level: levelOf('http-routes') };
+const common = { guide: 'https.md' };
 
 const parseNamed = Object.assign((text: string) => text, { expected: `KEY is one of ${routeKeys.join(', ')}` });
 
@@ -51,7 +48,6 @@ export const httpLabels = labelGroup('host', {
   ...routeLabels,
   named: labelRow(`${namedRoutesPrefix}NAME.KEY`, parseNamed, {
     pattern: namedRouteForm,
-    levelOfName: (name) => rowOfNamedLabel(name)?.level,
     help: 'Setting of an additional, named HTTP route, which inherits all settings of the main route except path, strip-prefix, rewrite-path and redirects; an empty value restores the default',
     conflict: (text, _, name) => namedValueProblem(name, text),
   }),
@@ -65,7 +61,6 @@ const onCluster = { ...common, on: 'cluster' } as const;
 const ofInternalDNS = {
   ...onCluster,
   guide: 'service-discovery.md#reach-your-own-sites-from-a-container',
-  level: levelOf('http-proxy-options'),
 };
 
 export const httpClusterLabels = {
@@ -86,18 +81,10 @@ export const httpClusterLabels = {
   }),
   proxyProtocol: labelRow('shoal.http.proxy-protocol', parseSubnetsOrOff, {
     ...onCluster,
-    level: levelOf('http-proxy-options'),
     flag: 'http-proxy-protocol',
     help: 'Subnets that may send PROXY protocol headers, or "off" (default: all trusted proxies)',
     example: '10.0.0.0/24',
   }),
-  defaultPort: labelRow('shoal.http.default-port', oneOf('exposed', 'fixed'), {
-    ...onCluster,
-    level: levelOf('http-proxy-options'),
-    ...overriding('http-default-port'),
-    help: `Default container port of HTTP routes ("exposed": from the image's EXPOSE; "fixed": 80, or with Traefik's labels the lowest published one)`,
-  }),
-  breakingChanges: breakingChangesLabel,
   ordersPerToken: ordersPerTokenLabel,
   internalDNS: labelRow('shoal.http.internal-dns', oneOf('on', 'off'), {
     ...ofInternalDNS,

@@ -15,7 +15,7 @@ declare module '../../model/status/problem-codes.js' {
     'route-failing': 'problem';
     /**
      * The [server behind a URL](https.md#urls) is unreachable, or a route has no port.
-     * @fix Start the server, correct the URL or port, or upgrade the reported node.
+     * @fix Start the server, or correct the URL or port.
      */
     'route-backend-failing': 'problem';
     /**
@@ -23,11 +23,6 @@ declare module '../../model/status/problem-codes.js' {
      * @fix Add the same protection to the `shoal.http` labels. Compare the routes with `shoal route ls`.
      */
     'route-unguarded': 'problem';
-    /**
-     * With defaults before 0.5, a subnet in an IP allow list [also admits containers](http-middlewares.md#allow-lists-and-containers).
-     * @fix Narrow the list, or adopt the 0.5 defaults.
-     */
-    'route-admits-containers': 'problem';
     /**
      * No ready node is an HTTP proxy, so no route is served.
      * @fix Run `shoal node update --label-add shoal.http=proxy NODE`. That node receives the private keys of all certificates.
@@ -49,8 +44,8 @@ declare module '../../model/status/problem-codes.js' {
      */
     'http-port-closed': 'problem';
     /**
-     * Running tasks get no requests because their containers lack the route's port, or their nodes are too old.
-     * @fix Wait for the update that replaces the tasks, or upgrade the reported nodes.
+     * Running tasks get no requests because their containers lack the route's port.
+     * @fix Wait for the update that replaces the tasks.
      */
     'http-ports-missing': 'problem';
     /**
@@ -68,11 +63,6 @@ declare module '../../model/status/problem-codes.js' {
      * @fix Use wildcard hosts, or set `--http-internal-dns off` and list the required names in `--http-internal-hosts`.
      */
     'http-internal-dns-full': 'problem';
-    /**
-     * Proxies accept replayable PROXY headers because a node runs 0.3.0, and `shoal upgrade --all` is not running.
-     * @fix Upgrade or remove the reported nodes.
-     */
-    'http-header-replayable': 'problem';
     /**
      * A Traefik configuration file was not read, or Traefik has restarted since its files were read.
      * @fix Follow the reported advice, and read the files again with `shoal swarm update --http-labels traefik`.

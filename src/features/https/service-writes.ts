@@ -1,15 +1,13 @@
 import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { ShoalError } from '../../model/errors.js';
-import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
+import { refuseMovingPort } from './admission/moving-ports.js';
 import { routeRemovalWarnings } from './admission/outages.js';
-import { httpClusterLabels } from './labels.js';
 import { literalHttpAddressesOf, takenAddressText, takenHttpAddress, traefikHostsOf } from './routes/claims.js';
 import { declaredRoutes, hostsWithPaths } from './routes/declared-routes.js';
 import { httpRoutesOf, readsTraefikLabels } from './routes/http-routes.js';
 import { missingSecretWarnings, unusableSecretWarnings } from './routes/missing-secrets.js';
-import { requireCurrentProxies } from './routes/outdated-proxies.js';
 import { targetPortOfRoute } from './routes/own-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 import { failsRequests } from './status/failing-routes.js';
@@ -17,17 +15,15 @@ import { isTraefik } from './traefik/record.js';
 import { clearTextWarnings } from './upstreams/clear-text.js';
 
 export const httpRules: ServiceRules = {
-  created: (service, { view }) =>
-    withEntranceFree(
-      view,
-      undefined,
-      withAddressesFree(view, undefined, requireCurrentProxies(view, undefined, service)),
-    ),
-  updated: (after, { view, before }) =>
-    withEntranceFree(view, before, withAddressesFree(view, before, requireCurrentProxies(view, before, after))),
+  created: (service, { view }) => withEntranceFree(view, undefined, withAddressesFree(view, undefined, service)),
+  updated(after, update) {
+    const { view, before } = update;
+    refuseMovingPort(after, update);
+    return withEntranceFree(view, before, withAddressesFree(view, before, after));
+  },
   shown: (service, view) => (failsRequests(view, service) ? { ...service, RequestsFail: true } : service),
   specWarnings: (spec, view) => [
-    ...passwordWarnings(spec, view),
+    ...passwordWarnings(spec),
     ...clearTextWarnings(spec, view),
     ...mixedLabelWarnings(spec, view),
     ...missingSecretWarnings(spec, view),
@@ -78,16 +74,13 @@ function mixedLabelWarnings(spec: ServiceSpec, view: View): string[] {
   );
 }
 
-function passwordWarnings(spec: ServiceSpec, view: View): string[] {
+function passwordWarnings(spec: ServiceSpec): string[] {
   const { passwords, forwardAuth, allow, certificate, plain } = routeLabels;
   const warnings = declaredRoutes(spec.Labels).flatMap((route) => {
     const { labels } = route;
     const [address] = hostsWithPaths([route]);
     const target = targetPortOfRoute(route);
-    const mayBeAny =
-      target &&
-      !(routeLabels.port.name in labels) &&
-      clusterSetting(httpClusterLabels.defaultPort, view.cluster(), spec.Name) === 'exposed';
+    const mayBeAny = target && !(routeLabels.port.name in labels);
     const ports = tcpPortsOf(spec).map(({ TargetPort }) => TargetPort);
     const published = ports.find((port) => port === target) ?? (mayBeAny ? ports[0] : undefined);
     const isPlain = certificate.read(labels).issuer === 'off' || plain.read(labels) === 'serve';

@@ -1,5 +1,4 @@
 import type { FeatureStatus } from '../../manager/status/judgement.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { wholeView } from '../../store/view.js';
 import { visibleRoutes } from './api/route-rows.js';
 import type {} from './problem-codes.js';
@@ -11,18 +10,14 @@ import { BackendFailures } from './status/failing-backends.js';
 import { failsRequests, RouteFailures } from './status/failing-routes.js';
 import { missingPortProblems } from './status/missing-ports.js';
 import { networkProblems } from './status/network-problems.js';
-import { replayableHeaderProblems } from './status/replayable-headers.js';
 import { rootRotationProblems } from './status/root-rotation.js';
 import { bypassProblems, refusedRouteProblems, unreachableTaskProblems } from './status/route-problems.js';
 import { traefikFileProblems } from './status/traefik-problems.js';
-import { wideAllowListProblems } from './status/wide-allow-lists.js';
 
 export const httpsStatus: FeatureStatus = {
   judge(found, { view, service }) {
     if (found.health.State !== 'running' || !failsRequests(view, service)) return found;
-    // Alerts of older clusters read `IsUp` as a count of tasks.
-    const IsUp = found.health.IsUp && settingOf('releases', wholeView(view).cluster()) !== 'verified';
-    return { ...found, health: { ...found.health, State: 'failing', IsUp, Message: 'its requests fail' } };
+    return { ...found, health: { ...found.health, State: 'failing', IsUp: false, Message: 'its requests fail' } };
   },
   problems(view, now_ms) {
     const all = httpRoutesOf(wholeView(view));
@@ -30,11 +25,9 @@ export const httpsStatus: FeatureStatus = {
     if (routes.length === 0) return [];
     return [
       ...entranceProblems(view),
-      ...replayableHeaderProblems(view, now_ms),
       ...networkProblems(view, all),
       ...rootRotationProblems(view),
       ...refusedRouteProblems(routes),
-      ...wideAllowListProblems(wholeView(view), routes),
       ...bypassProblems(routes),
       ...new BackendFailures(view).problems(routes),
       ...traefikFileProblems(view),

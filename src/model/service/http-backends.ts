@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getOrAdd, memoized } from '../collections.js';
-import { settingSourcesOf } from '../defaults/settings.js';
 import type { Cluster, HttpUpstreams, Service, Task, TaskHttpPort } from '../types.js';
 
 const prefix = 'http/';
@@ -49,7 +48,7 @@ export function servicesWithOtherUrlPorts(before: Cluster | undefined, after: Cl
 /** What decides which labels of services are HTTP routes. */
 export function routeSettingsOf(cluster: Cluster | undefined): unknown {
   const { HasReadFiles, HasUnreadSettings, ServiceName } = cluster?.Traefik ?? {};
-  return [cluster?.FeatureLevel, settingSourcesOf(cluster), HasReadFiles, HasUnreadSettings, ServiceName];
+  return [cluster?.Spec?.Labels, HasReadFiles, HasUnreadSettings, ServiceName];
 }
 
 export type TaskPorts = Pick<Task, 'Http'> & Partial<Pick<Task, 'Status'>>;

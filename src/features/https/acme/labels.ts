@@ -1,5 +1,4 @@
 // A resolver is a CA, an account there, and a challenge. The default one has the labels `shoal.acme.KEY`, a named one `shoal.acme.resolvers.NAME.KEY`.
-import { levelOf } from '../../../model/feature-level.js';
 import { type LabelMap, type LabelRow, type LabelSection, labelRow } from '../../../model/labels/label-row.js';
 import { expecting, matching, oneOf, parseList } from '../../../model/labels/label-values.js';
 import { parseIP } from '../../../model/network/ip.js';
@@ -10,9 +9,7 @@ import { parseDirectory, parseSecretName } from '../routes/label-values.js';
 const prefix = 'shoal.acme.';
 const namePattern = '[a-z\\d_-]{1,63}';
 const namedForm = new RegExp(`^shoal\\.acme\\.resolvers\\.(${namePattern})\\.`);
-const level = levelOf('http-proxy-options');
-const onCluster = { guide: 'https.md', on: 'cluster', level } as const;
-const sinceRoutes = { ...onCluster, level: levelOf('http-routes') };
+const onCluster = { guide: 'https.md', on: 'cluster' } as const;
 
 const parseResolverName = matching(new RegExp(`^${namePattern}$`), 'lower-case letters, digits, "-" and "_"');
 const parseChallenge = oneOf('auto', 'http-01', 'tls-alpn-01', 'dns-01');
@@ -30,25 +27,25 @@ const parseDelay = expecting('a duration such as 30s, at most 1h', (text) => {
 
 export const resolverRows = {
   directory: labelRow('shoal.acme.directory', parseDirectory, {
-    ...sinceRoutes,
+    ...onCluster,
     flag: 'acme-directory',
     help: "ACME directory URL of the certificate authority (CA) to use instead of Let's Encrypt",
     example: 'https://ca.internal/acme/directory',
   }),
   email: labelRow('shoal.acme.email', matching(/^[\w.+'=-]{1,64}@[\w.-]{1,253}$/, 'an email address'), {
-    ...sinceRoutes,
+    ...onCluster,
     flag: 'acme-email',
     help: 'Contact email address of the ACME account',
     example: 'admin@example.com',
   }),
   secret: labelRow('shoal.acme.secret', parseSecretName, {
-    ...sinceRoutes,
+    ...onCluster,
     flag: 'acme-secret',
     help: "Secret with the ACME server's root certificate, or with EAB_KID=… and EAB_HMAC_KEY=… for external account binding",
     example: 'acme',
   }),
   profile: labelRow('shoal.acme.profile', matching(/^[\w.-]{1,64}$/, 'the name of a profile'), {
-    ...sinceRoutes,
+    ...onCluster,
     flag: 'acme-profile',
     help: 'ACME certificate profile to request from the CA, such as "tlsserver"',
     example: 'tlsserver',
@@ -156,13 +153,11 @@ export function labelsOfResolver(labels: LabelMap, resolver: string): LabelMap {
 
 export const acmeRouteLabels = {
   acmeResolver: labelRow('shoal.http.acme-resolver', parseResolverName, {
-    level,
     flag: 'http-acme-resolver',
     help: 'Named ACME resolver to request certificates with, instead of the default resolver',
     example: 'internal',
   }),
   acmeChallenge: labelRow('shoal.http.acme-challenge', parseChallenge, {
-    level,
     flag: 'http-acme-challenge',
     help: 'ACME challenge type for the HTTP route ("http-01", "tls-alpn-01", "dns-01"; "auto" uses the resolver\'s setting)',
     default: 'auto',

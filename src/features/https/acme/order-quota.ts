@@ -1,5 +1,4 @@
 import { groupBy } from '../../../model/collections.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import type { HttpCertificate } from '../../../model/types.js';
 import { countOf, shortTime } from '../../../model/wording.js';
@@ -34,7 +33,6 @@ export class OrderQuota {
   /** The fields of a new certificate: it is charged to the token that last changed its service, unless that is an admin's. */
   chargeFor(name: string): Pick<HttpCertificate, 'Quota'> {
     const { view } = this;
-    if (!isEnabled('http-proxy-options', view.cluster())) return {};
     this.#servicesByName ??= new Map(
       wantedCertificates(view).flatMap(({ Issuer, Name, serviceIDs }) =>
         Issuer === 'acme' ? [[Name, serviceIDs]] : [],

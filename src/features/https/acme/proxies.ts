@@ -1,4 +1,3 @@
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import type { HttpChallenge, Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isReadyProxy } from '../routes/node-roles.js';
@@ -14,12 +13,6 @@ export function unansweredBy(view: View, { Token, Type }: HttpChallenge): string
     return `no proxy listens on port ${challengePort}, where the CA validates the hostname. See \`shoal status\``;
   const late = proxies.filter(({ Description }) => !Description?.Http?.ChallengeTokens.includes(Token));
   return late.length === 0 ? '' : `the CA's challenge has not reached the proxy of ${namesOf(late)}`;
-}
-
-export function whyNoTLSChallenge(view: View): string | undefined {
-  const isOld = (node: Node) => node.Spec?.Role === 'worker' && supportedLevelOf(node) < levelOf('http-proxy-options');
-  const old = [...view.list('Node')].filter((node) => isReadyProxy(node) && isOld(node));
-  return old.length === 0 ? undefined : `the proxy of ${namesOf(old)} is too old for TLS-ALPN-01. Upgrade Shoal there`;
 }
 
 const namesOf = (nodes: readonly Node[]) =>

@@ -1,7 +1,6 @@
 import type { WantedCertificate } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { labelsOfResolver, resolverRows } from './labels.js';
-import { whyNoTLSChallenge } from './proxies.js';
 import { acmeSettings, chooseResolver, letsEncrypt, type ResolverSource, resolverSourceOf } from './settings.js';
 
 export interface Renewal {
@@ -27,11 +26,10 @@ export function renewalOf(view: View, wanted: WantedCertificate, planned: Partia
   const challenge = choice.challenge.toUpperCase() + (usesDNS ? ` (${provider ?? '--acme-dns-command'})` : '');
   const authority = directory === letsEncrypt ? "Let's Encrypt" : new URL(directory).host;
   const settings = acmeSettings(source, choice, directory);
-  const ofProxies = choice.challenge === 'tls-alpn-01' ? whyNoTLSChallenge(view) : undefined;
   return {
     method: `${challenge} at ${authority}${choice.resolver && `, resolver ${choice.resolver}`}`,
     challenge,
-    problem: typeof settings === 'string' ? settings : ofProxies,
+    problem: typeof settings === 'string' ? settings : undefined,
     needsDNSCommand: usesDNS && provider === undefined,
   };
 }

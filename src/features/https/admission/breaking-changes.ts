@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { memoized } from '../../../model/collections.js';
 import { ShoalError } from '../../../model/errors.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
 import type { HttpRoute, OperationInit } from '../../../model/types.js';
 import { withPendingOperations } from '../../../store/pending-view.js';
@@ -10,18 +9,15 @@ import { httpKeysOf } from '../certificates/served.js';
 import { bypassedGuards, bypassRemedy } from '../routes/bypassed-guards.js';
 import { isReadyProxy } from '../routes/node-roles.js';
 import type { TraefikMemory } from '../traefik/translate.js';
-import { breakingChangesLabel } from './labels.js';
 import { describeOutage, outagesBetween, type RouteOutage, routesOfBoth } from './outages.js';
 
 /** Spares translating all services for each request. */
 export const traefikMemoryOf = memoized((_view: View): TraefikMemory => new Map());
 
-export const refusesBreakingChanges = (view: View) => clusterSetting(breakingChangesLabel, view.cluster()) === 'refuse';
-
 /** Throws if a route that works would still be declared after the change, but no longer work. Removing a route is taken as intended. */
 export function refuseBreakingChange(view: View, operations: readonly OperationInit[], now_ms: number): void {
   const before = wholeView(view);
-  if (!httpKeysOf(before) || !refusesBreakingChanges(before)) return;
+  if (!httpKeysOf(before)) return;
   const after = withPendingOperations(before, operations);
   const affectsRoutes = operations.some(
     ({ Secret, Service }) =>
@@ -49,10 +45,7 @@ function refuseBypass(view: View, former: readonly HttpRoute[], routes: readonly
 }
 
 function refuse(effect: string): never {
-  throw new ShoalError(
-    'invalid-argument',
-    `this change would take ${effect}. To allow such changes, an admin can run "shoal swarm update --http-breaking-changes allow"`,
-  );
+  throw new ShoalError('invalid-argument', `this change would take ${effect}`);
 }
 
 /** What routes can depend on. Scaling, for one, translates no labels. */

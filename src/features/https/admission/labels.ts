@@ -1,15 +1,5 @@
-import { overriding } from '../../../model/defaults/table.js';
-import { levelOf } from '../../../model/feature-level.js';
 import { labelRow } from '../../../model/labels/label-row.js';
-import { integerFrom, oneOf } from '../../../model/labels/label-values.js';
-
-export const breakingChangesLabel = labelRow('shoal.http.breaking-changes', oneOf('refuse', 'allow'), {
-  on: 'cluster',
-  ...overriding('http-breaking-changes'),
-  help: 'What to do with a change that would take a working HTTP route down ("refuse" or "allow")',
-  guide: '../reference/https.md#routes',
-  level: levelOf('http-proxy-options'),
-});
+import { integerFrom } from '../../../model/labels/label-values.js';
 
 export const ordersPerTokenLabel = labelRow('shoal.http.orders-per-token', integerFrom(0, 10_000), {
   on: 'cluster',
@@ -17,5 +7,4 @@ export const ordersPerTokenLabel = labelRow('shoal.http.orders-per-token', integ
   default: '20',
   help: 'Maximum number of new ACME certificates per week for each access token without the admin role (0: no limit)',
   guide: 'https.md',
-  level: levelOf('http-proxy-options'),
 });

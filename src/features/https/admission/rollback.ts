@@ -1,4 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import { stackLabel, stackOf } from '../../../model/service/stack-label.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -11,7 +10,6 @@ import { regainsForeignSecret } from './secret-fallback.js';
 /** Whether the previous spec has a host and path that another service has taken since, a host of another stack, or a secret that it may not have. */
 export function routesBlockRollback(view: View, service: Service, previous: ServiceSpec): boolean {
   const cluster = view.cluster();
-  if (!isEnabled('http-routes', cluster)) return false;
   if (takenHttpAddress(view.list('Service'), service, previous) || regainsForeignSecret(view, service, previous))
     return true;
   const present = new Set(hostsOf(service.Spec));

@@ -3,12 +3,10 @@ import { type Api, type RequestContext, requireManager } from '../../../api/http
 import { parseLogFilters } from '../../../api/logs/log-query.js';
 import { LogResponse } from '../../../api/logs/log-response.js';
 import { resolveReference } from '../../../api/objects/resolve-reference.js';
-import { readNodeLog, searchesLogs } from '../../../manager/logs/node-log-client.js';
-import { settingOf } from '../../../model/defaults/settings.js';
-import { adoptCommand } from '../../../model/defaults/versions.js';
+import { readNodeLog } from '../../../manager/logs/node-log-client.js';
 import type { LogBatches } from '../../../model/encoding/log-parser.js';
 import { ShoalError } from '../../../model/errors.js';
-import { levelOf, versionOfLevel } from '../../../model/feature-level.js';
+import { diskLabels } from '../../../model/node/disk-labels.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import type { AccessLogSource, Cluster, LogSelection, Node } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -44,9 +42,9 @@ function requireArchive(cluster: Cluster | undefined): void {
   if (archivesAccessLog(cluster)) return;
   throw new ShoalError(
     'failed-precondition',
-    settingOf('log-archive', cluster) === 'on'
+    diskLabels.logArchive.read(cluster?.Spec?.Labels) === 'on'
       ? 'the access log is off. To turn it on, run "shoal swarm update --http-access-log on"'
-      : `with defaults older than 0.5, proxies archive no requests, and --http-access-log only writes them to each daemon's log. To review and adopt the newest defaults, run "${adoptCommand}"`,
+      : 'the log archive is off, and --http-access-log only writes requests to the log of each daemon. To turn the archive on, run "shoal swarm update --log-archive on"',
   );
 }
 
@@ -79,7 +77,6 @@ function readProxyLog(
   return output.readResuming({
     async *read(selection) {
       const node = currentNode() ?? proxy;
-      if (!searchesLogs(node)) throw new Error(`it needs Shoal ${versionOfLevel(levelOf('releases'))} or newer`);
       for await (const batch of readNodeLog(manager.nodes, node, { Selection: selection, Access }, output.signal)) {
         hasWarned = false;
         yield batch;

@@ -5,7 +5,6 @@ import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-
 import { newKey } from '../../../model/certificates/pem.js';
 import { privateRoot } from '../../../model/certificates/private-authority.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import type { HttpKeys } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { httpKeysOf } from '../certificates/served.js';
@@ -27,10 +26,6 @@ export async function rotateAuthority(api: Api, context: RequestContext): Promis
     throw new ShoalError('invalid-argument', `step: ${JSON.stringify(step)} must be start, finish or abort`);
   await retryOnConflict(async () => {
     const view = await manager.read();
-    if (!isEnabled('http-proxy-options', view.cluster())) {
-      const version = versionOfLevel(levelOf('http-proxy-options'));
-      throw new ShoalError('failed-precondition', `not available before all managers run shoal ${version} or newer`);
-    }
     await propose(api, manager, [updateIfUnchanged('HttpKeys', afterStep(api, keysWithRoot(view), step))]);
   });
   sendEmpty(context, 200);

@@ -52,7 +52,7 @@ const isReport = shape({
       access: listOf(text),
       messages: listOf(text),
       dropped: amount,
-      destinations: optional(shape({ daemonLog: flag, archive: flag })),
+      destinations: shape({ daemonLog: flag, archive: flag }),
     }),
   ),
 });

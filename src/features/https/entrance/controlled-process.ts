@@ -104,7 +104,6 @@ export class ControlledProcess {
       kind: 'start',
       identity,
       predecessor: predecessor?.pid,
-      followsLegacy: predecessor !== undefined && predecessor.status.limitations === undefined,
       change: configurationChange(undefined, configuration)!,
     });
   }

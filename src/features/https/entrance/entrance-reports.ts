@@ -17,7 +17,7 @@ export class EntranceLog {
 
   write({ access, messages, dropped, destinations }: LogLines): void {
     const { log, clock } = this;
-    const { daemonLog = true, archive = false } = destinations ?? {};
+    const { daemonLog, archive } = destinations;
     if (archive) this.accessLog?.add(access);
     if (daemonLog) for (const request of access) log.info('HTTP request', { request });
     for (const reason of messages) log.warn('the process of HTTP routes reports a problem', { reason });

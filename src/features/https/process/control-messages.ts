@@ -19,14 +19,8 @@ export interface EntranceIdentity {
 }
 
 export type ControlRequest =
-  /** `predecessor`: the id of the process whose listening sockets it takes. `followsLegacy`: that process is of 0.3.0. */
-  | {
-      kind: 'start';
-      identity: EntranceIdentity;
-      change: ConfigurationChange;
-      predecessor?: number | undefined;
-      followsLegacy?: boolean;
-    }
+  /** `predecessor`: the id of the process whose listening sockets it takes. */
+  | { kind: 'start'; identity: EntranceIdentity; change: ConfigurationChange; predecessor?: number | undefined }
   | { kind: 'configure'; change: ConfigurationChange }
   | { kind: 'status' }
   | { kind: 'traffic' }
@@ -40,7 +34,7 @@ export interface ProcessStatus {
   /** The ports at which it could not listen, with the system's error codes. */
   failedPorts: { port: number; code: string }[];
   drainingTasks: readonly string[];
-  /** A process of 0.3.0 reports none. */
+  /** Undefined before `start`. */
   limitations?: ProxyLimitations | undefined;
 }
 
@@ -56,8 +50,8 @@ export interface ControlReport {
 }
 
 export interface LogLines {
-  /** Where `access` goes, since a daemon that has just started does not know the settings yet. A process of 0.4.0 names none, and means the daemon's log. */
-  destinations?: { daemonLog: boolean; archive: boolean } | undefined;
+  /** Where `access` goes, since a daemon that has just started does not know the settings yet. */
+  destinations: { daemonLog: boolean; archive: boolean };
   access: string[];
   messages: string[];
   /** Lines that were left out. */

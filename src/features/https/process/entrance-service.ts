@@ -61,15 +61,9 @@ export class EntranceService {
   }
 
   /** After it has thrown, the process must end: it may still be root. */
-  async start({
-    identity,
-    change,
-    predecessor,
-    followsLegacy,
-  }: Extract<ControlRequest, { kind: 'start' }>): Promise<void> {
+  async start({ identity, change, predecessor }: Extract<ControlRequest, { kind: 'start' }>): Promise<void> {
     this.#server = await this.#createServer(identity.role);
     this.#server.onDrained = this.options.onDrained;
-    if (followsLegacy) this.#reception.expectLegacyHeaders();
     this.configure(change);
     const { directory } = this.options;
     const inherited =

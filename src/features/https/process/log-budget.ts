@@ -8,8 +8,8 @@ const batch_ms = 250;
 
 /** Collects lines for the daemon's log. Clients decide how many there are, so their rate, length and number are limited. */
 export class LogBudget {
-  #lines: LogLines = { access: [], messages: [], dropped: 0 };
-  destinations: LogLines['destinations'];
+  #lines: Omit<LogLines, 'destinations'> = { access: [], messages: [], dropped: 0 };
+  destinations: LogLines['destinations'] = { daemonLog: false, archive: false };
   /** When each budget is full again. */
   readonly #fullAt_ms = { access: Number.NEGATIVE_INFINITY, messages: Number.NEGATIVE_INFINITY };
   #isScheduled = false;

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 // A node that forwards begins each connection by asking for a nonce, which the signature of its PROXY header then covers. So a recorded header is
 // worthless on any other connection, whatever the clocks say and however addresses are translated on the way.
 
-/** Neither HTTP, TLS nor a PROXY header: a proxy of 0.3.0 rejects it at once, and logs nothing. The response repeats it before the nonce. */
+/** Neither HTTP, TLS nor a PROXY header. The response repeats it before the nonce. */
 export const nonceRequest = Buffer.from('\0SHOAL NONCE\r\n', 'latin1');
 const nonce_bytes = 16;
 

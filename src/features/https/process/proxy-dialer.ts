@@ -9,7 +9,7 @@ const dial_ms_max = 5_000;
 /** A proxy that failed, or was overtaken, is the last choice for this long. */
 const avoided_ms = 10_000;
 
-export function connectToProxy(host: string, port: number): Socket {
+function connectToProxy(host: string, port: number): Socket {
   const options = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 };
   return connect({ host, port, ...options }).on('error', () => {}); // 'close' follows
 }

@@ -3,7 +3,7 @@ import { isIP, SocketAddress } from 'node:net';
 import { unmappedIPv4 } from '../../../model/network/ip.js';
 
 // The PROXY protocol of HAProxy, versions 1 and 2. Nodes that forward send version 2, with a last field that signs all before it and the
-// nonce of the connection (nonce-exchange.ts). The legacy form, that of 0.3.0, has no nonce.
+// nonce of the connection (nonce-exchange.ts).
 
 const binaryStart = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1');
 const textStart = Buffer.from('PROXY ', 'latin1');
@@ -27,7 +27,7 @@ export interface ProxyHeader {
 }
 
 /** The header with which a node vouches for a client. It says nothing of ports and of the destination. */
-export function signedProxyHeader(clientAddress: string, hops: number, key: Uint8Array, nonce?: Buffer): Buffer {
+export function signedProxyHeader(clientAddress: string, hops: number, key: Uint8Array, nonce: Buffer): Buffer {
   const address = addressBytes(clientAddress);
   const header = Buffer.alloc(fixed_bytes + 2 * address.length + 4 + signature_bytes);
   binaryStart.copy(header);
@@ -72,6 +72,7 @@ function parseBinary(bytes: Buffer, key: Uint8Array, nonce?: Buffer): ProxyHeade
   const fieldsAt = fixed_bytes + 2 * address_bytes + 4;
   if (length < fieldsAt) return 'invalid';
   const isSigned =
+    nonce !== undefined &&
     key.length > 0 &&
     length === fieldsAt + signature_bytes &&
     bytes[fieldsAt] === signatureType &&
@@ -80,11 +81,8 @@ function parseBinary(bytes: Buffer, key: Uint8Array, nonce?: Buffer): ProxyHeade
   return { length, clientAddress, hops: isSigned ? bytes[fieldsAt + 3]! : 0 };
 }
 
-function hmacOf(header: Buffer, key: Uint8Array, nonce?: Buffer): Buffer {
-  return createHmac('sha256', key)
-    .update(header.subarray(0, -hmac_bytes))
-    .update(nonce ?? '')
-    .digest();
+function hmacOf(header: Buffer, key: Uint8Array, nonce: Buffer): Buffer {
+  return createHmac('sha256', key).update(header.subarray(0, -hmac_bytes)).update(nonce).digest();
 }
 
 /** Of a valid address; a zone is left out. */

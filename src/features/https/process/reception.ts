@@ -8,7 +8,6 @@ import {
   parseIP,
   unmappedIPv4,
 } from '../../../model/network/ip.js';
-import { restartWindow_ms } from '../../../model/node/restart-window.js';
 import type { HttpSettings } from '../../../model/types.js';
 import { nonceRequest, sendNonce } from './nonce-exchange.js';
 import { type ProxyHeader, parseProxyHeader } from './proxy-header.js';
@@ -30,10 +29,7 @@ export interface ReceptionOptions {
   silent_max?: number;
 }
 
-type ReceptionSettings = Pick<
-  HttpSettings,
-  'ForwardingKey' | 'TrustedProxies' | 'ProxyProtocol' | 'RequiresNonce' | 'TunnelClients'
->;
+type ReceptionSettings = Pick<HttpSettings, 'ForwardingKey' | 'TrustedProxies' | 'ProxyProtocol' | 'TunnelClients'>;
 
 const firstBytes_ms = 10_000;
 
@@ -43,29 +39,19 @@ export class Reception {
   #trusted: readonly AddressBlock[] = [];
   /** By tunnel address. Another node's containers count as that node, as they do without node encryption. */
   #nodeAddresses: Readonly<Record<string, string>> = {};
-  /** Until then a signature without a nonce counts. */
-  #legacyUntil_ms = Number.NEGATIVE_INFINITY;
   /** What closes each of them, oldest first. */
   readonly #silent = new Set<() => void>();
   #onEmpty = () => {};
 
   constructor(private readonly options: ReceptionOptions) {}
 
-  configure({ ForwardingKey, TrustedProxies, ProxyProtocol, RequiresNonce, TunnelClients }: ReceptionSettings): void {
+  configure({ ForwardingKey, TrustedProxies, ProxyProtocol, TunnelClients }: ReceptionSettings): void {
     this.#nodeAddresses = TunnelClients?.NodeAddresses ?? {};
-    // An upgraded node reports its version before it has replaced its process.
-    const graceEnd_ms = this.options.clock.monotonic() + restartWindow_ms;
-    this.#legacyUntil_ms = RequiresNonce ? Math.min(this.#legacyUntil_ms, graceEnd_ms) : Number.POSITIVE_INFINITY;
     this.#key = ForwardingKey;
     this.#trusted = (ProxyProtocol?.Subnets ?? TrustedProxies).flatMap((text) => {
       const address = parseIP(text);
       return address === undefined ? (parseCIDR(text)?.block ?? []) : blockContaining(address, 128);
     });
-  }
-
-  /** Call before `configure` when taking over from a process of 0.3.0: nodes that it has just refused a nonce come back without one. */
-  expectLegacyHeaders(): void {
-    this.#legacyUntil_ms = Number.POSITIVE_INFINITY;
   }
 
   receive(socket: Socket, isSecure: boolean): void {
@@ -124,11 +110,7 @@ export class Reception {
   #refusal(header: ProxyHeader | 'none' | 'invalid', peer: string, hasNonce: boolean): string | undefined {
     if (header === 'invalid') return 'is not valid';
     if (header === 'none') return hasNonce ? 'is missing' : undefined;
-    if (header.hops > 0 && (hasNonce || this.options.clock.monotonic() < this.#legacyUntil_ms)) return undefined;
-    if (this.#trusts(peer)) return undefined;
-    return header.hops === 0
-      ? 'comes from neither a node nor a trusted proxy'
-      : 'has the signature of 0.3.0, but no node of that version forwards; it may be a replay';
+    return header.hops > 0 || this.#trusts(peer) ? undefined : 'comes from neither a node nor a trusted proxy';
   }
 
   #trusts(peer: string): boolean {

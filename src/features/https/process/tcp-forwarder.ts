@@ -14,7 +14,7 @@ import {
   proxyLimitation,
 } from '../proxy/configuration.js';
 import { requestNonce } from './nonce-exchange.js';
-import { connectToProxy, ProxyDialer } from './proxy-dialer.js';
+import { ProxyDialer } from './proxy-dialer.js';
 import { signedProxyHeader } from './proxy-header.js';
 import { ProxyWatch } from './proxy-watch.js';
 
@@ -126,10 +126,11 @@ export class TcpForwarder implements ConnectionServer {
         return;
       }
       this.#clients.set(client, address);
-      this.#handshake(client, proxy, { address, port }, (connection, nonce) => {
+      this.#watch.add(proxy, address, port);
+      handshake(client, proxy, (nonce) => {
         const header = signedProxyHeader(clientAddress, hops + 1, this.#settings!.ForwardingKey, nonce);
-        connection.write(Buffer.concat([header, readBuffered(client)]));
-        join(client, connection, this.options.clock);
+        proxy.write(Buffer.concat([header, readBuffered(client)]));
+        join(client, proxy, this.options.clock);
       });
     });
     client.once('close', () => {
@@ -156,28 +157,6 @@ export class TcpForwarder implements ConnectionServer {
     });
   }
 
-  /** Calls `done` with a connection that awaits the PROXY header, unless the client leaves first. */
-  #handshake(
-    client: Socket,
-    proxy: Socket,
-    { address, port }: { address: string; port: number },
-    done: (connection: Socket, nonce?: Buffer) => void,
-  ): void {
-    const abandon = () => proxy.destroy();
-    client.once('close', abandon);
-    this.#watch.add(proxy, address, port);
-    requestNonce(proxy, (nonce) => {
-      client.off('close', abandon);
-      if (nonce !== undefined && !client.destroyed) return done(proxy, nonce);
-      abandon();
-      if (client.destroyed) return;
-      // A proxy of 0.3.0. That is not remembered, since it may be upgraded at any time.
-      const legacy = connectToProxy(address, port);
-      this.#watch.add(legacy, address, port);
-      done(legacy);
-    });
-  }
-
   /** A client whose response is complete may still read it; `join` ends its connection. */
   #resetClientsOf(address: string): void {
     for (const [client, proxy] of this.#clients) if (proxy === address && client.writable) client.resetAndDestroy();
@@ -197,6 +176,18 @@ export class TcpForwarder implements ConnectionServer {
     if (count === 0) this.#countByClient.delete(key);
     else this.#countByClient.set(key, count);
   }
+}
+
+/** Calls `done` once the proxy awaits the PROXY header. If either side leaves first, the other is closed. */
+function handshake(client: Socket, proxy: Socket, done: (nonce: Buffer) => void): void {
+  const abandon = () => proxy.destroy();
+  client.once('close', abandon);
+  requestNonce(proxy, (nonce) => {
+    client.off('close', abandon);
+    if (nonce !== undefined && !client.destroyed) return done(nonce);
+    abandon();
+    client.destroy();
+  });
 }
 
 function join(client: Socket, proxy: Socket, clock: Clock): void {

@@ -200,9 +200,8 @@ export class Exchange implements CallListener, ReplySource {
   }
 
   #hasOutlastedDraining({ server, taskID, removedAt_ms }: TaskEndpoint, now_ms: number): boolean {
-    const { streamDraining, backends } = this.reply.state;
-    if (!this.#responseHeaders || server || !streamDraining || streamDraining.MovedTaskIDs.includes(taskID))
-      return false;
+    const { movedTaskIDs, backends } = this.reply.state;
+    if (!this.#responseHeaders || server || movedTaskIDs.includes(taskID)) return false;
     const others = backends.get(this.backend.RouteID)?.endpoints ?? [];
     if (others.some((one) => one.taskID === taskID)) return false; // it is back in rotation
     return now_ms - removedAt_ms >= responseLimit_ms(this.status, this.#responseHeaders, others.length > 0);

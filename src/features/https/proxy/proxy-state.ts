@@ -39,7 +39,8 @@ export class ProxyState {
   /** Secrets by ID. */
   webhooks = new Map<string, string>();
   logsAccess = false;
-  streamDraining: ProxyConfiguration['settings']['StreamDraining'];
+  /** Nobody waits for these tasks, so they keep their streams. */
+  movedTaskIDs: readonly string[] = [];
   retiredAt_ms: number | undefined;
   /** By service, then by host. */
   private readonly hosts = new Map<string, Map<string, HostTraffic>>();

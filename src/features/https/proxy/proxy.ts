@@ -70,7 +70,7 @@ class HttpProxy implements ConnectionServer {
     state.challenges = new Map(settings.Challenges.map(({ Token, KeyAuthorization }) => [Token, KeyAuthorization]));
     state.webhooks = new Map(Object.entries(settings.Webhooks?.Secrets ?? {}));
     state.logsAccess = settings.LogsAccess || settings.ArchivesAccess === true;
-    state.streamDraining = settings.StreamDraining;
+    state.movedTaskIDs = settings.StreamDraining?.MovedTaskIDs ?? [];
     this.tls.configure(certificates, settings);
     for (const connection of this.connections) {
       connection.isTrusted = state.isTrusted(connection.address);

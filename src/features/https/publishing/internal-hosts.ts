@@ -1,6 +1,5 @@
 import { groupBy } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { addressCount, formatIP, parseCIDR, parseIP } from '../../../model/network/ip.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import { compareCodeUnits } from '../../../model/text.js';
@@ -14,7 +13,6 @@ import { httpClusterLabels } from '../labels.js';
 import { isInternalHost, wildcardOf } from '../routes/host-names.js';
 import { readsTraefikLabels } from '../routes/http-routes.js';
 import { traefikRecordOf } from '../traefik/record.js';
-import { tokenLimitsOver } from '../upstreams/authors.js';
 
 /** Every node looks each of them up again and again. */
 export const internalHosts_max = 5_000;
@@ -66,18 +64,15 @@ function traefikAliases(view: View): InternalHost[] {
 
 /** Shared ones first. */
 function routeHosts(view: View, routes: Iterable<HttpRoute>): InternalHost[] {
-  const all = [...routes];
-  const isOff = ({ ServiceID }: HttpRoute) =>
-    clusterSetting(httpClusterLabels.internalDNS, view.cluster(), view.get('Service', ServiceID)?.Spec?.Name) === 'off';
-  // A name resolves in the same way for all of its routes, and falls back to its wildcard.
-  const external = new Set(all.filter(isOff).flatMap(({ Hosts }) => [...Hosts, ...Hosts.map(wildcardOf)]));
+  const isOff = httpClusterLabels.internalDNS.read(view.cluster()?.Spec?.Labels) === 'off';
   const listed = httpClusterLabels.internalHosts.read(view.cluster()?.Spec?.Labels) ?? [];
   const hosts = new Map<string, InternalHost>();
-  for (const route of all) {
+  for (const route of routes) {
     for (const Name of route.Hosts) {
       const isListed = listed.some((one) => one === Name || one === wildcardOf(Name));
-      if ((external.has(Name) && !isListed) || parseIP(Name) !== undefined || /(?:^|\.)localhost$/.test(Name)) continue;
-      const IsShared = isListed || !mayBeOfStackToken(view, route);
+      if ((isOff && !isListed) || parseIP(Name) !== undefined || /(?:^|\.)localhost$/.test(Name)) continue;
+      // A token that is limited to stacks can declare any host, also github.com.
+      const IsShared = isListed || !view.get('Service', route.ServiceID)?.HasLabelsOfStackToken;
       const key = `${IsShared ? 0 : 1} ${Name} ${route.Stack}`;
       const OverridesDNS =
         hosts.get(key)?.OverridesDNS || isListed || isInternalHost(Name) || hasTrustedCertificate(view, route, Name);
@@ -85,13 +80,6 @@ function routeHosts(view: View, routes: Iterable<HttpRoute>): InternalHost[] {
     }
   }
   return [...hosts].sort(([a], [b]) => compareCodeUnits(a, b)).map(([, host]) => host);
-}
-
-/** Such a token can declare any host, also github.com. Services of earlier versions do not say who wrote their labels. */
-function mayBeOfStackToken(view: View, { ServiceID, Stack }: HttpRoute): boolean {
-  if (view.get('Service', ServiceID)?.HasLabelsOfStackToken) return true;
-  if (view.cluster()?.InitialFeatureLevel) return false; // not its defaults version, which can change
-  return tokenLimitsOver(view, Stack).length > 0;
 }
 
 /** Whether the name's certificate is one for ordinary clients. Otherwise a CDN may present another, or the site may not have moved here yet. */

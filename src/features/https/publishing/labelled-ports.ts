@@ -1,5 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { exposeLabel } from '../../../model/service/expose-label.js';
 import {
   type LabelledPort,
@@ -8,10 +6,8 @@ import {
   urlPortsOf,
 } from '../../../model/service/http-backends.js';
 import { isJob } from '../../../model/service/service-mode.js';
-import type { Cluster, Service, ServiceSpec } from '../../../model/types.js';
-import { httpClusterLabels } from '../labels.js';
+import type { Cluster, Service } from '../../../model/types.js';
 import { httpPortsOf, ownPortsOf } from '../routes/http-routes.js';
-import { publishedTargetsOf } from '../traefik/ports.js';
 
 const portLabel = /^(?:shoal\.http|traefik\.http\.services)\.(?:.*\.)?port$/i;
 /** Stands for a port that no label names, so that naming one later counts as a change of that port. */
@@ -31,18 +27,9 @@ export function labelledHttpPorts({ ID, Spec }: Service, cluster: Cluster | unde
     found.set(name, { Port });
     unnamed.delete(Port);
   }
-  for (const port of unnamed) {
-    const entry = unnamedPort(Spec, port, cluster);
-    if (entry.Port || entry.Exposed)
-      found.set(unnamed.size === 1 && !found.has(defaultLabel) ? defaultLabel : String(port), entry);
+  for (const Port of unnamed) {
+    const Exposed = { PrefersDefault: ownPortsOf(Spec).includes(Port), Ports: exposeLabel.read(Spec.Labels) ?? [] };
+    found.set(unnamed.size === 1 && !found.has(defaultLabel) ? defaultLabel : String(Port), { Port, Exposed });
   }
   return new Map([...found].sort(([a], [b]) => (a < b ? -1 : 1)));
-}
-
-function unnamedPort(spec: ServiceSpec, Port: number, cluster: Cluster | undefined): LabelledPort {
-  const PrefersDefault = ownPortsOf(spec).includes(Port);
-  const hasFixedDefault = PrefersDefault || publishedTargetsOf(spec).length > 0;
-  const isFixed = hasFixedDefault && clusterSetting(httpClusterLabels.defaultPort, cluster, spec.Name) === 'fixed';
-  if (isFixed || !isEnabled('http-proxy-options', cluster)) return { Port };
-  return { Port, Exposed: { PrefersDefault, Ports: exposeLabel.read(spec.Labels) ?? [] } };
 }

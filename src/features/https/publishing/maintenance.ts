@@ -18,7 +18,7 @@ const builtInPage = `<!doctype html>
 </html>
 `;
 
-/** The route as proxies get it. A proxy of 0.4.0 knows no page, but responds with 503 to a backend that does not exist. */
+/** The route as proxies get it. */
 export function withMaintenance(view: View, route: HttpRoute): HttpRoute {
   const service = view.get('Service', route.ServiceID);
   if (!service || !showsMaintenancePage(service)) return route;
@@ -27,7 +27,7 @@ export function withMaintenance(view: View, route: HttpRoute): HttpRoute {
   );
   return {
     ...route,
-    Backend: { RouteID: 'maintenance', Protocol: 'http', Sticky: null, ReplacesHost: false },
+    Backend: null,
     Maintenance: {
       Page: withPage?.Maintenance?.Page ?? builtInPage,
       RetryAfterSeconds: service.Maintenance?.RetryAfterSeconds || retryAfter_s_default,

@@ -1,4 +1,4 @@
-import { settingOf } from '../../../model/defaults/settings.js';
+import { diskLabels } from '../../../model/node/disk-labels.js';
 import { publishedPortKey } from '../../../model/service/published-ports.js';
 import type { Cluster, Service } from '../../../model/types.js';
 import { httpClusterLabels } from '../labels.js';
@@ -8,7 +8,8 @@ import { httpClusterLabels } from '../labels.js';
 export const [plainPort, securePort] = [80, 443];
 
 export const archivesAccessLog = (cluster: Cluster | undefined): boolean =>
-  settingOf('log-archive', cluster) === 'on' && httpClusterLabels.accessLog.read(cluster?.Spec?.Labels) !== 'off';
+  diskLabels.logArchive.read(cluster?.Spec?.Labels) === 'on' &&
+  httpClusterLabels.accessLog.read(cluster?.Spec?.Labels) !== 'off';
 
 /** In either mode; also those that it has given up, until the leader has taken them from it. */
 export function entrancePortsPublishedBy({ Spec, Endpoint }: Service): number[] {

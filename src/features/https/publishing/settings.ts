@@ -1,11 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isBeingMoved } from '../../../manager/reconcile/placement/rebalancing.js';
-import { settingOf } from '../../../model/defaults/settings.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { dataPathAddressOf } from '../../../model/network/data-path.js';
 import { sendsEncrypted } from '../../../model/network/node-encryption.js';
-import { hasDrainLimits } from '../../../model/task/draining.js';
 import type { GitSource, HttpCertificate, HttpSettings, Node, ProxyNode, Task } from '../../../model/types.js';
 import { tunnelAddress, tunnelAddresses } from '../../../network/kernel/identifiers.js';
 import { peerOf } from '../../../network/routes/network-table.js';
@@ -22,7 +19,6 @@ export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy
   const keys = httpKeysOf(view);
   const taken = new Set([...view.list('Service')].flatMap(entrancePortsPublishedBy));
   const senders = httpClusterLabels.proxyProtocol.read(labels);
-  const isStrict = hasAllowLists && settingOf('http-allow-lists', view.cluster()) === 'strict';
   const watched = [...view.list('GitSource')].filter(({ Settings }) => Settings!.IsWatched);
   const trusted = [...(httpClusterLabels.trustedProxies.read(labels) ?? [])];
   // Only then: the map is sent to all nodes again whenever one joins.
@@ -34,7 +30,7 @@ export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy
     SecurePort: taken.has(securePort) ? 0 : securePort,
     TrustedProxies: trusted,
     ForwardingKey: keys?.ForwardingKey,
-    RequiresNonce: ![...view.list('Node')].some(forwardsWithoutNonce),
+    RequiresNonce: true, // without it, a proxy of 0.5.0 accepts headers that can be replayed
   };
   return {
     proxy: complete('HttpSettings', {
@@ -42,11 +38,11 @@ export function settingsByRole(view: View, hasAllowLists = false): Record<'proxy
       Role: 'proxy',
       LogsAccess: httpClusterLabels.accessLog.read(labels) === 'on',
       ...(archivesAccessLog(view.cluster()) && { ArchivesAccess: true }),
-      ...(isStrict && { ClusterSources: { Subnets: clusterSourcesOf(view) } }),
+      ...(hasAllowLists && { ClusterSources: { Subnets: clusterSourcesOf(view) } }),
       TicketKey: keys?.TicketKey,
       Challenges: [...view.list('HttpCertificate')].flatMap(({ Challenge }) => Challenge ?? []),
       ...(watched.length > 0 && { Webhooks: { Secrets: Object.fromEntries(watched.map(webhookOf)) } }),
-      ...(hasDrainLimits(view.cluster()) && { StreamDraining: { MovedTaskIDs: movedTaskIDs(view) } }),
+      StreamDraining: { MovedTaskIDs: movedTaskIDs(view) },
     }),
     forward: complete('HttpSettings', { ...shared, Role: 'forward', Proxies: proxyNodes(view) }),
   };
@@ -64,7 +60,6 @@ export function affectsHttpSettings({ changes }: Commit): boolean {
         proxyNode(node),
         sourcesOfNode(node),
         [node.Number, dataPathAddressOf(node)],
-        forwardsWithoutNonce(node),
       ]);
     if (change.kind === 'Network') return differIn(change, sourcesOfNetwork);
     if (change.kind === 'HttpCertificate') return differIn(change, ({ Challenge }: HttpCertificate) => Challenge);
@@ -100,10 +95,6 @@ function proxyNodes(view: View): ProxyNode[] {
     .flatMap((node) => peerOf(node, view.cluster()) ?? [])
     .map((peer) => ({ NodeID: peer.ID, Address: tunnelAddress(peer), IsInTunnel: true }));
 }
-
-/** A node of 0.3.0, also one that is down: it forwards without managers. Earlier versions forward nothing. */
-const forwardsWithoutNonce = (node: Node) =>
-  httpRoleOf(node) === 'forward' && supportedLevelOf(node) === levelOf('http-routes');
 
 const listens = ({ Status, Description }: Node) =>
   Status?.State === 'ready' && Description?.Http?.Role === 'proxy' && Description.Http.Ports.length > 0;

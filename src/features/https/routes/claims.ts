@@ -21,7 +21,7 @@ export function literalHttpAddressesOf(spec: Spec): string[] {
         .flatMap((one) => (isASCII(one) ? (canonicalHost(one) ?? []) : one))
         .map((host) => hostWithPath(host, path));
     } catch {
-      return []; // only a former version stores such a list
+      return []; // the API refuses such a list, but stored state may have one
     }
   });
 }

@@ -28,7 +28,7 @@ export interface DeclaredRoute {
   path: string;
   /** Under the names of the main route's labels, to be read with `routeLabels`. */
   labels: LabelMap;
-  /** A label that cannot be understood. Only a former version stores such. */
+  /** A label that cannot be understood. The API refuses such, but stored state may have one. */
   problem: string | undefined;
 }
 
@@ -84,8 +84,7 @@ export const hostWithPath = (host: string, path: string) => (path === '/' ? host
 export const hostsWithPaths = (routes: readonly DeclaredRoute[]): string[] =>
   routes.flatMap(({ hosts, path }) => hosts.map((host) => hostWithPath(host, path)));
 
-export const rowOfNamedLabel = (label: string) =>
-  rows.find(({ name }) => name === prefix + namedRouteForm.exec(label)?.[2]);
+const rowOfNamedLabel = (label: string) => rows.find(({ name }) => name === prefix + namedRouteForm.exec(label)?.[2]);
 
 /** What is wrong with the value of a label of a named route. */
 export function namedValueProblem(label: string, text: string): string | undefined {

@@ -1,4 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import type { Cluster, HttpRoute, ServiceSpec } from '../../../model/types.js';
 import type { Change, Commit, View } from '../../../store/view.js';
 import { httpClusterLabels } from '../labels.js';
@@ -15,7 +14,6 @@ export const readsTraefikLabels = (cluster: Cluster | undefined): boolean =>
 
 /** All routes of the cluster, also those that are refused. A caller that asks often keeps a `memory`, which makes no difference to the result. */
 export function httpRoutesOf(view: View, memory: TraefikMemory = new Map()): readonly HttpRoute[] {
-  if (!isEnabled('http-routes', view.cluster())) return [];
   // Secrets and middlewares may be among what the view hides.
   const whole = view.all ?? view;
   const routes = resolveUpstreams(whole, unresolvedRoutesOf(whole, memory));
@@ -47,7 +45,6 @@ const mayHaveRoutes = (spec: ServiceSpec) =>
 
 /** The ports of a service's tasks to which its routes lead, ascending. Also those of refused routes, so that no task is replaced when a secret comes. */
 export function httpPortsOf(spec: ServiceSpec, cluster: Cluster | undefined): number[] {
-  if (!isEnabled('http-routes', cluster)) return [];
   const own = ownPortsOf(spec);
   return [
     ...new Set([

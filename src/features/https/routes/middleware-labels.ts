@@ -1,4 +1,3 @@
-import { levelOf } from '../../../model/feature-level.js';
 import { type LabelMap, labelRow } from '../../../model/labels/label-row.js';
 import { durationFrom, expecting, integerFrom, parseTruth } from '../../../model/labels/label-values.js';
 import { patternOf } from '../traefik/patterns.js';
@@ -49,13 +48,11 @@ const parseRewrite = expecting(
   },
 );
 
-const level = levelOf('http-proxy-options');
-const list = { level, kind: 'list', isJoined: true };
+const list = { kind: 'list', isJoined: true };
 
 /** Part of `routeLabels`. */
 export const middlewareLabels = {
   forwardAuth: labelRow('shoal.http.forward-auth', parseAuthURL, {
-    level,
     flag: 'http-forward-auth',
     help: 'Forward authentication: the URL of the server that must approve each request',
     example: 'http://authelia:9091/api/authz/forward-auth',
@@ -73,20 +70,17 @@ export const middlewareLabels = {
     example: '_oauth2_proxy',
   }),
   compress: labelRow('shoal.http.compress', parseTruth, {
-    level,
     flag: 'http-compress',
     kind: '',
     help: 'Compress responses with gzip',
     default: 'false',
   }),
   rateLimit: labelRow('shoal.http.rate-limit', parseRate, {
-    level,
     flag: 'http-rate-limit',
     help: 'Rate limit for each client address, such as 100/m; each proxy counts separately',
     example: '100/m',
   }),
   rateLimitBurst: labelRow('shoal.http.rate-limit-burst', integerFrom(1, 1e9), {
-    level,
     flag: 'http-rate-limit-burst',
     help: 'Burst size of the rate limit (default: the number of requests allowed per period)',
     example: '20',
@@ -116,14 +110,12 @@ export const middlewareLabels = {
     example: 'ETag',
   }),
   corsCredentials: labelRow('shoal.http.cors-credentials', parseTruth, {
-    level,
     flag: 'http-cors-credentials',
     kind: '',
     help: 'Allow CORS requests with cookies',
     default: 'false',
   }),
   rewritePath: labelRow('shoal.http.rewrite-path', parseRewrite, {
-    level,
     flag: 'http-rewrite-path',
     help: 'Rewrite the path by a regular expression before forwarding the request ("PATTERN REPLACEMENT")',
     example: '^/old/ /new/',

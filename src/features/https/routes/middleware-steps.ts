@@ -1,8 +1,7 @@
 import type { LabelMap } from '../../../model/labels/label-row.js';
-import type { HttpStep } from '../../../model/types.js';
+import type { HttpCompression, HttpStep } from '../../../model/types.js';
 import { backendAt } from '../upstreams/url-backend.js';
 import { middlewareLabels as rows } from './middleware-labels.js';
-import { defaultCompression, optionalStep } from './optional-steps.js';
 
 // The steps of `middlewareLabels`. own-routes.ts puts them in order.
 
@@ -25,7 +24,7 @@ export function corsSteps(labels: LabelMap): HttpStep[] {
     MaxAgeSeconds: preflightAge_s,
     AddsVary: true,
   };
-  return [optionalStep({ Cors })];
+  return [{ Cors }];
 }
 
 export function rateLimitSteps(labels: LabelMap, routeName: string): HttpStep[] {
@@ -65,5 +64,8 @@ export function rewriteSteps(labels: LabelMap): HttpStep[] {
   return Values ? [{ Path: { Kind: 'replace-pattern', Values } }] : [];
 }
 
+/** A smaller response fits one packet anyway. */
+export const defaultCompression: HttpCompression = { MinBytes: 1024, IncludedTypes: [], ExcludedTypes: [] };
+
 export const compressionSteps = (labels: LabelMap): HttpStep[] =>
-  rows.compress.read(labels) ? [optionalStep({ Compression: defaultCompression })] : [];
+  rows.compress.read(labels) ? [{ Compression: defaultCompression }] : [];

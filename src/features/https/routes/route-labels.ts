@@ -1,4 +1,3 @@
-import { levelOf } from '../../../model/feature-level.js';
 import { type LabelDescription, labelRow } from '../../../model/labels/label-row.js';
 import { integerFrom, matching, oneOf, parseTruth } from '../../../model/labels/label-values.js';
 import { splitPair } from '../../../model/text.js';
@@ -30,7 +29,7 @@ export const routeLabels = {
   port: labelRow('shoal.http.port', integerFrom(1, 65_535), {
     flag: 'http-port',
     kind: 'port',
-    help: 'Container port that receives HTTP requests; if omitted, new clusters use EXPOSE in the image',
+    help: 'Container port that receives HTTP requests; if omitted, EXPOSE in the image decides',
     default: '80',
   }),
   path: labelRow('shoal.http.path', parsePath, {
@@ -48,7 +47,6 @@ export const routeLabels = {
     flag: 'http-repeated-slashes',
     help: 'How to handle "//" in request paths ("merge", or "keep" for S3 servers)',
     default: 'merge',
-    level: levelOf('http-proxy-options'),
   }),
   protocol: labelRow('shoal.http.protocol', oneOf('http', 'h2c', 'https'), {
     flag: 'http-protocol',

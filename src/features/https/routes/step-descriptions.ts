@@ -1,6 +1,5 @@
 import type { HttpStep } from '../../../model/types.js';
 
-/** `Headers` is last, because optional steps have it too. */
 const kinds: Record<keyof HttpStep, string> = {
   Passwords: 'passwords',
   Allowed: 'allowed',

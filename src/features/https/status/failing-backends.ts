@@ -1,14 +1,12 @@
 import { newProblem } from '../../../manager/status/judgement.js';
 import { groupBy } from '../../../model/collections.js';
-import { isEnabled, levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { trafficOptions } from '../../../model/labels/label-table.js';
 import { abbreviatedList, nodeDisplayName } from '../../../model/node/node-names.js';
 import { showsMaintenancePage } from '../../../model/service/downtime.js';
 import type { Problem } from '../../../model/status/report.js';
-import type { HttpRoute, Node } from '../../../model/types.js';
+import type { HttpRoute } from '../../../model/types.js';
 import { type View, wholeView } from '../../../store/view.js';
 import { isReadyProxy } from '../routes/node-roles.js';
-import { partNeedingNewProxy } from '../routes/outdated-proxies.js';
 import {
   authTargetsOf,
   type BackendTarget,
@@ -18,18 +16,15 @@ import {
   targetsOf,
 } from './backend-targets.js';
 
-const level = levelOf('http-proxy-options');
 const namePort = 'set the label traefik.http.services.NAME.loadbalancer.server.port';
 
 /** Tells why the servers behind URLs do not work, and why a route has no port. */
 export class BackendFailures {
   /** By `BackendTarget.serverID`. */
   readonly #connectErrors = new Map<string, string>();
-  readonly #oldProxy: Node | undefined;
 
   constructor(private readonly view: View) {
     const proxies = [...wholeView(view).list('Node')].filter(isReadyProxy);
-    this.#oldProxy = proxies.find((node) => node.Description?.Http && supportedLevelOf(node) < level);
     for (const node of proxies) {
       const reported = node.Description?.Limitations.find(({ Code }) => Code === 'http-upstream-unreachable');
       for (const [id = '', code = ''] of reported?.Subjects.map((subject) => subject.split(' ')) ?? [])
@@ -46,12 +41,9 @@ export class BackendFailures {
         const why = target.tasks ? this.#whyNoTask(target.tasks) : this.#connectErrors.get(target.serverID);
         return why ? `${role} ${target.name}: ${why}` : [];
       });
-    const newer = route.Backend?.RouteID.startsWith('url/') ? 'these servers' : partNeedingNewProxy(route);
-    const oldProxy = newer && this.#oldProxy;
     return [
       ...failuresOf('forward authentication at', authTargetsOf(this.view, route)),
       ...(route.Backend?.Upstream ? failuresOf('server', targets) : [this.#whyNoPort(targets[0]?.tasks)]),
-      oldProxy && `the proxy on ${nodeDisplayName(oldProxy)} needs shoal ${versionOfLevel(level)} for ${newer}`,
     ]
       .filter(Boolean)
       .join('; ');
@@ -69,7 +61,7 @@ export class BackendFailures {
           Severity: 'error',
           Message: `A route of ${service} cannot reach its backend${hosts.length > 0 ? `: ${abbreviatedList(hosts)}` : ''}`,
           Details: [...new Set(own.map(({ why }) => why))].slice(0, 3).join('. '),
-          Remedy: 'Start the server, correct the URL or port, or upgrade the node that is named. To see the routes:',
+          Remedy: 'Start the server, or correct the URL or port. To see the routes:',
           Command: `shoal route ls --filter service=${service}`,
           Facts: { service, serviceID, hosts: hosts.join(',') },
         });
@@ -91,9 +83,6 @@ export class BackendFailures {
     if (target?.port !== 0) return undefined;
     const tasks = servingTasksOf(this.view, target.serviceID).filter((task) => portOnTask(task, target) === 0);
     if (tasks.some(({ Status }) => Status?.ImagePorts)) return `its image exposes no TCP port: ${namePort}`;
-    const isOld = tasks.some(({ NodeID }) => supportedLevelOf(wholeView(this.view).get('Node', NodeID) ?? {}) < level);
-    if (isOld || !isEnabled('http-proxy-options', this.view.cluster()))
-      return `the port of its image is not known before shoal ${versionOfLevel(level)}: upgrade all nodes, or ${namePort}`;
     return tasks.length > 0 ? `the port of its image is not known yet. If this persists, ${namePort}` : undefined;
   }
 }

@@ -1,14 +1,10 @@
 import { newProblem } from '../../../manager/status/judgement.js';
-import { levelOf, supportedLevelOf, versionOfLevel } from '../../../model/feature-level.js';
-import { abbreviatedNodeList } from '../../../model/node/node-names.js';
 import { lacksHttpPort, servedHttpPort } from '../../../model/service/http-backends.js';
 import type { Problem } from '../../../model/status/report.js';
-import type { HttpRoute, Node, Service, Task } from '../../../model/types.js';
+import type { HttpRoute, Service, Task } from '../../../model/types.js';
 import { countOf } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
 import { targetServicesOf } from './backend-targets.js';
-
-const level = levelOf('http-routes');
 
 /** One for each service whose running tasks have no address for a route, and whose nodes cannot give them one. */
 export function missingPortProblems(view: View, routes: readonly HttpRoute[]): Problem[] {
@@ -22,28 +18,15 @@ function problemOf(view: View, { ID, Spec }: Service): Problem | undefined {
   const running = [...view.tasksOfService(ID)].filter(
     ({ DesiredState, Status }) => DesiredState === 'running' && Status?.State === 'running',
   );
-  const oldNodeOf = ({ NodeID }: Task): Node[] =>
-    [view.get('Node', NodeID) ?? []].flat().filter((node) => supportedLevelOf(node) < level);
-  const tasks = running.filter((task) => !hasAddresses(task) && (oldNodeOf(task).length > 0 || lacksHttpPort(task)));
+  const tasks = running.filter((task) => !hasAddresses(task) && lacksHttpPort(task));
   if (tasks.length === 0) return undefined;
   const service = Spec?.Name ?? ID;
-  const nodes = [...new Set(tasks.flatMap(oldNodeOf))];
-  const cause =
-    nodes.length > 0
-      ? {
-          Details: `Nodes before ${versionOfLevel(level)} give tasks no port for HTTP routes: ${abbreviatedNodeList(nodes)}.`,
-          Remedy: 'Upgrade these nodes. To see the versions:',
-          Command: 'shoal node ls',
-        }
-      : {
-          Details: 'Their nodes cannot add a port to a running container, so a rolling update replaces the tasks.',
-          Remedy: 'Wait for the update, or fix what blocks it. To see its tasks:',
-          Command: `shoal service ps ${service}`,
-        };
   return newProblem('http-ports-missing', ID, {
     Severity: tasks.length === running.length ? 'error' : 'warning',
     Message: `HTTP routes cannot reach ${countOf(tasks.length, 'task')} of ${service}`,
-    ...cause,
+    Details: 'Their nodes cannot add a port to a running container, so a rolling update replaces the tasks.',
+    Remedy: 'Wait for the update, or fix what blocks it. To see its tasks:',
+    Command: `shoal service ps ${service}`,
     Facts: { service, serviceID: ID, tasks: String(tasks.length) },
   });
 }

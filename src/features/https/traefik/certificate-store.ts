@@ -1,4 +1,3 @@
-import { isEnabled } from '../../../model/feature-level.js';
 import type { TraefikRecord, WantedCertificate } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isInternalHost, isWildcard, wildcardOf } from '../routes/host-names.js';
@@ -39,7 +38,7 @@ export class CertificateStore {
 
   /** The certificates of a router whose rule names these hosts. A string says why the one that its service chooses is missing. */
   wantedBy({ spec }: Source, hosts: readonly string[], tls: Tls): WantedCertificate[] | string {
-    const chosen = spec && isEnabled('http-proxy-options', this.view.cluster()) && certificateOfRouters(spec.Labels);
+    const chosen = spec && certificateOfRouters(spec.Labels);
     if (chosen) {
       const secret = chosen.secret && secretFor(spec.Labels, chosen.secret, (name) => this.view.byName('Secret', name));
       if (chosen.secret && !secret) return `the secret ${chosen.secret} does not exist, or belongs to another stack`;
@@ -68,14 +67,14 @@ export class CertificateStore {
     const resolver = ownResolver || this.#resolverOf(Name, wildcard);
     const directory = this.record.Settings[`certificatesresolvers.${resolver}.acme.caserver`];
     const hasOwnCA = !!directory && !directory.includes('.letsencrypt.org/');
-    // Under 0.3.0 an internal name had a private certificate, whose root its clients trust.
+    // Until Traefik's files are read, an internal name keeps its private certificate, whose root its clients trust.
     const wasOrdered = this.record.HasReadFiles && this.#isStored(Name);
     const isOrdered = resolver !== undefined && (!isInternalHost(Name) || hasOwnCA || wasOrdered);
     const Secret = fileCertificateFor(this.record, Name, isOrdered);
     if (Secret) return [{ Name, Issuer: 'secret', Secret }];
     // Traefik would sign one itself.
     if (!isOrdered) return [{ Name, Issuer: 'private', Secret: '' }];
-    // Often only the dashboard's router asks for the wildcard, and that goes with Traefik. 0.3.0 took over no resolver that could renew one.
+    // Often only the dashboard's router asks for the wildcard, and that goes with Traefik. Only its files name a resolver that can renew one.
     const ofWildcard = this.record.HasReadFiles ? this.#resolverOf(wildcard) : undefined;
     return [...(ofWildcard === undefined ? [] : [ordered(wildcard, ofWildcard)]), ordered(Name, resolver)];
   }

@@ -1,13 +1,11 @@
 import type { ClusterEffects, ClusterRequest } from '../../../api/objects/cluster-effects.js';
 import { applyOperations } from '../../../manager/dry-run/cluster-simulation.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { HttpRoute, OperationInit, SwarmSpec } from '../../../model/types.js';
 import { RejectionError } from '../../../store/rejection.js';
 import { Store } from '../../../store/store.js';
 import type { View } from '../../../store/view.js';
-import { refuseOutage, refusesBreakingChanges } from '../admission/breaking-changes.js';
-import { breakingChangesLabel } from '../admission/labels.js';
+import { refuseOutage } from '../admission/breaking-changes.js';
 import { describeOutage, outagesBetween } from '../admission/outages.js';
 import { httpRoutesOf, readsTraefikLabels } from '../routes/http-routes.js';
 import { describeRefusal, describeRoute, routerNameOf } from './describe-route.js';
@@ -21,7 +19,6 @@ import { translateTraefik } from './translate.js';
 
 const noTraefik =
   'no service runs Traefik, so the redirects and middlewares of its entry points are not known. web and http count as port 80; websecure, web-secure and https as 443';
-const notUpgraded = "Traefik's files and resolvers can be read once all managers are upgraded";
 
 /**
  * Takes over Traefik's configuration when its labels are switched on, or the request has `TraefikFiles`. Reports the routes and certificates that
@@ -44,16 +41,14 @@ export async function traefikEffects(
   const [from, to] = [cluster?.Spec, spec].map((one) => one?.Labels[traefikEntryPointsLabel.name]);
   if (!shouldRead && !isDryRun && from === to) return { changes: [], warnings: [] };
 
-  const canRead = isEnabled('http-proxy-options', cluster);
-  if (!canRead && !given.isEmpty) throw new ShoalError('failed-precondition', notUpgraded);
-  const migration = shouldRead && canRead ? await planTraefikMigration(view, spec.Labels, given, request) : undefined;
+  const migration = shouldRead ? await planTraefikMigration(view, spec.Labels, given, request) : undefined;
   const { after, operations } = simulate(view, spec, migration, api.clock.now());
   const routes = traefikRoutesOf(after);
   const ids = new Set(routes.map(({ ID }) => ID));
   const removed = traefikRoutesOf(view).filter(({ ID }) => !ids.has(ID));
   const isServing = was && !hasTraefikThePorts(view);
   if (migration && isServing) checkNothingBreaks(view, after, migration, api.clock.now());
-  else if (isServing && refusesBreakingChanges(after)) refuseOutage(view, outagesBetween(view, after, api.clock.now()));
+  else if (isServing) refuseOutage(view, outagesBetween(view, after, api.clock.now()));
 
   const record = traefikRecordOf(after);
   const serviceName = (id: string) => view.get('Service', id)?.Spec?.Name ?? record.ServiceName;
@@ -72,7 +67,6 @@ export async function traefikEffects(
     ],
     warnings: [
       ...(record.ServiceID === '' ? [noTraefik] : []),
-      ...(canRead ? [] : [notUpgraded]),
       ...record.UnreadFiles.map(
         (why) => `not read, so any routers, access controls and certificates in it are missing: ${why}`,
       ),
@@ -160,9 +154,7 @@ function hasTraefikThePorts(view: View): boolean {
 
 /** Once Shoal serves the routes, a mistake in a file would take sites down at once. */
 function checkNothingBreaks(before: View, after: View, migration: TraefikMigration, now_ms: number): void {
-  const { record, labels, unusableCertificates } = migration;
-  // Not its default, which is for changes that 0.3.0 accepted.
-  if (labels[breakingChangesLabel.name] === 'allow') return;
+  const { record, unusableCertificates } = migration;
   const [outage] = outagesBetween(before, after, now_ms);
   const last = traefikRecordOf(before);
   const unread = last.HasReadFiles && record.UnreadFiles.length > last.UnreadFiles.length;

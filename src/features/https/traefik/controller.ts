@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FeatureController } from '../../../manager/controllers/controller.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { Service } from '../../../model/types.js';
 import { readsTraefikLabels } from '../routes/http-routes.js';
 import { traefikRecordOf } from './record.js';
@@ -19,7 +18,7 @@ export const createTraefikController: FeatureController = () => ({
 
   plan(view, now) {
     const cluster = view.cluster();
-    if (!cluster || !isEnabled('http-routes', cluster)) return { transactions: [] };
+    if (!cluster) return { transactions: [] };
     const stored = cluster.Traefik;
     // It is kept while the labels are off: without it, routes would come back without the guards of their entry points.
     const Traefik = readsTraefikLabels(cluster) ? traefikRecordOf(view) : stored && { ...stored, IsPinned: false };

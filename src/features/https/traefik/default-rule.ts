@@ -13,8 +13,8 @@ export const customDefaultRule = ({ Settings }: TraefikRecord): string | undefin
   Settings['providers.swarm.defaultrule'] ?? Settings['providers.docker.defaultrule'];
 
 /**
- * The spec with a label for each rule that Traefik's `defaultRule` gives it. A record of 0.3.0 lacks that setting, and an upgrade must make nothing
- * public, so it gives none.
+ * The spec with a label for each rule that Traefik's `defaultRule` gives it. A record without Traefik's files lacks that setting, and a guess
+ * must make nothing public, so it gives none.
  */
 export function withDefaultRules(spec: ServiceSpec, record: TraefikRecord | null | undefined): ServiceSpec {
   const definitions = definitionsOf(spec);

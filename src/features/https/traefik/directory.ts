@@ -1,9 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getOrAdd } from '../../../model/collections.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service, ServiceSpec, TraefikRecord } from '../../../model/types.js';
-import type { View } from '../../../store/view.js';
 import { traefikNamesOf } from './default-rule.js';
 import { type Definitions, definitionsOf } from './definitions.js';
 import { keyOf, type Options } from './options.js';
@@ -81,7 +79,7 @@ function balancersOf(spec: ServiceSpec | undefined, { balancers }: Definitions):
 }
 
 /** The stacks that define each name now, one a line. An admin vouches for them by switching the labels on. */
-export function sharedDefinitionsOf(view: View, services: readonly Service[]) {
+export function sharedDefinitionsOf(services: readonly Service[]) {
   const stacksOf = (defined: typeof balancersOf, stacks_max = Infinity) => {
     const stacks = new Map<string, Set<string>>();
     for (const service of services) {
@@ -96,7 +94,7 @@ export function sharedDefinitionsOf(view: View, services: readonly Service[]) {
   return {
     SharedMiddlewares: stacksOf((_, { middlewares }) => middlewares),
     // Equal labels in two stacks mean different tasks.
-    SharedServices: isEnabled('http-proxy-options', view.cluster()) ? stacksOf(balancersOf, 1) : {},
+    SharedServices: stacksOf(balancersOf, 1),
   };
 }
 

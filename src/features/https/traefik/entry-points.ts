@@ -109,7 +109,7 @@ export function entryPointsOf(record: TraefikRecord, stated: ReadonlyMap<string,
       tls: tls ?? (port === 443 && !isKnown ? { resolver: '', domains: [], options: 'default' } : undefined),
       redirect: redirectOf(below(options, 'http.redirections.entrypoint'), portOf),
       forbiddenEscapes: [...escapes].flatMap(([option, text]) => (isOff(option) ? text : [])),
-      // 0.3.0 merged them, and an upgrade alone must not let //admin pass a pattern for /admin.
+      // Only once an admin has had the files read: it lets //admin pass a pattern for /admin.
       keepsRepeatedSlashes: record.HasReadFiles && isOff('http.sanitizepath'),
       refusal: unknown === undefined ? unread : `the option ${unknown} of the entry point ${name} is not supported`,
       ignored: others.filter((option) => harmless.test(option)),

@@ -8,7 +8,6 @@ import { retryOnConflict, updateIfUnchanged } from '../../../manager/replicated-
 import { isKeyOf, readChain, type ServerChain, twoThirdsOf } from '../../../model/certificates/pem.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { ShoalError } from '../../../model/errors.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { OperationInit } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { certificateID } from '../certificates/wanted.js';
@@ -51,9 +50,6 @@ export function storeImport(
 ): Promise<ImportedName[]> {
   return retryOnConflict(async () => {
     const view = await manager.read();
-    if (!isEnabled('http-routes', view.cluster())) {
-      throw new ShoalError('failed-precondition', 'certificates can be imported once all managers are upgraded');
-    }
     const { outcomes, operations } = planCertificateImport(view, certificate, api.clock.now());
     if (operations.length > 0) await propose(api, manager, operations);
     return outcomes;

@@ -1,4 +1,3 @@
-import { levelOf } from '../../../model/feature-level.js';
 import { labelRow } from '../../../model/labels/label-row.js';
 import { expecting } from '../../../model/labels/label-values.js';
 
@@ -14,5 +13,4 @@ export const traefikEntryPointsLabel = labelRow('shoal.http.traefik-entrypoints'
   example: 'web=80,websecure=443',
   flag: 'http-traefik-entrypoints',
   guide: '../reference/traefik.md#what-is-imported',
-  level: levelOf('http-routes'),
 });

@@ -1,6 +1,5 @@
 import { wildcardOver } from '../../../model/certificates/pem.js';
 import { complete } from '../../../model/encoding/codec.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
 import { publishedAddresses } from '../../../model/service/shoal-labels.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -14,7 +13,7 @@ import { staticConfigurationOf } from './static-configuration.js';
 /** Leaves out the credentials of other providers and of resolvers. */
 const keptSettings =
   /^(?:entrypoints\.|core\.|providers\.(?:file|(?:docker|swarm)(?:$|\.(?:exposedbydefault|constraints)$)))/;
-/** Only with Traefik's files, so that an upgrade alone changes no route. */
+/** Only with Traefik's files, which an admin has had read: they can make a route public. */
 const keptWithFiles =
   /^(?:serverstransport\.|providers\.(?:docker|swarm)\.(?:defaultrule|network)$|certificatesresolvers\.[^.]+\.acme\.caserver$)/;
 const keptSections = /^(?:providers\.(?:docker|swarm)|certificatesresolvers\.[^.]+)(?=\.)/;
@@ -51,7 +50,7 @@ export function traefikRecordOf(view: View): TraefikRecord {
     candidates.find(({ Spec }) => traefikTargetOf(view, Spec!, 80) + traefikTargetOf(view, Spec!, 443) > 0) ??
     (stored?.ServiceID ? candidates.find(({ Spec }) => Spec!.Name === stored.ServiceName) : candidates[0]);
   const before = service === undefined || service.Spec!.Name === stored?.ServiceName ? (stored ?? none) : none;
-  const record = { ...before, ...sharedDefinitionsOf(view, services), IsPinned: true };
+  const record = { ...before, ...sharedDefinitionsOf(services), IsPinned: true };
   return service ? read(view, service, record) : record;
 }
 
@@ -95,7 +94,7 @@ function read(view: View, service: Service, before: TraefikRecord): TraefikRecor
     // One way to hand the ports over is to stop publishing them.
     PlainPort: traefikTargetOf(view, spec, 80) || before.PlainPort,
     SecurePort: traefikTargetOf(view, spec, 443) || before.SecurePort,
-    ...(isEnabled('http-proxy-options', view.cluster()) && networkingOf(spec)),
+    ...networkingOf(spec),
     UrlAuthors: service.UrlAuthors?.ByUse ?? {},
   };
 }

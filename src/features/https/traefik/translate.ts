@@ -62,7 +62,7 @@ export function translateTraefik(view: View, options: TranslateOptions = {}): Tr
   const sources = sourcesOf(view, record, notes);
   const tlsPolicy = tlsPolicyOf(record, sources, entryPoints, stated !== undefined);
   const certificates = new CertificateStore(view, record, sources, entryPoints);
-  // Without trusted proxies the peer is the client, which a proxy of 0.3.0 can check too.
+  // Without trusted proxies the peer is the client.
   const checksPeer = record.ChecksPeerAddress && !!httpClusterLabels.trustedProxies.read(cluster?.Spec?.Labels);
   const context = { record, checksPeer, entryPoints, tlsPolicy, certificates, find: directoryOf(sources, record) };
   const settings = JSON.stringify([

@@ -1,6 +1,5 @@
 import type { ServiceRules } from '../../../manager/services/service-rules.js';
 import { matchesStack } from '../../../model/access/roles.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import type { Service, ServiceSpec } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 
@@ -39,7 +38,7 @@ export const urlAuthorRules: ServiceRules = {
 /** Records the caller, whose `view` it is, as the author of the URLs that a write adds. */
 function withUrlAuthors(view: View, before: Service | undefined, after: Service, isRollback = false): Service {
   const uses = labelledUrlsOf(after.Spec);
-  if (uses.size === 0 || !isEnabled('http-proxy-options', view.cluster())) return after;
+  if (uses.size === 0) return after;
   const caller = view.stackLimit === undefined ? anAdmin : view.stackLimit || anOperator;
   const [had, previous] = [labelledUrlsOf(before?.Spec), labelledUrlsOf(after.PreviousSpec)];
   const known = before?.UrlAuthors?.ByUse ?? {};

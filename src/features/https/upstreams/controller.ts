@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FeatureController } from '../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { isEnabled } from '../../../model/feature-level.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Cluster, HttpUpstreamName, OperationInit } from '../../../model/types.js';
@@ -23,7 +22,7 @@ export const createUpstreamController: FeatureController = () => {
     concerns,
     plan(view, now) {
       const cluster = view.cluster();
-      if (!cluster || !isEnabled('http-proxy-options', cluster)) return { transactions: [] };
+      if (!cluster) return { transactions: [] };
       const writing = (operations: OperationInit[]) => ({
         transactions: operations.map((one) => ({
           Operations: [one],

@@ -1,6 +1,5 @@
 import { getOrAdd } from '../../../model/collections.js';
 import { contentID } from '../../../model/encoding/content-id.js';
-import { isEnabled, levelOf, versionOfLevel } from '../../../model/feature-level.js';
 import { urlBackendID } from '../../../model/service/http-backends.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
 import { stackOf } from '../../../model/service/stack-label.js';
@@ -97,8 +96,6 @@ export class UpstreamResolver {
     isBehindRoute = false,
   ): HttpBackend | null | string {
     if (!backend?.Upstream) return backend;
-    if (!isEnabled('http-proxy-options', this.view.cluster()))
-      return `URLs need shoal ${versionOfLevel(levelOf('http-proxy-options'))} on all managers`;
     const { URLs, DefinedBy } = backend.Upstream;
     const uses = URLs.map((text) => this.#useOf(route, DefinedBy || route.ServiceID, purpose, text));
     if (!uses.every((use) => use !== undefined))

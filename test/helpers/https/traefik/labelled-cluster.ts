@@ -64,8 +64,8 @@ export class LabelledCluster {
   readonly #controller = createTraefikController({ raftStatus: () => undefined })!;
   #isDue = false;
 
-  async start(level?: number): Promise<this> {
-    (await this.api.start()).backend.initCluster(level);
+  async start(): Promise<this> {
+    (await this.api.start()).backend.initCluster();
     await this.api.addEmptyEngine();
     this.api.backend.proposer.store.watch(({ changes }) => {
       this.#isDue ||= changes.some((change) => this.#controller.concerns(change, this.view));
@@ -106,6 +106,14 @@ export class LabelledCluster {
   }
 
   switchOn = () => this.shoal('swarm update --http-labels traefik');
+
+  /** Leaves a record of Traefik's service for which no file was read. */
+  switchOnWithoutFiles(): void {
+    const cluster = this.view.cluster()!;
+    const Spec = { ...cluster.Spec, Labels: { ...cluster.Spec?.Labels, 'shoal.http.labels': 'traefik' } };
+    this.api.backend.commit({ Operations: [{ Action: 'update', Cluster: { ...cluster, Spec } }] });
+    this.#settle();
+  }
 
   /** `files`: their contents by their paths in Traefik's container. */
   async switchOnWith(files: Record<string, string>): Promise<string> {

@@ -4,7 +4,6 @@ import { internalHostsOf } from '../../../../src/features/https/publishing/inter
 import { httpRoutesOf } from '../../../../src/features/https/routes/http-routes.js';
 import { networkProblems } from '../../../../src/features/https/status/network-problems.js';
 import type { DispatcherContext, FeatureSession } from '../../../../src/manager/dispatcher/dispatcher-feature.js';
-import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { smallSpec } from '../../../helpers/api-fixture.js';
 import { buyCertificate } from '../../../helpers/https/bought-certificates.js';
 import { ordered, RouteCluster } from '../../../helpers/https/route-cluster.js';
@@ -12,14 +11,13 @@ import { stackLabels } from '../../../helpers/reported-volumes.js';
 
 describe('the host names that containers resolve inside the cluster', () => {
   let api: RouteCluster;
-  const setCluster = (defaults: DefaultsVersion, Labels = {}) => {
+  const setCluster = (Labels: Record<string, string>) => {
     const before = api.view.cluster()!;
-    const Cluster = { ...before, ...defaultsFields(defaults), Spec: { ...before.Spec, Labels } };
+    const Cluster = { ...before, Spec: { ...before.Spec, Labels } };
     api.backend.commit({ Operations: [{ Action: 'update', Cluster }] });
   };
   beforeEach(async () => {
     api = await new RouteCluster().start();
-    setCluster(newestDefaults);
   });
   afterEach(() => api.stop());
 
@@ -40,18 +38,16 @@ describe('the host names that containers resolve inside the cluster', () => {
     assert.equal((await api.shoal('token rm ci')).code, 0);
     await deploy('github.com', {});
     assert.deepEqual([hosts().length, names('IsShared')], [1, []]);
-    setCluster(newestDefaults, { 'shoal.http.internal-hosts': 'github.com' });
+    setCluster({ 'shoal.http.internal-hosts': 'github.com' });
     assert.deepEqual([names('IsShared'), names('OverridesDNS')], [['github.com'], ['github.com']]);
   });
 
-  it('need a setting in an upgraded cluster, where any token of the stack may have declared them', async () => {
-    await deploy('shop.test', {});
-    setCluster('0.3');
+  it('are only the listed ones while internal DNS is off', async () => {
+    await api.route('shop', 'shop.test,auth.test');
+    setCluster({ 'shoal.http.internal-dns': 'off' });
     assert.deepEqual(hosts(), []);
-    setCluster('0.3', { 'shoal.http.internal-dns': 'on' });
-    assert.deepEqual(names('IsShared'), ['shop.test']);
-    await api.tokenOf('ci', 'operate', 'sh*');
-    assert.deepEqual(names('IsShared'), []);
+    setCluster({ 'shoal.http.internal-dns': 'off', 'shoal.http.internal-hosts': 'auth.test' });
+    assert.deepEqual(names('IsShared'), ['auth.test']);
   });
 
   it('override a public record only with a certificate that clients trust', async () => {

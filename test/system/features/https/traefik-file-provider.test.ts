@@ -70,7 +70,6 @@ describe("Traefik's file provider, default rule and certificate store", () => {
 
   it('refuse entry points that would take a site down', async () => {
     await migrate({}, [site('shop', '.tls=true', '.entrypoints=websecure')]);
-    await cluster.shoal('swarm update --http-breaking-changes refuse');
     await assert.rejects(
       cluster.shoal('swarm update --http-traefik-entrypoints web=443,websecure=80'),
       /shop.test down/,

@@ -417,18 +417,14 @@ describe("the migration of Traefik's configuration", () => {
     assert.doesNotMatch(JSON.stringify(cluster.routes), /hidden/);
   });
 
-  it('reads no file until all managers are upgraded, and then adds files to what was recorded before', async () => {
+  it('adds files to a record that has none', async () => {
     await cluster.api.stop();
-    cluster = await new LabelledCluster().start(4);
+    cluster = await new LabelledCluster().start();
     await cluster.put(siteAt('shop', '.middlewares=guard@file'), siteAt('bank'));
     await cluster.put(traefikService(['--entrypoints.websecure.http.tls', '--providers.file.filename=/second.yml']));
-    assert.match((await cluster.tryShoal(giving('conf/second.yml'), { folder })).err, /once all managers are upgraded/);
-    await cluster.switchOn();
+    cluster.switchOnWithoutFiles();
     await cluster.shoal('service rm traefik');
     const before = cluster.routes.bank;
-    cluster.api.backend.commit({
-      Operations: [updateIfUnchanged('Cluster', { ...cluster.view.cluster()!, FeatureLevel: 5 })],
-    });
     await cluster.switchOn();
     assert.deepEqual([cluster.routes.bank, secretNames()], [before, []]);
     await give('conf/second.yml');

@@ -1,5 +1,4 @@
 import type { HttpHeaders, HttpStep } from '../../../../model/types.js';
-import { optionalStep } from '../../routes/optional-steps.js';
 import { below, listOf, meansTrue, type Options } from '../options.js';
 import { patternOf } from '../patterns.js';
 import { type Kind, redirectStep } from './kind.js';
@@ -98,5 +97,5 @@ function corsStepsOf(options: Options): HttpStep[] | string {
   if (OriginPatterns.includes('')) return 'has an accessControlAllowOriginListRegex that is invalid or not supported';
   if (!Number.isSafeInteger(Cors.MaxAgeSeconds)) return 'needs a number of seconds as accessControlMaxAge';
   const isUsed = Object.values(Cors).some((value) => (Array.isArray(value) ? value.length > 0 : value));
-  return isUsed ? [optionalStep({ Cors })] : [];
+  return isUsed ? [{ Cors }] : [];
 }

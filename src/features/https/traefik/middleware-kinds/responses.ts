@@ -1,5 +1,5 @@
 import type { HttpStatusRange } from '../../../../model/types.js';
-import { defaultCompression, optionalStep } from '../../routes/optional-steps.js';
+import { defaultCompression } from '../../routes/middleware-steps.js';
 import { below, listOf } from '../options.js';
 import { type Kind, leftOut, only, wholeNumberOf } from './kind.js';
 
@@ -16,7 +16,7 @@ export const compress: Kind = {
       IncludedTypes: typesOf('includedcontenttypes'),
       ExcludedTypes: typesOf('excludedcontenttypes'),
     };
-    const steps = [optionalStep({ Compression })];
+    const steps = [{ Compression }];
     return encodings.some((one) => one !== 'gzip') ? { steps, note: 'compresses with gzip only' } : { steps };
   },
 };
@@ -40,6 +40,6 @@ export const errorPages: Kind = {
     )
       return leftOut('it needs statuses such as 404 or 500-599');
     const Target = options.get('query') ?? '/';
-    return only(optionalStep({ ErrorPages: { Backend: { ...backend, Sticky: null }, Target, Statuses, Rewrites } }));
+    return only({ ErrorPages: { Backend: { ...backend, Sticky: null }, Target, Statuses, Rewrites } });
   },
 };

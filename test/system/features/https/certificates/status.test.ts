@@ -100,19 +100,6 @@ describe('the status of HTTP routes', () => {
     assert.match((await only()).Remedy, /: ufw allow 443\/tcp$/);
   });
 
-  it('names the nodes of 0.3.0 because of which PROXY headers can be replayed', async () => {
-    await api.shoal('node update --label-add shoal.http=forward node3');
-    api.setLevel('node2', 4);
-    assert.deepEqual(await found(), []);
-    await api.route('shop', 'shop.test');
-    for (const role of ['forward', 'proxy']) {
-      await api.shoal(`node update --label-add shoal.http=${role} node2`);
-      assert.match((await only()).Details, /client's IP address, because of Shoal 0\.3\.0 on node2\.$/);
-    }
-    api.setLevel('node2', 5);
-    assert.deepEqual(await found(), []);
-  });
-
   it('names a node whose entrance does not work, and a cluster without a proxy', async () => {
     await api.route('shop', 'shop.test');
     report('node1', { Role: 'proxy', Problem: 'port 80 is in use' });

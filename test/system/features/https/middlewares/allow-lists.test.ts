@@ -2,9 +2,7 @@ import assert from 'node:assert/strict';
 import { requestMatcherOf } from '../../../../../src/features/https/proxy/routing/matcher.js';
 import { stepsOf } from '../../../../../src/features/https/proxy/routing/steps.js';
 import { httpRoutesOf } from '../../../../../src/features/https/routes/http-routes.js';
-import { partNeedingNewProxy } from '../../../../../src/features/https/routes/outdated-proxies.js';
 import type { TraefikMemory } from '../../../../../src/features/https/traefik/translate.js';
-import { updateIfUnchanged } from '../../../../../src/manager/replicated-store/optimistic-updates.js';
 import { LabelledCluster, site, traefikService } from '../../../../helpers/https/traefik/labelled-cluster.js';
 import { routedRequest } from '../../../../helpers/routed-request.js';
 
@@ -15,20 +13,15 @@ describe("Traefik's ipAllowList and ClientIP behind a trusted proxy", () => {
   let memory: TraefikMemory;
   afterEach(() => cluster.api.stop());
 
-  async function migrate(level: number, args: string[]) {
-    cluster = await new LabelledCluster().start(level);
+  async function create(args: string[]) {
+    cluster = await new LabelledCluster().start();
     memory = new Map();
     await cluster.put(
       traefikService(args),
       site('list', '.middlewares=lan', 'middlewares.lan.ipallowlist.sourcerange=10.0.0.0/8'),
       site('rule', '.rule=Host(`rule.test`) && ClientIP(`10.0.0.0/8`)'),
     );
-    await cluster.switchOn();
   }
-  const upgrade = () =>
-    cluster.api.backend.commit({
-      Operations: [updateIfUnchanged('Cluster', { ...cluster.view.cluster()!, FeatureLevel: 5 })],
-    });
   const routes = () =>
     httpRoutesOf(cluster.view, memory).toSorted((a, b) => a.ServiceName.localeCompare(b.ServiceName));
 
@@ -38,27 +31,26 @@ describe("Traefik's ipAllowList and ClientIP behind a trusted proxy", () => {
     return [!(await stepsOf(list!.Steps).run(request)).answer, requestMatcherOf(rule!.Match!, assert.fail)(request)];
   }
 
-  it('check the peer, and need a new proxy only once proxies are trusted', async () => {
-    await migrate(5, []);
-    assert.deepEqual(routes().map(partNeedingNewProxy), [undefined, undefined]);
+  it('check the peer', async () => {
+    await create([]);
+    await cluster.switchOn();
     await cluster.shoal(`swarm update --http-trusted-proxies ${balancer}`);
-    assert.deepEqual(routes().map(partNeedingNewProxy), ['its middlewares', 'its rule']);
     assert.match(await cluster.switchOn(), /check the connection's address/);
     assert.deepEqual(await admitsVisitor(), [true, true]);
   });
 
-  it('go on checking the client where 0.3.0 did, even after the files are read', async () => {
-    await migrate(4, trusting);
+  it('go on checking the client where proxies were trusted before the files are read', async () => {
+    await create(trusting);
+    cluster.switchOnWithoutFiles();
     await cluster.shoal(`swarm update --http-trusted-proxies ${balancer}`);
-    upgrade();
     assert.deepEqual(await admitsVisitor(), [false, false]);
     assert.match(await cluster.switchOn(), /still check the client/);
     assert.deepEqual(await admitsVisitor(), [false, false]);
   });
 
-  it('go on checking the peer when a cluster of 0.3.0 takes trustedIPs over', async () => {
-    await migrate(4, trusting);
-    upgrade();
+  it('go on checking the peer when reading the files takes trustedIPs over', async () => {
+    await create(trusting);
+    cluster.switchOnWithoutFiles();
     await cluster.switchOn();
     assert.deepEqual(await admitsVisitor(), [true, true]);
   });

@@ -45,18 +45,4 @@ describe('an IP allow list that contains nodes or overlay networks', () => {
     const statusOf = async (client: string) => (await site.ask('/', { headers: { 'x-forwarded-for': client } })).status;
     assert.deepEqual([await statusOf(container), await statusOf(node)], [200, 403]);
   });
-
-  it('admits them with older defaults, and is reported until the owner confirms the new ones', async () => {
-    const reported = async () =>
-      (await cluster.problems()).flatMap(({ Code, Facts }) =>
-        Code === 'route-admits-containers' ? Facts.service : [],
-      );
-    cluster.backend.useDefaults('0.4');
-    await cluster.route('wide', 'wide.test', { allow: '10.0.0.0/24' });
-    await cluster.route('narrow', 'narrow.test', { allow: office });
-    assert.equal((await cluster.shoal('swarm update --defaults 0.5 --yes')).err, '');
-    assert.deepEqual([await reported(), await admittedBy('10.0.0.0/24')], [['wide'], [node, office]]);
-    await cluster.shoal('swarm update --defaults 0.5 --yes --confirm http-allow-lists');
-    assert.deepEqual([await reported(), await admittedBy('10.0.0.0/24')], [[], [office]]);
-  });
 });

@@ -2,11 +2,7 @@ import assert from 'node:assert/strict';
 import { HostRouter } from '../../../../../src/features/https/proxy/routing/router.js';
 import { httpRoutesOf } from '../../../../../src/features/https/routes/http-routes.js';
 import { describeStep } from '../../../../../src/features/https/routes/step-descriptions.js';
-import { updateIfUnchanged } from '../../../../../src/manager/replicated-store/optimistic-updates.js';
-import { prepareUserChange } from '../../../../../src/manager/replicated-store/user-changes.js';
-import { buildLabels } from '../../../../../src/model/feature-level.js';
 import { urlBackendID } from '../../../../../src/model/service/http-backends.js';
-import { ApiFixture } from '../../../../helpers/api-fixture.js';
 import { cli } from '../../../../helpers/cli.js';
 import { useProxies } from '../../../../helpers/https/proxy-fixture.js';
 import { routedRequest } from '../../../../helpers/routed-request.js';
@@ -119,34 +115,5 @@ describe("the middlewares of Shoal's labels", () => {
   it('warn of a published port that bypasses authentication', async () => {
     const more = { EndpointSpec: { Ports: [{ TargetPort: 80, PublishedPort: 8080 }] } };
     assert.match((await api.create('shop', guarded, { more })).text, /clients bypass forward authentication/);
-  });
-
-  it('wait for all managers to be upgraded, in named routes too', async () => {
-    const old = await new ApiFixture().start();
-    old.backend.initCluster(4);
-    await old.stop();
-    const service = api.stored('auth');
-    const adding = (key: string) => () => {
-      const Spec = { ...service.Spec!, Labels: { [`shoal.http.${key}`]: 'any' } };
-      prepareUserChange({ Operations: [updateIfUnchanged('Service', { ...service, Spec })] }, old.backend.view);
-    };
-    assert.doesNotThrow(adding('routes.admin.allow'));
-    for (const key of ['forward-auth', 'routes.admin.forward-auth', 'routes.admin.rate-limit'])
-      assert.throws(adding(key), /not available before all managers/);
-  });
-
-  it('are refused or reported where a proxy of 0.3.0 would respond with 503', async () => {
-    await api.create('shop', guarded);
-    api.backend.addNode(
-      {
-        ID: 'old',
-        Spec: { Role: 'worker', Labels: { 'shoal.http': 'proxy' } },
-        Description: { Hostname: 'old', Http: {}, Engine: { Labels: buildLabels(4) } },
-      },
-      'old',
-    );
-    assert.equal((await api.create('blog', { host: 'blog.test', compress: 'true', 'cors-origins': '*' })).status, 201);
-    assert.match((await api.update('blog', { host: 'blog.test', 'rate-limit': '1/s' })).text, /upgrade old first/);
-    assert.match((await api.call('GET', '/shoal/status')).text, /the proxy on old needs shoal \S+ for its middlewares/);
   });
 });

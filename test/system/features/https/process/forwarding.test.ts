@@ -91,11 +91,17 @@ describe('connections to the entrance', () => {
     const beforeGet = (header: Buffer) => Buffer.concat([header, Buffer.from('GET')]);
     const text = 'PROXY TCP4 192.0.2.7 192.0.2.1 1 2\r\nGET';
     assert.equal(await exchange('GET'), '127.0.0.9 GET');
-    assert.equal(await exchange(beforeGet(signedProxyHeader('2001:db8::7', 1, key))), '2001:db8::7 GET');
+    const signed = async (by: Buffer) => {
+      const { socket, all } = open();
+      const nonce = await new Promise<Buffer | undefined>((resolve) => requestNonce(socket, resolve));
+      socket.resume().end(beforeGet(signedProxyHeader('2001:db8::7', 1, by, nonce!)));
+      return (await all).endsWith('2001:db8::7 GET');
+    };
+    assert.deepEqual([await signed(key), await signed(Buffer.alloc(32))], [true, false]);
     assert.equal(await exchange(beforeGet(unsigned), '127.0.1.5'), '192.0.2.7 GET');
     assert.equal(await exchange(text, '127.0.2.1'), '192.0.2.7 GET');
     assert.equal(await exchange('GET', '127.0.2.1'), '127.0.2.1 GET');
-    for (const sent of [text, beforeGet(unsigned), beforeGet(signedProxyHeader('192.0.2.7', 1, Buffer.alloc(32)))])
+    for (const sent of [text, beforeGet(unsigned), beforeGet(signedProxyHeader('192.0.2.7', 1, key, Buffer.alloc(0)))])
       assert.equal(await exchange(sent), '');
     assert.deepEqual(
       [...new Set(messages)],
@@ -120,26 +126,11 @@ describe('connections to the entrance', () => {
     for (const isAccepted of [true, false]) {
       const { socket, all } = open();
       const nonce = await new Promise<Buffer | undefined>((resolve) => requestNonce(socket, resolve));
-      recorded ??= signedProxyHeader('192.0.2.7', 1, key, nonce);
+      recorded ??= signedProxyHeader('192.0.2.7', 1, key, nonce!);
       socket.resume().end(recorded);
       assert.equal((await all).endsWith('192.0.2.7 '), isAccepted);
     }
     assert.equal(await exchange(recorded!), '');
-  });
-
-  it('may be signed without a nonce until 30 seconds after the last node of 0.3.0 is gone', async () => {
-    const reception = await listen('127.0.0.1', echo);
-    const legacy = signedProxyHeader('192.0.2.7', 1, key);
-    for (const [RequiresNonce, response] of [
-      [true, '192.0.2.7 '],
-      [true, ''],
-      [false, '192.0.2.7 '],
-    ] as const) {
-      reception.configure({ ForwardingKey: key, TrustedProxies: [], RequiresNonce });
-      await clock.advance(15_000);
-      assert.equal(await exchange(legacy), response);
-    }
-    assert.match(messages.join(), /signature of 0.3.0/);
   });
 
   it('are reset when their proxy is dead, while those to another go on', async () => {

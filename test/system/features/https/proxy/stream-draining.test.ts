@@ -14,9 +14,9 @@ describe('a proxy whose task has left rotation', () => {
   const start = useProxies();
 
   /** The first of some times, in seconds, at which the response has ended. */
-  async function endOf(kind: keyof typeof heads, others: string[], MovedTaskIDs: string[] | undefined) {
+  async function endOf(kind: keyof typeof heads, others: string[], MovedTaskIDs: string[]) {
     const at = await start();
-    at.settings = MovedTaskIDs ? { StreamDraining: { MovedTaskIDs } } : {};
+    at.settings = { StreamDraining: { MovedTaskIDs } };
     await at.task('b');
     await at.serve(
       createServer((socket) => socket.once('data', () => socket.write(`HTTP/1.1 ${heads[kind]}\r\n\r\n`))),
@@ -41,9 +41,8 @@ describe('a proxy whose task has left rotation', () => {
     it(`ends ${kind} after ${held} s while visitors are held, and after ${served} s while another task serves`, async () =>
       assert.deepEqual([await endOf(kind, [], []), await endOf(kind, ['b'], [])], [held, served]));
 
-  it('ends no download, no stream of a task that only moved, and none with the defaults of 0.4', async () => {
+  it('ends no download, and no stream of a task that only moved', async () => {
     assert.equal(await endOf('a download', [], []), undefined);
     assert.equal(await endOf('a WebSocket', ['b'], ['a']), undefined);
-    assert.equal(await endOf('a WebSocket', [], undefined), undefined);
   });
 });

@@ -125,15 +125,9 @@ describe('what managers send to the entrance of a node', () => {
     await cluster.until(() => proxies() === other.id);
   });
 
-  it('requires a nonce in signed PROXY headers unless a node of 0.3.0 forwards', async () => {
+  it('tells a proxy of 0.5.0 to require a nonce in signed PROXY headers', async () => {
     await create('a');
     await cluster.until(() => httpOf(proxy)?.settings.RequiresNonce === true);
-    for (const level of [4, 5]) {
-      const Engine = { Labels: { 'shoal.feature-level': String(level) } };
-      forwarder.session.reportNode({ Description: { Engine }, EngineError: '' });
-      await cluster.pass(2000);
-      await cluster.until(() => httpOf(proxy)?.settings.RequiresNonce === (level === 5));
-    }
   });
 
   it('has the subnets of overlay networks only while a route has an IP allow list', async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { routesBlockRollback } from '../../../../../src/features/https/admission/rollback.js';
 import { httpRoutesOf } from '../../../../../src/features/https/routes/http-routes.js';
+import type { TaskStatusInit, TransactionInit } from '../../../../../src/model/types.js';
 import { buyCertificate } from '../../../../helpers/https/bought-certificates.js';
 import { ordered, RouteCluster } from '../../../../helpers/https/route-cluster.js';
 import { stackLabels } from '../../../../helpers/reported-volumes.js';
@@ -16,7 +17,6 @@ describe('a change to a site that works', () => {
     await cluster.addSecret('good', good.file);
     await cluster.route('web', host, { certificate: 'secret:good' });
     cluster.lead();
-    await run('swarm update --http-breaking-changes refuse');
   });
   afterEach(() => cluster.stop());
 
@@ -81,12 +81,17 @@ describe('a change to a site that works', () => {
     await run('service update -d --label-add a=b new');
   });
 
-  it('can be allowed as the refusal says; it then warns, and the former certificate stays', async () => {
+  it('keeps the former certificate if it is already stored, and later updates warn of it', async () => {
     await cluster.addSecret('bad', good.leafPEM);
     const update = 'service update -d --http-certificate secret:bad web';
-    await run(/"shoal (swarm update [^"]+)"/.exec(await run(update, 1))![1]!);
-    assert.match(await run(update), /secret bad cannot be used: it has no private key/);
+    assert.match(await run(update, 1), /would take shop\.example\.com down/);
+    const stored = cluster.view.byName('Service', 'web')!;
+    const Spec = { ...stored.Spec, Labels: { ...stored.Spec!.Labels, 'shoal.http.certificate': 'secret:bad' } };
+    cluster.backend.commit({
+      Operations: [{ Action: 'update', Service: { ...stored, Spec, PreviousSpec: stored.Spec } }],
+    });
     assert.equal(cluster.served(host)?.KeyPEM, good.keyPEM);
+    assert.match(await run(update), /secret bad cannot be used: it has no private key/);
   });
 
   it('keeps its own certificate until the CA has issued one', async () => {
@@ -139,12 +144,53 @@ describe('a change to a site that works', () => {
     const update = 'service update -d --http-host a.test --http-compress shop_web';
     const isReported = async () => (await cluster.problems()).some(({ Code }) => Code === 'route-unguarded');
     assert.match(await run(update, 1), /replace the Traefik router for a\.test, and lack its authentication/);
-    await run('swarm update --http-breaking-changes allow');
-    assert.match(await run(update), /Traefik's middlewares do not apply/);
+    const stored = cluster.view.byName('Service', 'shop_web')!;
+    const Spec = { ...stored.Spec, Labels: { ...stored.Spec!.Labels, 'shoal.http.host': 'a.test' } };
+    cluster.backend.commit({ Operations: [{ Action: 'update', Service: { ...stored, Spec } }] });
     assert.ok(await isReported());
     await cluster.addSecret('users', htpasswdLine);
-    await run('service update -d --http-passwords users shop_web');
+    assert.match(await run('service update -d --http-passwords users shop_web'), /Traefik's middlewares do not apply/);
     assert.ok(!(await isReported()));
+  });
+
+  describe('that drops the label of the default port', () => {
+    const unlabelled = { web: { host: 'a.test' } };
+    const runTask = (Status: TaskStatusInit) => {
+      const Task = { ID: 'task', ServiceID: cluster.view.byName('Service', 'shop_web')!.ID, DesiredState: 'running' };
+      const Action = cluster.view.get('Task', 'task') ? 'observe' : 'create';
+      const Operations = [{ Action, Task: { ...Task, Status: { State: 'running', ...Status } } }];
+      cluster.backend.commit({ Operations } as TransactionInit);
+    };
+    beforeEach(async () => accepted(await deploy({ web: { host: 'a.test', port: '80' } })));
+
+    it('is refused with the label to add, while the route could move', async () => {
+      for (const status of [undefined, {}, { ImagePorts: { Ports: [9000] } }]) {
+        if (status) runTask(status);
+        assert.match((await deploy(unlabelled)).text, /could move from port 80 .* Add shoal\.http\.port=80 to/);
+      }
+      accepted(await deploy({ web: { host: 'a.test,b.test', port: '80' } }));
+      accepted(await deploy({ web: { host: 'a.test', port: '9000' } }));
+    });
+
+    it('is accepted if the port stays', async () => {
+      runTask({ ImagePorts: { Ports: [80, 9000] } });
+      accepted(await deploy(unlabelled));
+    });
+
+    it('is accepted if the route does not work there', async () => {
+      runTask({ Listening: { Ports: [9000], Closed: [80] } });
+      accepted(await deploy(unlabelled));
+    });
+
+    it('is accepted as a rollback', async () => {
+      for (const rollback of ['service rollback -d shop_web', 'stack rollback -d shop']) {
+        accepted(await deploy({ web: { host: 'a.test', port: '81' } }));
+        accepted(await deploy(unlabelled));
+        accepted(await deploy({ web: { host: 'a.test', port: '80' } }));
+        await run(rollback);
+        assert.equal(cluster.view.byName('Service', 'shop_web')!.Spec!.Labels['shoal.http.port'], undefined);
+      }
+    });
   });
 
   it('is refused if it leaves no proxy', async () => {

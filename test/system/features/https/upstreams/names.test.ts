@@ -199,7 +199,7 @@ describe('the host of a URL in a route', () => {
     assert.match(shown(), /may use/);
   });
 
-  /** Leaves the service as 0.3.0 has stored it. */
+  /** Leaves the service without the authors of its URLs. */
   function forgetAuthors(name: string) {
     const { UrlAuthors: _, ...service } = cluster.view.byName('Service', name)!;
     cluster.api.backend.commit({ Operations: [updateIfUnchanged('Service', service)] });

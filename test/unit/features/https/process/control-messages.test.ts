@@ -22,7 +22,7 @@ const report: ControlReport = {
     awaited: ['shop'],
     hosts: [{ host: 'shop.test', serviceID: 'shop', answers: [0, 1, 0, 0, 1], duration_s: 0.5 }],
   },
-  log: { access: ['line'], messages: ['line'], dropped: 0 },
+  log: { destinations: { daemonLog: true, archive: false }, access: ['line'], messages: ['line'], dropped: 0 },
 };
 
 describe('control messages of the HTTP proxy', () => {

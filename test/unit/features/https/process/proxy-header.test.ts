@@ -5,14 +5,15 @@ import { seededRandom } from '../../../../../src/model/random.js';
 import { firstSeed, scaled } from '../../../../helpers/seeds.js';
 
 const key = Buffer.alloc(32, 7);
+const nonce = Buffer.alloc(16, 9);
 /** Of version 2, without further fields: from 192.0.2.7 to 192.0.2.1, port 443. */
 const unsigned = Buffer.from('0d0a0d0a000d0a515549540a2111000cc0000207c0000201d43101bb', 'hex');
 
 describe('PROXY headers', () => {
   it('carry addresses of both families', () => {
     for (const clientAddress of ['192.0.2.7', '::1', '2001:db8::', '2001:db8:0:1:2:3:4:5', '2001:db8::1:0:0:7']) {
-      const header = signedProxyHeader(clientAddress, 1, key);
-      assert.deepEqual(parseProxyHeader(header, key), { length: header.length, clientAddress, hops: 1 });
+      const header = signedProxyHeader(clientAddress, 1, key, nonce);
+      assert.deepEqual(parseProxyHeader(header, key, nonce), { length: header.length, clientAddress, hops: 1 });
       for (let end = 1; end < header.length; end++)
         assert.equal(parseProxyHeader(header.subarray(0, end), key), 'incomplete');
     }
@@ -20,14 +21,14 @@ describe('PROXY headers', () => {
 
   it('are not signed after any change, with another key, or without one', () => {
     const isSigned = (bytes: Buffer, by: Buffer) => {
-      const header = parseProxyHeader(bytes, by);
+      const header = parseProxyHeader(bytes, by, nonce);
       return typeof header === 'object' && header.hops > 0;
     };
-    const header = signedProxyHeader('192.0.2.7', 1, key);
+    const header = signedProxyHeader('192.0.2.7', 1, key, nonce);
     for (let at = 0; at < header.length; at++)
       assert.equal(isSigned(Buffer.from(header).fill(header[at]! ^ 2, at, at + 1), key), false);
     assert.equal(isSigned(header, Buffer.alloc(32)), false);
-    assert.equal(isSigned(signedProxyHeader('192.0.2.7', 1, Buffer.alloc(0)), Buffer.alloc(0)), false);
+    assert.equal(isSigned(signedProxyHeader('192.0.2.7', 1, Buffer.alloc(0), nonce), Buffer.alloc(0)), false);
   });
 
   it('are told from requests, and from what only begins like one', () => {
@@ -51,7 +52,7 @@ describe('PROXY headers', () => {
     const noise = (length: number) => Buffer.from(Array.from({ length }, () => below(256)));
     const outcomes = new Set<string>();
     for (let round = 0; round < scaled(5000); round++) {
-      const nonce = below(2) === 0 ? noise(16) : undefined;
+      const nonce = noise(16);
       const [ipv4, ipv6] = [noise(4).join('.'), `2001:db8::${noise(2).toString('hex')}`];
       const signed = signedProxyHeader(below(2) === 0 ? ipv4 : ipv6, 1, key, nonce);
       const texts = [`TCP4 ${ipv4} ${ipv4} 1 2`, `TCP6 ${ipv6} ::1 1 2`, `TCP6 ::ffff:${ipv4} ::1 1 2`, 'UNKNOWN'];

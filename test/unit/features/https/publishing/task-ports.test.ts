@@ -4,7 +4,6 @@ import { httpRoutesOf } from '../../../../../src/features/https/routes/http-rout
 import { missingPortProblems } from '../../../../../src/features/https/status/missing-ports.js';
 import { RoutePublisher } from '../../../../../src/manager/dispatcher/publishing/route-publisher.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
-import { buildLabels } from '../../../../../src/model/feature-level.js';
 import { httpBackendID, httpTargetsOf } from '../../../../../src/model/service/http-backends.js';
 import type { ServiceSpecInit, Task } from '../../../../../src/model/types.js';
 import { DesiredRoutes } from '../../../../../src/network/routes/desired-routes.js';
@@ -226,16 +225,12 @@ describe('the tasks behind an HTTP route', () => {
   const problems = () =>
     missingPortProblems(world.store, httpRoutesOf(world.store)).map(({ Message, Details }) => `${Message}: ${Details}`);
 
-  it('are a problem on a node of an earlier version, which gives them no port', () => {
+  it('are no problem while their node has not yet reported an address', () => {
     start({ Labels: routeTo(80) });
     assert.deepEqual(problems(), []);
     const task = world.running('web')[0]!;
     world.report(task, 'running', { Addresses: [] });
     assert.deepEqual(problems(), []); // as just after the route was added
-    const { ID, Description, Status } = world.node(task.NodeID);
-    const Engine = { Labels: buildLabels(3) };
-    world.commit([{ Action: 'observe', Node: { ID, Description: { ...Description, Engine }, Status } }]);
-    assert.match(problems().join(), /cannot reach 1 task of web: Nodes before 0\.3\.0 .*: node\d\.$/);
   });
 
   it('are a problem while the update is paused that would give them the port', () => {
