@@ -3,7 +3,6 @@ export { autoscalingStatus } from './autoscaling/status.js';
 export { canariesStatus } from './canaries/status.js';
 export { clusterUpgradeStatus } from './cluster-upgrade/status.js';
 export { dataGuardStatus } from './data-guard/status.js';
-export { diskStatus } from './disk-usage/status.js';
 export { downtimeStatus } from './downtime/status.js';
 export { gitStatus } from './git-deploy/status.js';
 export { hostPathsStatus } from './host-paths/status.js';

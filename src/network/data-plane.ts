@@ -23,6 +23,12 @@ import type { Route } from '../model/types.js';
 export type ShadowedPorts = ReadonlyMap<string, string>;
 
 /**
+ * Ports that this node's engine has bound for tasks although the kernel can forward to them, as for a task that was started while the node had no
+ * tunnel: by `<protocol>/<port>`, the IPv4 address of the binding. Like forwarded ports, they are reachable only for nodes.
+ */
+export type BoundPorts = ReadonlyMap<string, string>;
+
+/**
  * Publishes ports on one node. The user-space data plane and the kernel's behave alike: test/helpers/network/data-plane-contract.ts.
  */
 export interface DataPlane {

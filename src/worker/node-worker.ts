@@ -156,6 +156,7 @@ export class NodeWorker {
     });
     this.#agent.onEngineChange(() => this.#engineChanged());
     if ('epoch' in options.encryption) options.encryption.onEpoch = () => this.#reportNode();
+    this.#agent.ports.onBoundChange = (ports) => void options.kernel?.closeBoundPorts(ports);
     if (options.kernel) options.kernel.tunnel.onChange = () => this.#reportNode();
     if (options.kernel) options.kernel.wireGuard.onChange = () => this.#reportNode();
     if (options.hostNetwork) options.hostNetwork.onChange = () => this.#reportNode();

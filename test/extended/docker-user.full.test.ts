@@ -116,16 +116,6 @@ describe('rules in DOCKER-USER under Shoal', function () {
     await nodesReady(first(), 2);
   });
 
-  it('match the task’s port with the setting of older clusters, and status names a rule that is bypassed', async () => {
-    await must('swarm update --firewall-match task-port --confirm firewall-match');
-    await setRules(['-I -p tcp --dport 81 -j DROP', `-I -s ${office} -j RETURN`]);
-    await clientsGet('++++ --++');
-    await setRules(['-I -p tcp --dport 8081 -j DROP']);
-    await clientsGet('++++ ++++');
-    await followAdvice(/port 8081\/tcp.*--firewall-match published-port.*Affects on-node1\./);
-    await clientsGet('-+++ -+++');
-  });
-
   it('apply to the clients that would wake a service from zero after the command that status suggests', async () => {
     // Without a task, only the daemon's listener can accept a connection.
     await must(

@@ -10,7 +10,6 @@ import { nodeDiskClient } from '../../manager/images/node-disk-client.js';
 import { membersOf } from '../../manager/membership/rejoin.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
-import { levelOf, shoalVersionOf, supportedLevelOf, versionOfLevel } from '../../model/feature-level.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { Node } from '../../model/types.js';
 import { formatBytes } from '../../model/units.js';
@@ -82,12 +81,7 @@ async function askNodes(
 }
 
 function requireDiskService(node: Node): void {
-  const level = levelOf('disk-usage');
   if (node.Status?.State === 'down') throw new Error('the node is down');
-  if (supportedLevelOf(node) < level)
-    throw new Error(
-      `the node runs Shoal ${shoalVersionOf(node) || 'of an unknown version'}, and needs ${versionOfLevel(level)} or newer`,
-    );
 }
 
 /** A call may rightly take minutes, so its timeout is no way to notice a lost node. */

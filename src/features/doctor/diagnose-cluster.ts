@@ -4,7 +4,6 @@ import { waitAtMost } from '../../model/async/pause.js';
 import { withTimeLimit } from '../../model/async/time-limit.js';
 import { isOneOf } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
-import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { dataPathPortOf } from '../../model/network/data-path.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { acceptLabelOf } from '../../model/node/accepted-limitations.js';
@@ -148,10 +147,8 @@ function openNode({ view, connect, managerID }: DiagnosedCluster, node: Node): P
   const name = nodeReference(view, node);
   const clusterAddress = node.Status?.ClusterAddr || node.ManagerStatus?.Addr || '';
   const known = { node, name, clusterAddress, peer: peerOf(node, view.cluster()) };
-  const canBeAsked = clusterAddress !== '' && supportedLevelOf(node) >= levelOf('doctor');
-  if (canBeAsked || node.ID === managerID) return { ...known, client: connect(node) };
-  const reason = clusterAddress === '' ? `${name} has no known address` : `${name} runs Shoal 0.3.0 or older`;
-  return { ...known, client: undefined, gap: { state: 'unknown', reason } };
+  if (clusterAddress !== '' || node.ID === managerID) return { ...known, client: connect(node) };
+  return { ...known, client: undefined, gap: { state: 'unknown', reason: `${name} has no known address` } };
 }
 
 /** `facts`: or why its inspection failed. Call it after the paths were judged. */

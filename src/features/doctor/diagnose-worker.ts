@@ -57,7 +57,6 @@ export async function diagnoseWorker({ self, clock, managers, probe, ask }: Diag
 
 function explainFailure(error: unknown): string {
   if (error instanceof AggregateError) return 'no manager is reachable';
-  if (isOneOf(codeOf(error), ['not-a-manager', 'unknown-method']))
-    return 'the manager is starting, was demoted, or runs Shoal 0.3.0 or older';
+  if (isOneOf(codeOf(error), ['not-a-manager', 'unknown-method'])) return 'the manager is starting or was demoted';
   return `the request to a manager failed: ${messageOf(error)}`;
 }

@@ -1,8 +1,7 @@
 import type { ClusterEffects } from '../../api/objects/cluster-effects.js';
 import { membersOf } from '../../manager/membership/rejoin.js';
-import { overrideOf } from '../../model/defaults/settings.js';
 import { ShoalError } from '../../model/errors.js';
-import { sendsEncrypted } from '../../model/network/node-encryption.js';
+import { nodeEncryptionLabel, sendsEncrypted } from '../../model/network/node-encryption.js';
 import { abbreviatedNodeList } from '../../model/node/node-names.js';
 import type { SwarmSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -11,11 +10,10 @@ import { cannotEncrypt, describeUnable, hasPublicAddress, isUp } from './phases.
 /** Refuses to turn on encryption that cannot work, and warns of what a switch leaves open. */
 export function nodeEncryptionEffects(view: View, { Labels }: SwarmSpec): ClusterEffects {
   const [cluster, members] = [view.cluster(), membersOf(view)];
-  const value = overrideOf('node-encryption', Labels);
+  const value = nodeEncryptionLabel.read(Labels);
   const warnings: string[] = [];
   const isSwitched =
-    value !== overrideOf('node-encryption', cluster?.Spec?.Labels) &&
-    value === (sendsEncrypted(cluster) ? 'off' : 'on');
+    value !== nodeEncryptionLabel.read(cluster?.Spec?.Labels) && value === (sendsEncrypted(cluster) ? 'off' : 'on');
   if (!isSwitched) return { changes: [], warnings };
   const [unable, down] = [members.filter(cannotEncrypt), members.filter((node) => !isUp(node))];
   if (value === 'on' && unable.length > 0)

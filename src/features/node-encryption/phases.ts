@@ -1,6 +1,4 @@
 import { membersOf } from '../../manager/membership/rejoin.js';
-import { overrideOf } from '../../model/defaults/settings.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { dataPathAddressOf } from '../../model/network/data-path.js';
 import { looksLikeIPv6 } from '../../model/network/ip.js';
@@ -25,18 +23,16 @@ export const hasPublicAddress = (node: Node): boolean => isPublicAddress(dataPat
 /** A node that is down is not waited for: it gets the phase before it works again. */
 export const isUp = ({ Status }: Node) => Status?.State !== 'down';
 
-/** Because of its version, its address or its daemon's privileges. Other nodes show their problems only when they try. */
+/** Because of its address or its daemon's privileges. Other nodes show their problems only when they try. */
 export const cannotEncrypt = (node: Node) => wireGuardKeyOf(node) === undefined && wireGuardProblemOf(node) !== '';
 
 export const describeUnable = (nodes: readonly Node[]) =>
   abbreviatedList(nodes.map((node) => `${nodeDisplayName(node)} (${wireGuardProblemOf(node)})`));
 
-const isTurnedOff = (cluster: Cluster | undefined) => overrideOf('node-encryption', cluster?.Spec?.Labels) === 'off';
-
 /** Only an explicit `off` ends encryption: some clients drop all labels with any update of the cluster. */
 export function wantsEncryption(cluster: Cluster, members: readonly Node[]): boolean {
-  if (sendsEncrypted(cluster)) return !isTurnedOff(cluster);
   const setting = clusterSetting(nodeEncryptionLabel, cluster);
+  if (sendsEncrypted(cluster)) return setting !== 'off';
   if (setting !== 'auto') return setting === 'on';
   const isPublic = members.some((node) => hasPublicAddress(node) && !looksLikeIPv6(dataPathAddressOf(node)));
   return isPublic && (members.length === 1 || !members.some(cannotEncrypt));
@@ -59,17 +55,23 @@ export function* unconfirmedPaths(nodes: readonly Node[]): Generator<[from: Node
   }
 }
 
+/** Unless the owner has asked for encryption, the check waits for nodes that are down: one without WireGuard would be cut off on its return. */
+export const awaitedDownNodes = (cluster: Cluster, members: readonly Node[]): Node[] =>
+  clusterSetting(nodeEncryptionLabel, cluster) === 'auto' ? members.filter((node) => !isUp(node)) : [];
+
 /** The phase that the cluster is to have now: the present one, or a step towards what is wanted. Pure. */
 export function nextPhase(view: View): Phase {
   const cluster = view.cluster();
-  if (cluster === undefined || !isEnabled('node-encryption', cluster)) return undefined;
+  if (cluster === undefined) return undefined;
   const [phase, members] = [cluster.NodeEncryption, membersOf(view)];
   const target = wantsEncryption(cluster, members) ? 'on' : undefined;
   if (phase === target || members.length === 1) return target;
   if (phase === undefined) return 'checking';
   const nodes = members.filter(isUp);
   if (nodesBehind(cluster, nodes).length > 0) return phase;
-  if (phase === 'checking' && target === 'on' && (nodes.length < 2 || !unconfirmedPaths(nodes).next().done))
-    return phase;
+  if (phase === 'checking' && target === 'on') {
+    const lacksNodes = nodes.length < 2 || awaitedDownNodes(cluster, members).length > 0;
+    if (lacksNodes || !unconfirmedPaths(nodes).next().done) return phase;
+  }
   return phases[phases.indexOf(phase) + (target === 'on' ? 1 : -1)];
 }

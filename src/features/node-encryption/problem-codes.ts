@@ -4,7 +4,7 @@ declare module '../../model/status/problem-codes.js' {
   interface ProblemCodes {
     // Node encryption: reference/networking.md#node-encryption
     /**
-     * Nodes with public addresses exchange traffic in clear text. This is only a note after `--node-encryption off`, and with older defaults.
+     * Nodes with public addresses exchange traffic in clear text. This is only a note after `--node-encryption off`.
      * @fix Run `shoal swarm update --node-encryption on`.
      */
     'node-traffic-unencrypted': 'problem';

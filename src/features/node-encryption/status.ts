@@ -1,6 +1,5 @@
 import { membersOf } from '../../manager/membership/rejoin.js';
 import { type FeatureStatus, newProblem } from '../../manager/status/judgement.js';
-import { isEnabled } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { dataPathPortOf } from '../../model/network/data-path.js';
 import {
@@ -18,6 +17,7 @@ import { wireGuardDevice } from '../../network/kernel/identifiers.js';
 import type { View } from '../../store/view.js';
 import { hasDirectPort } from './coverage.js';
 import {
+  awaitedDownNodes,
   cannotEncrypt,
   describeUnable,
   hasPublicAddress,
@@ -30,7 +30,7 @@ import type {} from './problem-codes.js';
 
 const paths_max = 6;
 
-/** A problem would make `shoal status` fail on a single server, in a cluster that has only been upgraded, or in one whose owner has decided. */
+/** A problem would make `shoal status` fail on a single server, or in a cluster whose owner has decided. */
 const isOnlyNoted = (view: View) =>
   membersOf(view).length === 1 ||
   (clusterSetting(nodeEncryptionLabel, view.cluster()) === 'off' && !view.cluster()?.NodeEncryption);
@@ -42,7 +42,7 @@ export const nodeEncryptionStatus = {
 
 function findProblems(view: View): Problem[] {
   const [cluster, members] = [view.cluster(), membersOf(view)];
-  if (cluster === undefined || !isEnabled('node-encryption', cluster)) return [];
+  if (cluster === undefined) return [];
   if (!cluster.NodeEncryption) return clearTextProblems(members);
   const [nodes, isWanted] = [members.filter(isUp), wantsEncryption(cluster, members)];
   const failed = nodes.filter((node) => isWanted && wireGuardProblemOf(node) !== '');
@@ -50,7 +50,9 @@ function findProblems(view: View): Problem[] {
     return failed.map((node) => failedProblem(cluster, node, members.length === 1));
   const behind = nodesBehind(cluster, nodes);
   if (behind.length > 0) return [waitingProblem(behind)];
-  return isWanted && !sendsEncrypted(cluster) ? [blockedProblem(cluster, nodes)] : [];
+  if (!isWanted || sendsEncrypted(cluster)) return [];
+  const down = awaitedDownNodes(cluster, members);
+  return [down.length > 0 ? downNodesProblem(down) : blockedProblem(cluster, nodes)];
 }
 
 /** The warning at deployment is missed if the second node or the encryption came later. */
@@ -74,6 +76,15 @@ const waitingProblem = (nodes: readonly Node[]): Problem =>
     Severity: 'warning',
     Message: `The switch of node encryption waits for ${abbreviatedNodeList(nodes)}`,
     Remedy: 'If this lasts, run "shoal network verify" there, and restart the Shoal daemon.',
+  });
+
+const downNodesProblem = (nodes: readonly Node[]): Problem =>
+  newProblem('node-encryption-blocked', '', {
+    Severity: 'warning',
+    Message: `Traffic between nodes is not encrypted yet: the check of the paths waits for ${abbreviatedNodeList(nodes)}`,
+    Details: 'A node that is down cannot be checked, and would be cut off on its return if it cannot use WireGuard.',
+    Remedy: 'Start or remove the nodes that are down, and encryption starts by itself. To start it without them:',
+    Command: encryptionCommand('on'),
   });
 
 function clearTextProblems(members: readonly Node[]): Problem[] {

@@ -2,7 +2,6 @@ import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
 import { mustListen } from '../../manager/reconcile/updates/expected-ports.js';
 import type { JudgedService } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
-import { settingOf } from '../../model/defaults/settings.js';
 import { httpPortsOfTask } from '../../model/service/http-backends.js';
 import { listenLabels } from '../../model/service/listen-labels.js';
 import type { Rollout } from '../../model/status/rollout.js';
@@ -14,7 +13,6 @@ import { wholeView } from '../../store/view.js';
 export function awaitRoutedPorts(found: Rollout, of: JudgedService): Rollout {
   const [{ service, now_ms }, view] = [of, wholeView(of.view)];
   if (!found.IsReached || !service.Release || isPaused(service.UpdateStatus)) return found;
-  if (settingOf('releases', view.cluster()) !== 'verified') return found;
   if (listenLabels.mode.read(service.Spec!.Labels) === 'off' || !mustListen(service, view.cluster())) return found;
   const running = [...view.tasksOfService(service.ID)].filter(
     (task) => isTaskWanted(task) && runsOnLiveNode(view, task),

@@ -5,7 +5,6 @@ const countRequests: LabelRow<'on' | 'off', never> = labelRow('shoal.lb.count-re
   help: 'Count requests at published ports and virtual IPs for "shoal top" and the dashboard, at some cost in throughput ("on", "off")',
   flag: 'count-requests',
   default: 'off',
-  level: 5,
   traffic: (labels) => (countRequests.read(labels) === 'on' ? countsTraffic() : undefined),
 });
 

@@ -1,8 +1,6 @@
 import type { NodeReading } from '../../manager/usage/node-reading.js';
-import { featureLevelOf } from '../../model/feature-level.js';
 import { abbreviatedList, nodeNameByID } from '../../model/node/node-names.js';
 import type { Counting } from './counting.js';
-import { usageLabels } from './labels.js';
 import type { RoundSummary } from './round-summary.js';
 
 /** Why figures of the summary's services are unknown or partial. `shown.nodeIDs`: the nodes whose own figures are shown too. */
@@ -37,8 +35,7 @@ export function explainMissingUsage(
   );
   warn(
     nodesWith(({ report }, id) => report && !report.Disk && shown.nodeIDs.has(id)),
-    (names) =>
-      `No disk usage from ${names}: Shoal there is older than 0.4.0, or cannot see the engine's data directory.`,
+    (names) => `No disk usage from ${names}: Shoal there cannot see the engine's data directory.`,
   );
   warn(
     [...services].filter(([id]) => !showsNodes && summary.hasUnsampledTasks(id)).map(([, { name }]) => name),
@@ -47,8 +44,7 @@ export function explainMissingUsage(
   if (!shown.hasRequests) return warnings;
   warn(
     nodesWith(({ report, traffic }, id) => report && !traffic && summary.countsRequests(id)),
-    (names) =>
-      `No request counts from ${names}: Shoal there is older than 0.4.0, has just started, or cannot read its counters.`,
+    (names) => `No request counts from ${names}: Shoal there has just started, or cannot read its counters.`,
   );
   warn(
     nodesWith(({ traffic = [] }) => [...traffic].some(([id, { Uncounted }]) => Uncounted > 0 && services.has(id))),
@@ -56,10 +52,7 @@ export function explainMissingUsage(
       `The kernel of ${names} cannot count requests at published ports and virtual IPs. HTTP routes are counted on any kernel.`,
   );
   const uncounted = servicesWith('lacksIngressPorts');
-  const advice =
-    featureLevelOf(view.cluster()) >= usageLabels.countRequests.level!
-      ? ` To count them, at some cost in throughput: shoal service update --count-requests on ${uncounted[0]}`
-      : '';
+  const advice = ` To count them, at some cost in throughput: shoal service update --count-requests on ${uncounted[0]}`;
   warn(uncounted, (names) => `Requests at the published ports of ${names} are not counted.${advice}`);
   warn(servicesWith('lacksHostPorts'), (names) => `Requests at the host-mode ports of ${names} cannot be counted.`);
   return warnings;

@@ -1,12 +1,12 @@
 import { ShoalError } from '../../model/errors.js';
-import { encryptionCommand, predatesWireGuard, wireGuardProblemOf } from '../../model/network/node-encryption.js';
+import { encryptionCommand, wireGuardProblemOf } from '../../model/network/node-encryption.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { JoinRequest } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { membersOf } from '../membership/rejoin.js';
 
 /** Throws `failed-precondition` if node encryption would cut the joining machine off from all others, or would wait for it for ever. */
-export function checkJoiningEncryption({ WireGuardProblem = predatesWireGuard }: JoinRequest, view: View): void {
+export function checkJoiningEncryption({ WireGuardProblem = '' }: JoinRequest, view: View): void {
   if (!view.cluster()?.NodeEncryption) return;
   const refusal = (who: string, problem: string, when: string) =>
     new ShoalError(

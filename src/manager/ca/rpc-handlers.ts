@@ -22,6 +22,7 @@ import { unaryHandler } from '../../security/grpc-calls.js';
 import type { Identity, IdentityOf } from '../../security/identity.js';
 import { verifyDeparture } from '../../security/join/former-node.js';
 import { isSameToken } from '../../security/join/tokens.js';
+import { outdatedBuildError } from '../dispatcher/sessions/node-build.js';
 import { checkJoiningAddress } from '../membership/joining-address.js';
 import { succeedNode } from '../membership/rejoin.js';
 import { retryOnConflict, updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
@@ -127,6 +128,8 @@ export function certificateAuthorityHandlers(options: CertificateAuthorityOption
     const view = await store.read();
     const cluster = initialisedCluster(view.cluster());
     const role = roleOfToken(Token, cluster);
+    // Every supported build sends it.
+    if (request.WireGuardProblem === undefined) throw outdatedBuildError('this machine', 'join again');
     checkJoiningEncryption(request, view);
     const verified = await verifyRequest(SigningRequestPEM); // before anything is written
     const PublicHost = Address ? await checkJoiningAddress(Address, source, view) : '';

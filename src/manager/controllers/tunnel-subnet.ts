@@ -1,11 +1,9 @@
-import { isEnabled } from '../../model/feature-level.js';
 import {
   currentTunnelSubnet,
-  legacyTunnelSubnet,
+  lastResortSubnet,
   requestedTunnelSubnet,
   tunnelSubnetCandidates,
 } from '../../model/network/tunnel-subnet.js';
-import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
 import type { Cluster, Node } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { tunnelCollision } from '../ipam/tunnel-collisions.js';
@@ -56,7 +54,7 @@ export interface TunnelSubnetPlan {
  */
 export function planTunnelSubnet(view: View, now: number): TunnelSubnetPlan {
   const cluster = view.cluster();
-  if (cluster === undefined || !isEnabled('tunnel-subnets', cluster)) return { notes: [] };
+  if (cluster === undefined) return { notes: [] };
   const current = currentTunnelSubnet(cluster);
   const { Next = '', Previous = [], Since = '' } = cluster.TunnelMigration ?? {};
   const nodes = [...view.list('Node')].filter(isUpAndDescribed);
@@ -68,16 +66,7 @@ export function planTunnelSubnet(view: View, now: number): TunnelSubnetPlan {
     return { TunnelSubnet, TunnelMigration: isOver ? null : TunnelMigration };
   };
 
-  const old = nodes.filter(({ Description }) => Description?.Tunnel === null);
-  const isLegacyNeeded = old.length > 0 && current !== legacyTunnelSubnet;
-  if (isLegacyNeeded && !Previous.includes(legacyTunnelSubnet)) {
-    return { change: change(current, { Next, Previous: [...Previous, legacyTunnelSubnet] }), notes };
-  }
   if (target.subnet !== current) {
-    if (old.length > 0) {
-      const message = `the tunnel subnet cannot move to ${target.subnet} (${target.reason}) before every node runs this version; older ones: ${abbreviatedList(old.map(nodeDisplayName))}`;
-      return { notes: [...notes, { level: 'warn', message }] };
-    }
     notes.push({
       level: 'info',
       message: `the tunnel subnet moves from ${current} to ${target.subnet}: ${target.reason}`,
@@ -98,9 +87,7 @@ export function planTunnelSubnet(view: View, now: number): TunnelSubnetPlan {
   const settled = Math.min(Date.parse(Since), now) + formerSubnetIdle_ms;
   if (now < settled) return { wakeAt: settled, notes };
   const left = Previous.filter((subnet) =>
-    subnet === legacyTunnelSubnet && old.length > 0
-      ? true
-      : nodes.some(({ Description }) => Description?.Tunnel?.InUse.includes(subnet)),
+    nodes.some(({ Description }) => Description?.Tunnel?.InUse.includes(subnet)),
   );
   return left.length === Previous.length ? { notes } : { change: change(current, { Previous: left, Since }), notes };
 }
@@ -115,15 +102,14 @@ function knows({ Description }: Node, subnet: string): boolean {
   return tunnel?.Absent === true || tunnel?.Subnets.includes(subnet) === true;
 }
 
-/** Nodes of older versions always use the legacy subnet. */
 function sendsFromSubnet({ Description }: Node, subnet: string): boolean {
   const tunnel = Description?.Tunnel;
-  return tunnel === null || tunnel?.Absent === true || tunnel?.Subnets[0] === subnet;
+  return tunnel?.Absent === true || tunnel?.Subnets[0] === subnet;
 }
 
 /**
- * The operator's choice; else the current subnet while nothing else uses it, then the first free candidate. The subnet of former versions is
- * left in any case, since VPNs use it. With the reason.
+ * The operator's choice; else the current subnet while nothing else uses it, then the first free candidate. `lastResortSubnet` is
+ * left in any case. With the reason.
  */
 function chooseSubnet(
   view: View,
@@ -133,8 +119,8 @@ function chooseSubnet(
   const requested = requestedTunnelSubnet(cluster.Spec?.Labels ?? {});
   const subnet = requested ?? current;
   const collision = tunnelCollision(subnet, view);
-  const isLegacy = requested === undefined && current === legacyTunnelSubnet;
-  if (collision === undefined && !isLegacy) return { subnet, reason: 'as requested' };
+  const isLastResort = requested === undefined && current === lastResortSubnet;
+  if (collision === undefined && !isLastResort) return { subnet, reason: 'as requested' };
   const reason = collision === undefined ? 'VPNs and clouds give out its addresses' : `${subnet} is also ${collision}`;
   const free = requested ?? tunnelSubnetCandidates.find((one) => tunnelCollision(one, view) === undefined);
   if (collision === undefined) return { subnet: free ?? subnet, reason };

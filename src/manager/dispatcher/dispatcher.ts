@@ -146,11 +146,7 @@ export class Dispatcher {
       heartbeat_ms,
       raftSilence_ms: (nodeID) => this.raftLiveness.silence_ms(nodeID),
       checkServing: () => this.checkServing(),
-      onOpen: (session, hello) => {
-        this.openSession(session);
-        this.statusReports.remember(session, hello);
-        this.statusReports.recordCommit(); // the level may have risen during the registration
-      },
+      onOpen: (session) => this.openSession(session),
       onMessage: (session, message) => this.handleMessage(session, message),
       onClose: (session) => this.endSession(session, undefined, true),
       onAbandoned: (session) => this.failureDetector.sessionEnded(session, true),
@@ -228,7 +224,7 @@ export class Dispatcher {
       if (stays(session)) session.send({ ManagerOutage: { Reason: why } });
       else this.endSession(session, new ShoalError('no-leader', why));
     }
-    this.statusReports.clear(new Set(this.nodeSessions.keys()));
+    this.statusReports.clear();
   }
 
   /** See ManagerBackend. None without a leader, which is the greater problem. */
@@ -326,7 +322,6 @@ export class Dispatcher {
     if (this.nodeSessions.get(session.nodeID)?.session !== session) return; // a newer one has replaced it
     this.nodeSessions.delete(session.nodeID);
     this.volumeReports.forget(session.nodeID);
-    this.statusReports.forget(session.nodeID);
     this.options.log.info('session ended', {
       node: session.nodeID,
       epoch: session.epoch,
@@ -366,7 +361,6 @@ export class Dispatcher {
     this.heartbeatPeriod.recordCommit();
     this.routes.recordCommit(commit);
     this.volumeReports.recordCommit(commit);
-    this.statusReports.recordCommit();
     let ends = false;
     for (const { kind, id, before, after } of commit.changes) {
       if (kind === 'Task') {

@@ -1,9 +1,9 @@
 import type { ServiceError } from '@grpc/grpc-js';
-import { settingOf } from '../../model/defaults/settings.js';
 import type { LogBatches } from '../../model/encoding/log-parser.js';
 import { serviceClient } from '../../model/encoding/rpc.js';
 import { ShoalError } from '../../model/errors.js';
-import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
+import { clusterSetting } from '../../model/labels/cluster-setting.js';
+import { diskLabels } from '../../model/node/disk-labels.js';
 import type { Cluster, LogBatch, LogRequestInit, Node } from '../../model/types.js';
 import { errorFromGRPC } from '../../security/grpc-calls.js';
 import type { NodeConnections } from '../runtime/node-connections.js';
@@ -12,10 +12,10 @@ const connectTimeout_ms = 5_000;
 /** A search or a followed log may rightly be silent, so only pings show that a node is lost. */
 const keepAlive = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 10_000 };
 
-export const searchesLogs = (node: Node): boolean => supportedLevelOf(node) >= levelOf('releases');
+export const searchesLogs = (_node: Node): boolean => true;
 
 export const archivesTaskLogs = (node: Node, cluster: Cluster | undefined): boolean =>
-  settingOf('log-archive', cluster) === 'on' && searchesLogs(node);
+  clusterSetting(diskLabels.logArchive, cluster) === 'on' && searchesLogs(node);
 
 /** See proto/logs.proto. Throws the node's error, or `unavailable`. */
 export async function* readNodeLog(

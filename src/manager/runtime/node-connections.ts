@@ -8,7 +8,6 @@ import type { AnnouncingDialer } from '../../security/identity.js';
 import type { View } from '../../store/view.js';
 import type { ManagerAddress } from '../dispatcher/publishing/managers.js';
 import { openEngineTunnel } from '../engine-tunnel/client.js';
-import { withLegacyReports } from '../usage/legacy-load.js';
 import { openNodeUsage } from '../usage/node-usage-client.js';
 import { UsageMonitor, type UsageWatcher } from '../usage/usage-monitor.js';
 
@@ -42,8 +41,7 @@ export class NodeConnections {
 
   readonly dialAddress = (address: string) => this.options.dialAddress?.(address) ?? address;
   readonly connectUsage = (node: Node) => openNodeUsage(this.endpointOf(node));
-  readonly connectLoad = (node: Node) =>
-    withLegacyReports(this.connectUsage(node), this.view, () => this.connectEngineOf(node));
+  readonly connectLoad = this.connectUsage;
 
   /** A byte stream to the Docker Engine API of any node of the cluster. Throws `unavailable` when it cannot be reached. */
   async connectEngineOf(node: Node): Promise<Duplex> {

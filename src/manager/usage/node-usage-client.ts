@@ -5,7 +5,7 @@ import { errorFromGRPC } from '../../security/grpc-calls.js';
 
 /** Reads again and again how busy a node is, over one connection. */
 export interface NodeUsageSource {
-  /** Throws `unavailable` when the node cannot be reached, `unknown-method` when its version does not report usage. */
+  /** Throws `unavailable` when the node cannot be reached. */
   read(request: NodeUsageRequestInit): Promise<NodeUsageReport>;
   close(): void;
 }

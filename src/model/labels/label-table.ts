@@ -1,15 +1,11 @@
 import * as featureLabels from '../../features/labels.js';
 import { maskedLabel, maskedVolumeLabel } from '../access/masked-settings.js';
-import { firewallMatchLabel } from '../network/firewall-match.js';
 import { nodeEncryptionLabel } from '../network/node-encryption.js';
-import { outboundProxyLabel } from '../network/outbound-proxy-label.js';
 import { proxySubnetLabel } from '../network/proxy-subnet.js';
 import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
 import { diskLabels } from '../node/disk-labels.js';
-import { adaptiveHeartbeatLabel } from '../node/heartbeat-labels.js';
-import { imageLookupLabel } from '../node/image-reports.js';
 import { massSilenceLabels } from '../node/mass-silence-labels.js';
 import { holdLabels } from '../service/connection-hold.js';
 import { containerOptions } from '../service/container-options/container-options.js';
@@ -49,21 +45,17 @@ export const labelTable: readonly LabelRow[] = [
   volumeLossLabel,
   unpinnedLabel,
   ...Object.values(projectLabels),
-  firewallMatchLabel,
   nodeEncryptionLabel,
   proxySubnetLabel,
   taskPortsLabel,
   localRestartsLabel,
-  imageLookupLabel,
   ...Object.values(diskLabels),
-  adaptiveHeartbeatLabel,
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),
   ...containerOptions,
   ...networkOptionLabels,
   allowPrivilegedLabel,
   acceptedLimitationLabel,
   tunnelSubnetLabel,
-  outboundProxyLabel,
   ownLabel('shoal.takeover', 'service', 'The data needed to roll back an unconfirmed takeover'),
   ownLabel('shoal.spec.hash', 'container', "The specification that a task's container was created from"),
   ownLabel('shoal.routed-ports', 'container', "The ports for HTTP routes that a task's container was created with"),

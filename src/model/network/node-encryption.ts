@@ -9,7 +9,6 @@ export const nodeEncryptionLabel = labelRow('shoal.node-encryption', oneOf('on',
   default: 'auto',
   help: 'Encrypt all traffic between nodes with WireGuard: "on", "off", or "auto" to turn it on once a node has a public address',
   guide: 'networking.md#encrypt-traffic-between-nodes',
-  level: 6,
 });
 
 const nonPublicBlocks = parseBlocks([
@@ -36,11 +35,9 @@ export function wireGuardKeyOf({ Description }: Pick<Node, 'Description'>): stri
   return /^[A-Za-z\d+/]{42}[AEIMQUYcgkosw048]=$/.test(key) ? key : undefined;
 }
 
-export const predatesWireGuard = 'it runs Shoal 0.4 or older';
-
 /** Why the node cannot encrypt; '' if no reason is known. */
 export function wireGuardProblemOf({ Description }: Node): string {
-  return Description === null ? '' : (Description.WireGuard?.Problem ?? predatesWireGuard);
+  return Description?.WireGuard?.Problem ?? '';
 }
 
 export const encryptionCommand = (value: 'on' | 'off') => `shoal swarm update --node-encryption ${value}`;

@@ -1,9 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import { unescape as percentDecoded } from 'node:querystring';
 import { ShoalError } from '../errors.js';
-import { clusterSetting } from '../labels/cluster-setting.js';
-import type { Cluster, Node } from '../types.js';
-import { outboundProxyLabel } from './outbound-proxy-label.js';
+import type { Node } from '../types.js';
 import { isRoutable } from './routable.js';
 
 // Chooses the HTTP proxy for a URL by the rules of Go, which Docker and restic follow too.
@@ -49,12 +47,12 @@ export function isMachineLocal(url: URL): boolean {
   return isIP(host) ? !isRoutable(host) : /(?:^|\.)localhost\.?$/.test(host);
 }
 
-/** Whether the cluster's settings let a request use the daemon's proxy. Requests to its own nodes never do. */
-export function clusterAllowsProxy(target: URL, cluster: Cluster | undefined, nodes: Iterable<Node>): boolean {
+/** Requests to the cluster's own nodes never use the daemon's proxy. */
+export function clusterAllowsProxy(target: URL, _cluster: unknown, nodes: Iterable<Node>): boolean {
   const host = bareHostOf(target);
   const isTarget = ({ Description, Status }: Node) =>
     Description?.Hostname.toLowerCase() === host || isInRange(host, Status?.Addr ?? '');
-  return clusterSetting(outboundProxyLabel, cluster) === 'environment' && ![...nodes].some(isTarget);
+  return ![...nodes].some(isTarget);
 }
 
 function matchesNoProxy(target: URL, entry: string): boolean {

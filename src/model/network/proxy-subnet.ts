@@ -22,7 +22,6 @@ export const proxySubnetLabel = labelRow('shoal.http.proxy-subnet', parseSubnet,
   help: 'Private /24 subnet from which the HTTP proxy connects to tasks, or "off" to connect from node IP addresses',
   example: '192.168.83.0/24',
   guide: 'https.md#get-the-real-client-ip',
-  level: 5,
 });
 
 /** Undefined while the setting is off. */

@@ -9,8 +9,8 @@ import { type AddressBlock, formatBlock, overlap, parseBlocks, parseCIDR, prefix
 /** fd53:686f:616c::/48, a unique local prefix (RFC 4193) whose forty bits spell "Shoal". Not parsed: the first IPv6 address would cost commands 5 ms. */
 export const tunnelBlock6: AddressBlock = { first: 0xfd53_686f_616cn << 80n, bits: 48 };
 
-/** The subnet of clusters that were initialised before it could be chosen. Tailscale, WARP and some clouds use addresses of it. */
-export const legacyTunnelSubnet = '100.96.0.0/14';
+/** Tailscale, WARP and some clouds use addresses of it, so a cluster leaves it as soon as another candidate is free. */
+export const lastResortSubnet = '100.96.0.0/14';
 
 /** 32 less 16 bits for the number of a node and 2 for four kinds of addresses: plain, encrypted, and two for pairs of nodes. */
 const prefix = 14;
@@ -25,7 +25,7 @@ export const tunnelSubnetCandidates: readonly string[] = [
   '172.24.0.0/14',
   '100.120.0.0/14',
   '243.52.0.0/14',
-  legacyTunnelSubnet,
+  lastResortSubnet,
 ];
 
 export const tunnelSubnetLabel = labelRow('shoal.tunnel.subnet', checkTunnelSubnet, {
@@ -37,12 +37,12 @@ export const tunnelSubnetLabel = labelRow('shoal.tunnel.subnet', checkTunnelSubn
   guide: '../reference/networking.md#tunnel-subnet',
 });
 
-/** The subnet that nodes send from. */
+/** The subnet that nodes send from. A manager serves nodes even before a migration has stored it. */
 export function currentTunnelSubnet(cluster: Pick<Cluster, 'TunnelSubnet'> | undefined): string {
-  return cluster?.TunnelSubnet || legacyTunnelSubnet;
+  return cluster?.TunnelSubnet || lastResortSubnet;
 }
 
-/** The cluster as the API shows it: with the subnet also where that is the legacy default. */
+/** The cluster as the API shows it: with the subnet also where none is stored. */
 export function withTunnelSubnet(cluster: Cluster): Cluster {
   return { ...cluster, TunnelSubnet: currentTunnelSubnet(cluster) };
 }

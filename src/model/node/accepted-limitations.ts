@@ -10,5 +10,4 @@ export const acceptedLimitationLabel = labelRow(acceptLabelOf('LIMITATION'), one
   pattern: new RegExp(`^shoal\\.accept\\.(?:${[...limitationTable.keys()].join('|')})$`),
   help: 'Accept a limitation of the node, and hide it from "shoal status"',
   guide: '../reference/limitations.md',
-  level: 5,
 });

@@ -1,5 +1,3 @@
-import { overrideOf } from '../defaults/settings.js';
-import { adoptCommand, defaultsVersionOf, newestDefaults } from '../defaults/versions.js';
 import { isAutoscaled, scaleLabelNames } from '../service/autoscaling.js';
 import { canaryPolicyOf } from '../service/canary-policy.js';
 import { ingressPortKeys } from '../service/published-ports.js';
@@ -112,14 +110,11 @@ const rows = {
     fix: "Run the daemon as root, with nftables, iproute2 and an IPv4 advertise address. Until then, allow TCP and UDP 32768-65535 only between nodes in your provider's firewall.",
     affects: publishesPorts,
   },
+  // Only nodes of the previous release report it, during an upgrade.
   'task-ports-exposed': {
     effect:
       'has tasks that anyone can reach at a port from 32768 up, bypassing firewall rules for their published ports',
-    fix: 'Make sure that the cluster has --task-ports closed, then adopt the newest defaults once all nodes are upgraded. That replaces the affected tasks with the same images, or says why it cannot do so safely.',
-    command: (_name, cluster) =>
-      overrideOf('task-ports', cluster?.Spec?.Labels) === 'open'
-        ? 'shoal swarm update --task-ports closed'
-        : `${adoptCommand}${defaultsVersionOf(cluster) === newestDefaults ? ' --yes' : ''}`,
+    fix: 'Upgrade Shoal on the node. It then closes these ports, and restarts no task.',
     affects: isNamedService,
     isLocal: true,
   },

@@ -1,7 +1,7 @@
 import { labelRow } from '../labels/label-row.js';
 import { durationFrom, expecting } from '../labels/label-values.js';
 
-const shared = { on: 'cluster', guide: '../reference/failures.md#most-nodes-are-unreachable', level: 5 } as const;
+const shared = { on: 'cluster', guide: '../reference/failures.md#most-nodes-are-unreachable' } as const;
 const example = '2030-01-31T12:00:00.000Z';
 
 const startTime = expecting(`the time that "shoal status" shows, such as ${example}`, (text) =>

@@ -26,7 +26,7 @@ export const streamsOf = (taskID: string): string => taskID + streamsSuffix;
 
 export const drainingTaskOf = (entry: string): string => entry.replace(streamsSuffix, '');
 
-/** What a node reports: all tasks by id, which is all that a manager of 0.4.0 reads, and `streamsOf` those without requests. */
+/** What a node reports: all tasks by id, and `streamsOf` those without requests. */
 export function drainReportOf(entries: readonly string[]): string[] {
   const all = new Set(entries);
   return [...new Set(entries.map(drainingTaskOf))].flatMap((id) => (all.has(id) ? id : [id, streamsOf(id)]));

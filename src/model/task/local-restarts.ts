@@ -11,7 +11,6 @@ export const localRestartsLabel = labelRow('shoal.local-restarts', oneOf('on', '
   default: 'on',
   help: 'Let nodes restart crashed tasks while no manager is reachable ("on" or "off")',
   guide: 'high-availability.md#nodes-without-a-manager',
-  level: 5,
 });
 
 export const restartsLocally = (cluster: Cluster | undefined): boolean =>

@@ -7,7 +7,7 @@ import { DnsServer } from './dns-server.js';
 import { Forwarder } from './forwarder.js';
 import { InterimRelay } from './interim-relay.js';
 import type { InterimRecords, InterimTask } from './interim-server.js';
-import { dnsPort, systemNameservers } from './resolv-conf.js';
+import { systemNameservers } from './resolv-conf.js';
 
 // A program of its own, which a daemon starts before it ends: it answers containers' DNS queries, with the records as they were then, until the next
 // daemon does.
@@ -15,7 +15,7 @@ import { dnsPort, systemNameservers } from './resolv-conf.js';
 /** The next daemon has the answers to queries that still wait. */
 const relayEnd_ms = 1_000;
 
-async function answer({ topology, networks, clients = [], port = dnsPort }: InterimRecords): Promise<void> {
+async function answer({ topology, networks, clients, port }: InterimRecords): Promise<void> {
   const forwarder = new Forwarder({ nameservers: systemNameservers, clock, random });
   const server = new DnsServer({ forwarder, clock, log: createLogger({ silent: true }), port, isInterim: true });
   for (const client of clients) server.clients.set(client);

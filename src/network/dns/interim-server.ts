@@ -11,9 +11,8 @@ export interface InterimRecords {
   topology: NetworkTopology;
   /** The networks that have a gateway on this node. */
   networks: readonly Network[];
-  /** Daemons of version 0.2.0, which start this program after their files were replaced, pass neither of these, and listen on port 53. */
-  clients?: readonly LocalClient[];
-  port?: number;
+  clients: readonly LocalClient[];
+  port: number;
 }
 
 /** Without records, queries to the gateways wait for the next daemon. */

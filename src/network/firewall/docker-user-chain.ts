@@ -53,7 +53,7 @@ export class DockerUserChain {
   }
 
   /** Adds the rule where it is needed and missing. Never throws: it is called periodically. */
-  async ensureAccepted(matchesPublishedPort = false): Promise<void> {
+  async ensureAccepted(): Promise<void> {
     const isFull = this.scans % scansPerFullScan === 0;
     this.scans += 1;
     if (isFull) this.missing.clear();
@@ -62,7 +62,7 @@ export class DockerUserChain {
     for (const rules of this.variants) {
       if (!rules.isInUse || this.missing.has(rules)) continue;
       try {
-        chains.push(await rules.acceptMarked(matchesPublishedPort));
+        chains.push(await rules.acceptMarked());
       } catch (error) {
         const warning = (await this.mayBlock(rules)) ? await this.describe(rules, messageOf(error)) : '';
         ((await rules.isAvailable()) ? failed : this.missing).set(rules, warning);

@@ -11,8 +11,8 @@ import type { Rulesets } from '../tools/nft-tables.js';
 /** Where Swarm sends clients of published ports, with the default address pools. Rules such as ufw-docker's rely on a private address. */
 export const swarmIngress = { address: '172.18.0.2', device: 'docker_gwbridge' };
 
-/** The cluster's setting, or `unsupported` on a node that cannot rewrite packets, where rules see the task's port. */
-export type FirewallMatch = 'published-port' | 'task-port' | 'unsupported';
+/** What rules in DOCKER-USER see: `unsupported` on a node that cannot rewrite packets, where rules see the task's port. */
+export type FirewallMatch = 'published-port' | 'unsupported';
 
 export const fromClient = `ct direction original ${ourConnections(0, virtualIPFlag + nodeNumberMask)}`;
 const exempt = `meta mark set ${formatMark(exemptMark)}`;

@@ -107,11 +107,7 @@ function bypassReason(chains: readonly Chain[], range: PortRange, at: Interface,
         );
       if (isRefused(match === 'published-port')) continue;
       if (!isRefused(true)) return reason('clients', 'remove its match on the output interface');
-      if (match === 'unsupported') return reason('clients', 'match the port with --ctorigdstport, and no destination');
-      return reason(
-        'clients',
-        'run "shoal swarm update --firewall-match published-port --confirm firewall-match" on a manager',
-      );
+      return reason('clients', 'match the port with --ctorigdstport, and no destination');
     }
     if (familyOf(client[0]) !== family && isBan(drop)) continue;
     const addresses = familyOf(client[0]) === family ? client : anyClient[family];

@@ -1,7 +1,7 @@
 import { requiresEncryption, sendsEncrypted } from '../../model/network/node-encryption.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
 import type { NetworkPeer, Route } from '../../model/types.js';
-import type { ShadowedPorts } from '../data-plane.js';
+import type { BoundPorts, ShadowedPorts } from '../data-plane.js';
 import { encryptedPort } from '../encryption/encrypting-peers.js';
 import {
   acceptMark,
@@ -40,7 +40,8 @@ import { startupGraceElements } from './transitions/startup-grace.js';
 //     apart         gives connections of each peer a connection tracking zone of their own
 //     arriving      marks connections from the tunnel with the number of the node that they came through
 //     prerouting    marks those that bypass the tunnel; then map `inside` (or `inside_tunnel`) sets the destination to the container (local-dnat.ts)
-//                   So it does at the node's own address (`unbound_ports`), but only for other nodes: some have no tunnel, or an older version
+//                   So it does at the node's own address (`unbound_ports`), but only for other nodes: some have no tunnel.
+//                   Where the engine has bound such a port (`bound_ports`), `arriving` has dropped all other clients
 //     arriving, answering   send replies back through the node with that number (reply-routing.ts)
 //   While endpoints change
 //     starting, ending      startup grace, and closing of kept HTTP connections (transitions/)
@@ -65,6 +66,8 @@ export interface IngressConfig {
   isReceiveOnly?: boolean;
   /** Set `shadowed`. */
   shadowed?: ShadowedPorts;
+  /** Set `bound_ports`. */
+  boundPorts?: BoundPorts;
   /** Destinations that recently came into rotation, from `StartupGrace`. */
   starting: ReadonlySet<string>;
   /** Destinations that recently left rotation, from `KeepAliveClose`. */
@@ -117,7 +120,8 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     inside: mapOf(containerByPort, ingress.localDnat),
     inside_tunnel: mapOf(containerByPort, ingress.tunnelOnlyDnat ?? new Map<string, string>()),
     unbound_ports: setOf('inet_proto . inet_service', unboundPorts(ingress)),
-    shadowed: setOf('ipv4_addr . inet_proto . inet_service', shadowedPorts(ingress)),
+    shadowed: setOf('ipv4_addr . inet_proto . inet_service', portsAtAddresses(ingress.shadowed ?? [])),
+    bound_ports: setOf('ipv4_addr . inet_proto . inet_service', boundPorts(ingress)),
     /** For packets from the tunnel: connection mark by MAC address of the sending node. */
     marks: mapOf(
       'type ether_addr : mark',
@@ -172,8 +176,13 @@ function unboundPorts({ routes, otherRoutes = [], containerPorts = [] }: Ingress
   return ports;
 }
 
-function shadowedPorts({ shadowed }: IngressConfig): Map<string, string> {
-  return new Map([...(shadowed ?? [])].map(([id, address]) => [`${address} . ${id.replace('/', ' . ')}`, '']));
+function portsAtAddresses(ports: Iterable<[id: string, address: string]>): Map<string, string> {
+  return new Map([...ports].map(([id, address]) => [`${address} . ${id.replace('/', ' . ')}`, '']));
+}
+
+/** Clients of a shadowed port belong to the service that publishes it. */
+function boundPorts({ boundPorts: ports, shadowed }: IngressConfig): Map<string, string> {
+  return portsAtAddresses([...(ports ?? [])].filter(([id]) => !shadowed?.has(id)));
 }
 
 /** Of the containers that local DNAT leads to. */
@@ -265,6 +274,9 @@ export function ingressChains(
   const toContainer = `${dnat} to meta l4proto . th dport map`;
   // With this node's own number, for which there is no reply table: another node has chosen the task, and has counted the connection.
   const unbound = `fib daddr type local meta l4proto . th dport @unbound_ports ct mark set ${formatMark(acceptMark + (self?.Number ?? 0))} ${toContainer} @inside`;
+  // Before any NAT, so that it holds for the engine's rules and for its docker-proxy alike.
+  const outsiders = requiresEncryption(self) ? 'iifname != "lo"' : 'iifname != "lo" ip saddr != @nodes';
+  const closeBound = `ct state new ip daddr . meta l4proto . th dport @bound_ports ${outsiders} drop`;
   return {
     /** One client may reach one task through two nodes from the same port: a zone of connection tracking for each node keeps them apart. */
     apart: {
@@ -293,7 +305,7 @@ export function ingressChains(
     },
     arriving: {
       hook: 'type filter hook prerouting priority -150; policy accept',
-      rules: [`iifname "${tunnelDevice}" jump tunnelled`, ...directRouting.arriving, replyThroughPeer],
+      rules: [closeBound, `iifname "${tunnelDevice}" jump tunnelled`, ...directRouting.arriving, replyThroughPeer],
     },
     tunnelled: {
       hook: '',

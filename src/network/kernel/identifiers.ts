@@ -3,7 +3,7 @@ import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { blockWithPrefix, formatBlock, formatIP, parseCIDR, parseIP } from '../../model/network/ip.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
 import { segmentsOf } from '../../model/network/subnets.js';
-import { legacyTunnelSubnet, tunnelBlock6 } from '../../model/network/tunnel-subnet.js';
+import { tunnelBlock6 } from '../../model/network/tunnel-subnet.js';
 import type { Network, NetworkPeer } from '../../model/types.js';
 
 // Names, marks and addresses of Shoal's objects in the kernel: devices, tables, routes. Objects with these names are kept in sync, and removed
@@ -120,26 +120,21 @@ export function isEngineBridge(device: string): boolean {
 /** The fields of a node that determine its tunnel addresses. */
 export type TunnelNode = Pick<NetworkPeer, 'Number' | 'TunnelSubnets'>;
 
-/** The tunnel subnets in which a node has addresses; others send to the one in the first. Former versions have only the legacy one. */
-export function peerTunnelSubnets({ TunnelSubnets: subnets }: Pick<NetworkPeer, 'TunnelSubnets'>): readonly string[] {
-  return subnets.length === 0 ? [legacyTunnelSubnet] : subnets;
-}
-
 const bases = new Map<string, bigint>();
 
 /** The first address of a subnet. Cached: there are few subnets, and many addresses in them. */
 function baseOf(subnet: string): bigint {
-  return getOrAdd(bases, subnet, () => (parseCIDR(subnet) ?? parseCIDR(legacyTunnelSubnet)!).block.first);
+  return getOrAdd(bases, subnet, () => parseCIDR(subnet)!.block.first);
 }
 
 /** The tunnel address to which other nodes send. It contains the node's number, which has 16 bits. */
 export function tunnelAddress(node: TunnelNode, tunnel = plainTunnel): string {
-  return tunnelAddressIn(peerTunnelSubnets(node)[0]!, node, tunnel);
+  return tunnelAddressIn(node.TunnelSubnets[0]!, node, tunnel);
 }
 
 /** All of a node's tunnel addresses, beginning with `tunnelAddress`. */
 export function tunnelAddresses(node: TunnelNode, tunnel = plainTunnel): string[] {
-  return peerTunnelSubnets(node).map((subnet) => tunnelAddressIn(subnet, node, tunnel));
+  return node.TunnelSubnets.map((subnet) => tunnelAddressIn(subnet, node, tunnel));
 }
 
 function tunnelAddressIn(subnet: string, { Number: number }: TunnelNode, { offset }: Tunnel): string {
@@ -163,7 +158,7 @@ export function tunnelAddress6(nodeNumber: number, { offset } = plainTunnel): st
 const pairOffset = { traffic: 0x20000, probe: 0x30000 };
 /** The node's subnets for pair addresses (traffic). */
 export function peerPairSubnets(node: TunnelNode): string[] {
-  return peerTunnelSubnets(node).map((subnet) =>
+  return node.TunnelSubnets.map((subnet) =>
     formatBlock(blockWithPrefix(baseOf(subnet) + BigInt(pairOffset.traffic), 16)),
   );
 }
@@ -191,10 +186,10 @@ export function peerPairAddresses(
   other: TunnelNode,
   use: keyof typeof pairOffset = 'traffic',
 ): string[] {
-  const known = peerTunnelSubnets(one);
-  return peerTunnelSubnets(other)
-    .filter((subnet) => known.includes(subnet))
-    .map((subnet) => formatIP(baseOf(subnet) + BigInt(pairOffset[use] + (one.Number ^ other.Number))));
+  const known = one.TunnelSubnets;
+  return other.TunnelSubnets.filter((subnet) => known.includes(subnet)).map((subnet) =>
+    formatIP(baseOf(subnet) + BigInt(pairOffset[use] + (one.Number ^ other.Number))),
+  );
 }
 
 /** A node's hardware address on the tunnel; locally administered (bit 1 of the first byte). */

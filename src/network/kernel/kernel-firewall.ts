@@ -1,7 +1,6 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import type { Runtime } from '../../model/runtime.js';
-import type { NetworkPeer } from '../../model/types.js';
 import { DockerUserChain } from '../firewall/docker-user-chain.js';
 import { type FirewallMatch, withDockerUserRules } from '../firewall/docker-user-rules.js';
 import type { KernelTools } from '../tools/kernel-tools.js';
@@ -28,8 +27,8 @@ export class KernelFirewall {
   private readonly restorer: TableRestorer;
   private readonly dockerUserChain: DockerUserChain;
   private readonly dockerUserChain6: DockerUserChain;
-  /** The cluster's setting `shoal.firewall.match`; undefined while there are no rules. */
-  private matchesPublishedPort: boolean | undefined;
+  /** False while there are no rules. */
+  private isConfigured = false;
 
   constructor(private readonly options: KernelFirewallOptions) {
     const { tools, clock, log, supportsIPv6, runExclusively } = options;
@@ -53,19 +52,18 @@ export class KernelFirewall {
 
   /** What rules in DOCKER-USER see on this node. */
   get match(): FirewallMatch | undefined {
-    if (this.matchesPublishedPort === undefined) return undefined;
-    if (!this.dockerUserChain.precedesEngine) return 'unsupported';
-    return this.matchesPublishedPort ? 'published-port' : 'task-port';
+    if (!this.isConfigured) return undefined;
+    return this.dockerUserChain.precedesEngine ? 'published-port' : 'unsupported';
   }
 
-  /** Takes the cluster's setting from this node's peer entry. The rules of iptables come first: rewritten packets would not pass the engine's. */
-  async configure(self: NetworkPeer | undefined): Promise<void> {
-    const before = this.matchesPublishedPort;
-    this.matchesPublishedPort = self?.FirewallMatchesPublishedPort ?? false;
-    if (this.matchesPublishedPort && !before) await this.dockerUserChain.ensureAccepted(true);
+  /** The rules of iptables come first: rewritten packets would not pass the engine's. */
+  async configure(): Promise<void> {
+    if (this.isConfigured) return;
+    this.isConfigured = true;
+    await this.dockerUserChain.ensureAccepted();
   }
 
-  /** Adds the chains of docker-user-rules.ts, if the cluster's setting asks for them. */
+  /** Adds the chains of docker-user-rules.ts, if this node can rewrite packets. */
   withDockerUserRules(rules: Rulesets, balancesPorts: boolean): Rulesets {
     return this.match === 'published-port' ? withDockerUserRules(rules, balancesPorts) : rules;
   }
@@ -78,7 +76,7 @@ export class KernelFirewall {
   /** Lets our packets through the firewalls of the host and the engine. Never throws. */
   async ensureAccepted(hasIPv6Networks: boolean): Promise<void> {
     const chains = [this.dockerUserChain, ...(hasIPv6Networks ? [this.dockerUserChain6] : [])];
-    for (const chain of chains) await chain.ensureAccepted(this.matchesPublishedPort);
+    for (const chain of chains) await chain.ensureAccepted();
     const problems = new Set(chains.flatMap(({ problem }) => problem || []));
     this.options.limitations?.set('engine-firewall', [...problems].join('; '));
   }
@@ -111,7 +109,7 @@ export class KernelFirewall {
 
   async remove(): Promise<void> {
     this.stopRestoring();
-    this.matchesPublishedPort = undefined;
+    this.isConfigured = false;
     this.options.limitations?.set('engine-firewall', undefined);
     await this.tables.remove();
     await this.policies.remove();

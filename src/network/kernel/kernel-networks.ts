@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../model/errors.js';
 import { restartWindow_ms } from '../../model/node/restart-window.js';
 import type { DataPathKey, Network, Route, TaskAddress } from '../../model/types.js';
-import type { ShadowedPorts } from '../data-plane.js';
+import type { BoundPorts, ShadowedPorts } from '../data-plane.js';
 import type { Diversion } from '../dns/local-clients.js';
 import { needsTunnel } from '../overlay/desired-tunnels.js';
 import { TunnelSubnetReport } from '../overlay/tunnel-subnet-report.js';
@@ -96,6 +96,12 @@ export class KernelNetworks {
   /** Leads these DNS queries, and no others, to the daemon. Resolves as `apply` does. */
   divertQueries(diversions: readonly Diversion[]): Promise<void> {
     this.state.diversions = diversions;
+    return this.syncLoop.request('changes');
+  }
+
+  /** Closes these ports, and no others, to clients that are not nodes. Resolves as `apply` does. */
+  closeBoundPorts(ports: BoundPorts): Promise<void> {
+    this.state.boundPorts = ports;
     return this.syncLoop.request('changes');
   }
 

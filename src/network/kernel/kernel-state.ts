@@ -3,7 +3,7 @@ import { ShoalError } from '../../model/errors.js';
 import { hasIPv6 } from '../../model/network/subnets.js';
 import type { NodeLimitations } from '../../model/node/node-limitations.js';
 import type { Network, Route } from '../../model/types.js';
-import type { ShadowedPorts } from '../data-plane.js';
+import type { BoundPorts, ShadowedPorts } from '../data-plane.js';
 import type { Diversion } from '../dns/local-clients.js';
 import { EncryptedOverlay, type OverlayInputs } from '../encryption/encrypted-overlay.js';
 import type { Encryption } from '../encryption/encryption.js';
@@ -68,6 +68,7 @@ export class KernelState {
   /** Routes whose ports only other nodes publish; tasks here may serve them. */
   remoteRoutes: readonly Route[] = [];
   shadowed: ShadowedPorts = new Map();
+  boundPorts: BoundPorts = new Map();
   diversions: readonly Diversion[] = [];
   externalAddresses: ReadonlyMap<string, string> = new Map();
   hasInternalHosts = false;
@@ -153,7 +154,7 @@ export class KernelState {
   /** Decides what the kernel is to have. `applyRules` and `applyTunnels` follow. */
   async plan(topology: NetworkTopology, observed: ObservedState) {
     const { nodeID, directRouting } = this.options;
-    await this.firewall.configure(topology.peers.get(nodeID));
+    await this.firewall.configure();
     this.lastState = observed;
     this.localDnat.update([...this.routes, ...this.remoteRoutes]);
     this.localDnatMaps = this.localDnat.current;
@@ -203,6 +204,7 @@ export class KernelState {
       otherRoutes: this.remoteRoutes,
       ...this.localDnatMaps,
       shadowed: this.shadowed,
+      boundPorts: this.boundPorts,
       direct: directRouting?.current,
       hasLongOffsets: ingress?.hasLongOffsets,
       ...this.transitions.current,

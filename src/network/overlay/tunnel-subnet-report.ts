@@ -2,7 +2,6 @@ import type { NodeTunnel } from '../../model/types.js';
 import {
   encryptedTunnel,
   peerPairAddresses,
-  peerTunnelSubnets,
   plainTunnel,
   type TunnelNode,
   tunnelAddresses,
@@ -31,7 +30,7 @@ export class TunnelSubnetReport {
   async update({ peers }: Pick<NetworkTopology, 'peers'>): Promise<void> {
     const self = peers.get(this.nodeID);
     if (self === undefined) return;
-    const Subnets = [...peerTunnelSubnets(self)];
+    const Subnets = [...self.TunnelSubnets];
     const others = Subnets.slice(1);
     const InUse = others.length === 0 ? [] : await subnetsInUse(others, self, peers.values(), this.tools);
     this.set({ Subnets, InUse, Absent: false });

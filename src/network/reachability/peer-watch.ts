@@ -206,15 +206,15 @@ export class PeerWatch {
   }
 
   private check(id: string, peer: WatchedPeer): void {
-    const { probe, witness, passesFirewall } = peer.path;
+    const { probe, witness, isTunnelled } = peer.path;
     // A tunnel that has worked must go on working, so the witness is asked through it.
-    const isInside = passesFirewall && peer.hasAnswered;
+    const isInside = isTunnelled && peer.hasAnswered;
     const path = { probe, witness: isInside ? witness && { ...probe, port: witness.port } : witness };
     peer.round = this.round;
     this.options.metrics?.child('peers').count('checks_total');
     peer.cancel = checkPeer(path, this.options, (result) => {
       peer.cancel = undefined;
-      const isTunnelBlocked = passesFirewall && !isInside && result === 'witnessed' && peer.result === result;
+      const isTunnelBlocked = isTunnelled && !isInside && result === 'witnessed' && peer.result === result;
       peer.result = result;
       peer.hasAnswered ||= result === 'answered';
       if (result === 'answered' || result === 'witnessed') this.setUnreachable(id, peer, false);

@@ -147,7 +147,7 @@ export class TaskWatch {
         peer.isReporting &&= end === 'busy';
         peer.dueRound =
           this.round + (end === 'busy' ? busyRounds : exponentialDelay(++peer.failures, 1, retryRounds_max));
-        if (end !== 'refused') return; // an older version, or a firewall: its tasks stay as they were
+        if (end !== 'refused') return; // perhaps a firewall: its tasks stay as they were
         peer.refusedSinceRound ??= this.round;
         if (this.round - peer.refusedSinceRound >= daemonRestartRounds) this.record(id, undefined);
       },

@@ -18,9 +18,8 @@ export interface ProbeTarget {
 export interface PeerPath {
   /** The peer's address, as owners know it. */
   address: string;
+  /** In the tunnel, the peer answers the probe whatever its firewall says. */
   isTunnelled: boolean;
-  /** Whether the peer is known to answer the probe whatever its firewall says. */
-  passesFirewall: boolean;
   /** A closed port on the path that the traffic takes. */
   probe: ProbeTarget;
   /** The peer's cluster port, which firewalls must leave open; undefined if the managers do not name it. */
@@ -49,8 +48,7 @@ export function watchedPeers(
     const peer = peers.get(id);
     if (self === undefined || peer === undefined || peer === self || paths.get(id)?.isTunnelled) return;
     const probe = { host: tunnelAddress(peer), port: peerProbePort.tunnel, from: tunnelAddress(self) };
-    const passesFirewall = peer.ClusterAddress !== undefined && !peer.MayDropProbes; // older managers tell neither
-    paths.set(id, { address: peer.Address, isTunnelled: true, passesFirewall, probe, witness: witnessOf(peer) });
+    paths.set(id, { address: peer.Address, isTunnelled: true, probe, witness: witnessOf(peer) });
   };
   for (const route of routes) {
     const endpoints = route.Endpoints.filter((one) => isUsable(one, local));
@@ -61,7 +59,6 @@ export function watchedPeers(
       paths.set(NodeID, {
         address: Host,
         isTunnelled: false,
-        passesFirewall: false,
         probe,
         witness: witnessOf(peers.get(NodeID)),
       });

@@ -1,14 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { settingOf, settingSourcesOf } from '../../model/defaults/settings.js';
-import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { clusterSetting } from '../../model/labels/cluster-setting.js';
 import { trafficOptions } from '../../model/labels/label-table.js';
 import { dataPathAddressOf, dataPathPortOf } from '../../model/network/data-path.js';
-import { firewallMatchLabel } from '../../model/network/firewall-match.js';
 import { addressPart, looksLikeIPv6, parseIPv4 } from '../../model/network/ip.js';
-import { requiresEncryption, wireGuardKeyOf } from '../../model/network/node-encryption.js';
+import { wireGuardKeyOf } from '../../model/network/node-encryption.js';
 import { proxySubnetLabel } from '../../model/network/proxy-subnet.js';
-import { knownTunnelSubnets, legacyTunnelSubnet } from '../../model/network/tunnel-subnet.js';
+import { knownTunnelSubnets } from '../../model/network/tunnel-subnet.js';
 import { externalLinksOf } from '../../model/service/external-links.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import { isSticky, keepsHttpUntouched } from '../../model/service/shoal-labels.js';
@@ -144,7 +141,7 @@ export class NetworkTable implements NetworkTopology {
   private clusterChanged(before: Cluster | undefined, after: Cluster | undefined, changes: NetworkChanges): void {
     const settings = (one: Cluster | undefined) => [
       knownTunnelSubnets(one),
-      settingSourcesOf(one),
+      clusterSetting(proxySubnetLabel, one),
       one?.NodeEncryption,
     ];
     if (isDeepStrictEqual(settings(before), settings(after))) return;
@@ -240,8 +237,6 @@ export function peerOf(
   if (number === 0 || parseIPv4(Address) === undefined) return undefined;
   const EncryptionEpoch = Description?.Encryption?.Epoch ?? 0;
   const DataPathPort = dataPathPortOf(cluster);
-  // Nodes of former versions, which do not report their tunnel, have only the legacy subnet.
-  const TunnelSubnets = Description?.Tunnel ? knownTunnelSubnets(cluster) : [legacyTunnelSubnet];
   // They become part of other nodes' rules, so only valid addresses may pass.
   const OtherAddresses = (Description?.HostNetwork?.Addresses ?? []).filter(
     (address) => address !== Address && parseIPv4(address) !== undefined,
@@ -254,12 +249,11 @@ export function peerOf(
     Address,
     DataPathPort,
     EncryptionEpoch,
-    TunnelSubnets,
+    TunnelSubnets: knownTunnelSubnets(cluster),
     OtherAddresses,
-    ...(clusterSetting(firewallMatchLabel, cluster) === 'published-port' && { FirewallMatchesPublishedPort: true }),
-    ...((settingOf('tunnel-sources', cluster) === 'nodes' || requiresEncryption(cluster)) && {
-      AcceptsOnlyNodes: true,
-    }),
+    // Only nodes of the previous release read these two.
+    FirewallMatchesPublishedPort: true,
+    AcceptsOnlyNodes: true,
     ...(cluster?.NodeEncryption && {
       NodeEncryption: cluster.NodeEncryption,
       WireGuardKey: wireGuardKeyOf({ Description }) ?? '',
@@ -269,7 +263,6 @@ export function peerOf(
     }),
     ...(ProxySubnet !== 'off' && { ProxySubnet }),
     ...(Status?.ClusterAddr && { ClusterAddress: Status.ClusterAddr }),
-    ...(supportedLevelOf({ Description }) < levelOf('answered-probes') && { MayDropProbes: true }),
   };
 }
 

@@ -72,11 +72,11 @@ export class Iptables {
    * Accepts packets with our mark wherever they would be dropped: after an administrator's rules in DOCKER-USER, and in built-in chains that drop
    * everything else. Resolves to whether DOCKER-USER exists, and packets reach it: after `iptables -F` they do not, until the engine restarts.
    */
-  async acceptMarked(matchesPublishedPort: boolean): Promise<'active' | 'unreachable' | 'missing'> {
+  async acceptMarked(): Promise<'active' | 'unreachable' | 'missing'> {
     const listing = (await this.list()) ?? [];
     const exists = listing.includes(`-N ${dockerUserChain}`);
     const isReached = exists && listing.includes(`-A FORWARD ${jumpRule}`);
-    if (isReached) await this.acceptAroundUserRules(listing, matchesPublishedPort);
+    if (isReached) await this.acceptAroundUserRules(listing);
     for (const chain of isReached ? ['INPUT'] : ['FORWARD', 'INPUT']) {
       const refusal = /^-j (?:DROP|REJECT)\b/;
       const isClosed = listing.includes(`-P ${chain} DROP`) || refusal.test(rulesOf(chain, listing).at(-1) ?? '');
@@ -88,13 +88,12 @@ export class Iptables {
   }
 
   /** Our rules are on both sides of the jump, so that RETURN lets a client in, and an administrator's rules keep their numbers. */
-  private async acceptAroundUserRules(listing: readonly string[], matchesPublishedPort: boolean): Promise<void> {
-    let forward = rulesOf('FORWARD', listing);
+  private async acceptAroundUserRules(listing: readonly string[]): Promise<void> {
     // This one first: the other is then mostly in place, and clients lose packets while that is moved.
-    if (matchesPublishedPort)
-      forward = await this.move('FORWARD', forward, exemptRule, (others) => others.indexOf(jumpRule));
+    const forward = await this.move('FORWARD', rulesOf('FORWARD', listing), exemptRule, (others) =>
+      others.indexOf(jumpRule),
+    );
     await this.move('FORWARD', forward, acceptRule, (others) => others.indexOf(jumpRule) + 1);
-    if (!matchesPublishedPort) return this.acceptIn(dockerUserChain, listing, /^-j RETURN$/);
     // Engines before 28 put rules ahead of ours in FORWARD with every new network. They also end DOCKER-USER with RETURN, and only there is a rule
     // safe: at the very end it would hide those that are appended later.
     await this.move(dockerUserChain, rulesOf(dockerUserChain, listing), acceptRule, (others) =>

@@ -5,14 +5,7 @@ import { fromClient } from '../firewall/docker-user-rules.js';
 import type { LocalProxy } from '../http-proxy/source-rules.js';
 import { canBalance } from '../ingress/dnat-targets.js';
 import type { IngressConfig } from '../ingress/ingress-rules.js';
-import {
-  acceptMark,
-  peerTunnelSubnets,
-  snatFlag,
-  tunnelAddress,
-  tunnelAddresses,
-  tunnelDevice,
-} from '../kernel/identifiers.js';
+import { acceptMark, snatFlag, tunnelAddress, tunnelAddresses, tunnelDevice } from '../kernel/identifiers.js';
 import { anyTunnel, filterChain, oneOrSet } from '../kernel/nft-expressions.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import { formatMark, type RuleChain, type Ruleset, setOf } from '../tools/nft-ruleset.js';
@@ -61,7 +54,7 @@ function withReceiving(
   const elements = new Map(
     [...topology.peers.values()].flatMap((peer) => tunnelAddresses(peer).map((one) => [one, peer.Address] as const)),
   );
-  const fromPeer = `iifname "${tunnelDevice}" ip saddr ${oneOrSet(peerTunnelSubnets(self))} ip daddr ${oneOrSet(tunnelAddresses(self))}`;
+  const fromPeer = `iifname "${tunnelDevice}" ip saddr ${oneOrSet(self.TunnelSubnets)} ip daddr ${oneOrSet(tunnelAddresses(self))}`;
   const chain = natChain(
     'prerouting',
     `${fromPeer} ${port} vmap @ports`,
@@ -83,7 +76,7 @@ function withReceiving(
 
 /** The owner's allow lists name the nodes' own addresses. Packets have those while they pass iptables (priority 0) and firewalld (10). */
 function firewallChains(self: NetworkPeer, address: string): Record<string, RuleChain> {
-  const fromPeer = `iifname "${tunnelDevice}" ct original ip saddr ${oneOrSet(peerTunnelSubnets(self))}`;
+  const fromPeer = `iifname "${tunnelDevice}" ct original ip saddr ${oneOrSet(self.TunnelSubnets)}`;
   const balanced = `${fromPeer} ${fromClient} meta l4proto { tcp, udp }`;
   const delivered = `${fromPeer} ct direction original ${port} @peer_ports`;
   const [rewrite, restore] = ['ip saddr set ip saddr map @peer_sources', 'ip saddr set ct original ip saddr'];

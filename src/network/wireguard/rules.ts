@@ -2,13 +2,7 @@ import { wireGuardPort } from '../../model/network/data-path.js';
 import { requiresEncryption, sendsEncrypted } from '../../model/network/node-encryption.js';
 import type { NetworkPeer } from '../../model/types.js';
 import { repliesThroughPeers } from '../ingress/ingress-rules.js';
-import {
-  peerTunnelSubnets,
-  tunnelAddresses,
-  tunnelDevice,
-  wireGuardAddress,
-  wireGuardDevice,
-} from '../kernel/identifiers.js';
+import { tunnelAddresses, tunnelDevice, wireGuardAddress, wireGuardDevice } from '../kernel/identifiers.js';
 import { acceptPacket, filterChain, oneOrSet, ourConnections } from '../kernel/nft-expressions.js';
 import { encryptedSegment_bytes } from '../overlay/mtu.js';
 import { admitPacket, notAdmitted } from '../overlay/network-rules.js';
@@ -78,7 +72,7 @@ function withTransport(rules: Ruleset, topology: NetworkTopology, self: NetworkP
 
 /** What belongs in the tunnel takes the default route once another program has deleted routes, routing rules or tracked connections. */
 function leakChains(self: NetworkPeer): Record<string, RuleChain> {
-  const toTunnel = `ip daddr ${oneOrSet(peerTunnelSubnets(self))}`;
+  const toTunnel = `ip daddr ${oneOrSet(self.TunnelSubnets)}`;
   return {
     wireguard_admit: filterChain(
       'prerouting',

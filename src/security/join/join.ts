@@ -61,7 +61,13 @@ export async function joinCluster(
     context: () => context,
     rejectionReason: verifyManager,
   });
-  const request = { Token: token, SigningRequestPEM: requestPEM, Availability: availability, ...more };
+  const request = {
+    Token: token,
+    SigningRequestPEM: requestPEM,
+    Availability: availability,
+    WireGuardProblem: '',
+    ...more,
+  };
   const issued = await callOnce('CertificateAuthority', 'Join', address, request, { credentials, timeout_ms });
   const keyPair = {
     keyPEM,

@@ -15,7 +15,7 @@ export interface NodeSockets {
 export function redirectDockerSocket(task: Task, mounts: readonly Mount[], sockets: NodeSockets | undefined): Mount[] {
   return mounts.map((mount) => {
     if (sockets === undefined || mount.Type !== 'bind' || !isDockerSocketPath(mount.Source)) return mount;
-    // Managers of older versions do not take the label for an option.
+    // A stored task may have the label without the option, and adding that would replace the task.
     const choice = task.Spec?.ContainerSpec?.OptionLabels[dockerSocketLabel] ?? task.ServiceLabels[dockerSocketLabel];
     return { ...mount, Source: (choice === 'engine' ? undefined : sockets.api) ?? sockets.engine() };
   });

@@ -33,12 +33,12 @@ export interface PortRange {
  * Shoal's rules are missing.
  */
 function boundTargetsLimit(task: Task, node: NodeReachability): number {
-  if (node.admitsBoundOnly || (node.opensTaskPorts && !node.balancesInKernel)) return engineBindings_max;
+  if (node.admitsBoundOnly) return engineBindings_max;
   return needsOpenPorts(node) && !isOnPerNodeNetwork(task) ? 8 : 0; // each binding is a process
 }
 
 /** No rule applies to 127.0.0.1, where other daemons of this machine connect. */
-const needsOpenPorts = (node: NodeReachability) => node.opensTaskPorts || isLoopback(node.address);
+const needsOpenPorts = (node: NodeReachability) => isLoopback(node.address);
 
 /** Ports of the node that the kernel forwards to a task without the engine, by `<target port>/<protocol>`. */
 export type ForwardedPorts = ReadonlyMap<string, number>;
@@ -172,8 +172,6 @@ export interface NodeReachability {
   localAddress?: string;
   acceptsTunnelTraffic?: boolean;
   balancesInKernel?: boolean;
-  /** The cluster has `shoal.task-ports=open`. */
-  opensTaskPorts?: boolean;
   /** Default address of published ports; '' is every address. */
   publishAddress?: string;
   publicPorts?: string;

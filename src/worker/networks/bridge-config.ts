@@ -16,7 +16,7 @@ const gatewayMode = {
 const isolatesContainers = (engineVersion: string) => Number.parseInt(engineVersion, 10) >= isolatingVersion_major;
 
 /**
- * Whether the engine drops what other nodes send to this bridge: an earlier version created it, without the options that the current one
+ * Whether the engine drops what other nodes send to this bridge: an earlier version of the engine created it, without the options that the current one
  * needs.
  */
 export const isIsolated = ({ options }: EngineNetwork, engineVersion: string): boolean =>

@@ -211,7 +211,7 @@ export class ContainerResolvers {
     await divert(clients.all.flatMap(({ diversion }) => diversion ?? []));
   }
 
-  /** Containers without the label have no servers of their own, or a former version has created them: the node asks for them. */
+  /** Containers without the label have no servers of their own, or they were not recorded: the node asks for them. */
   private clientOf(id: string, labels: Readonly<Record<string, string>>): LocalClient {
     const servers = labels[resolversLabel]?.split(' ');
     return {

@@ -1,6 +1,6 @@
 /** Label of an engine's network: the id of its overlay network. */
 export const networkLabel = 'shoal.network.id';
-/** Label of an engine's network: the segment's number, from 0. Networks created by older versions lack it and are segment 0. */
+/** Label of an engine's network: the segment's number, from 0. A network without it is segment 0. */
 export const segmentLabel = 'shoal.network.segment';
 /** Label of a container on overlay networks: the addresses that its user chose. */
 export const addressesLabel = 'shoal.network.addresses';

@@ -4,8 +4,6 @@ import type { PortProbe } from './port-probe.js';
 
 /** What the port watches of a node share. */
 export class PortObservation {
-  /** Whether all managers understand the reports. */
-  isEnabled = false;
   /** The tasks whose ports cannot be observed. */
   readonly unobserved: TaskLimitation;
 

@@ -61,7 +61,7 @@ export class PortWatch {
     const isFirst = this.#observing === undefined;
     this.#pause();
     const { probe } = observation;
-    if (probe === undefined || !observation.isEnabled || !hasPortsToObserve(this.task)) {
+    if (probe === undefined || !hasPortsToObserve(this.task)) {
       this.listening = undefined;
       return;
     }
@@ -98,7 +98,7 @@ export class PortWatch {
   }
 
   #isUnused(): boolean {
-    if (!this.task.ReportsUse || this.#hasHadClients || !this.#container) return false;
+    if (this.task.NetworksAttachments.length === 0 || this.#hasHadClients || !this.#container) return false;
     const found = this.context.observation.probe?.hasHadClients(this.#container);
     this.#hasHadClients = found ?? !this.listening?.IsUnused;
     return !this.#hasHadClients;

@@ -159,7 +159,6 @@ class NodeAgent implements Agent {
     this.ports = new NodePorts({
       node,
       listeningPorts,
-      limitations: options.limitations,
       onConflict: (id) => this.controllers.get(id)?.reviewPorts(),
     });
     const secretsOf = (task: Task) => this.context.files.assigned.secretTextsOf(task);
@@ -232,9 +231,7 @@ class NodeAgent implements Agent {
     const { files } = this.context;
     this.liveTasks.recordChange();
     this.restarter.isEnabled = assignments.RestartsLocally ?? (!assignments.Full && this.restarter.isEnabled);
-    this.ports.opensTaskPorts = !assignments.ClosesTaskPorts;
     this.context.logRotation.isEnabled = assignments.RotatesLogs === true;
-    if (assignments.Full || assignments.ObservesPorts) this.setPortObservation(assignments.ObservesPorts === true);
     files.assigned.assign(assignments.Full, assignments.Secrets, assignments.Configs);
     for (const task of assignments.Tasks) this.assignTask(task, assignments.Full);
     for (const id of assignments.RemovedTaskIDs) {
@@ -319,13 +316,6 @@ class NodeAgent implements Agent {
   }
 
   // ---------------------------------------------------------------- tasks
-
-  private setPortObservation(isEnabled: boolean): void {
-    const { observation } = this.context;
-    if (observation.probe === undefined || observation.isEnabled === isEnabled) return;
-    observation.isEnabled = isEnabled;
-    for (const controller of this.controllers.values()) controller.reviewPorts();
-  }
 
   private assignTask(task: Task, isFull: boolean): void {
     if (task.NodeID !== this.options.node.id) {

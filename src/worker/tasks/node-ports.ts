@@ -1,12 +1,11 @@
+import { isIPv4 } from 'node:net';
 import { groupBy } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { isLoopback } from '../../model/network/ip.js';
-import { abbreviatedList } from '../../model/node/node-names.js';
 import { reason } from '../../model/reasons/reasons.js';
-import type { Runtime } from '../../model/runtime.js';
 import { isIngressPort, publishedPortKey } from '../../model/service/published-ports.js';
 import type { PortConfig, Route, Task } from '../../model/types.js';
-import type { ShadowedPorts } from '../../network/data-plane.js';
+import type { BoundPorts, ShadowedPorts } from '../../network/data-plane.js';
 import {
   type ForwardedPorts,
   ingressBindings,
@@ -21,7 +20,7 @@ import {
 import type { Container } from '../engine/container.js';
 import { longestGap, PortNumbers } from './port-numbers.js';
 
-export interface NodePortsOptions extends Pick<Runtime, 'limitations'> {
+export interface NodePortsOptions {
   node: NodeReachability;
   /** See listening-ports.ts. */
   listeningPorts: () => Promise<readonly string[]>;
@@ -55,15 +54,15 @@ const keyOf = (target: string, port: number) => `${target.slice(target.indexOf('
  */
 export class NodePorts {
   private readonly tasks = new Map<string, TaskPorts>();
-  /** Tasks with a port that anyone can reach, though the node could do without it. */
-  private readonly exposed = new Map<string, Task>();
+  /** By task: see `BoundPorts`. */
+  readonly #guarded = new Map<string, [key: string, address: string][]>();
   private readonly numbers = new PortNumbers();
   private published: WantedPorts = new Map();
   private shadowed: ShadowedPorts = new Map();
   /** Called when `setRoutes` would return something else. */
   onShadowedChange = () => {};
-  /** See NodeReachability. */
-  opensTaskPorts = false;
+  /** Called with all ports that the kernel must close to outside clients, when they have changed. */
+  onBoundChange: (ports: BoundPorts) => void = () => {};
 
   constructor(private readonly options: NodePortsOptions) {}
 
@@ -89,6 +88,13 @@ export class NodePorts {
       chosen: [],
       forwarded: new Map(reported.map((address) => [targetOf(address), address.Port])),
     });
+    // Until its container has been inspected, the engine may have bound any of them.
+    const { address, localAddress = address } = this.options.node;
+    const open = reported.filter(({ LocalOnly }) => !LocalOnly);
+    this.#guard(
+      task.ID,
+      open.map((one) => [keyOf(targetOf(one), one.Port), localAddress]),
+    );
     if (wanted.length > 0) this.reportConflicts();
   }
 
@@ -96,7 +102,7 @@ export class NodePorts {
   release(taskID: string): void {
     const hadBindings = (this.tasks.get(taskID)?.bound.size ?? 0) > 0;
     this.tasks.delete(taskID);
-    if (this.exposed.delete(taskID)) this.reportExposed();
+    this.#guard(taskID, []);
     if (hadBindings && this.shadowed.size > 0) this.updateShadowed();
   }
 
@@ -120,19 +126,17 @@ export class NodePorts {
     }
     if ([...own.bound.keys()].some((key) => this.published.has(key))) this.updateShadowed();
     if (own.chosen.length > 0) this.reportConflicts();
-    const isOpen = this.tasks.has(task.ID) && [...own.bound.values()].some((address) => !isLoopback(address));
-    if (isOpen && isForwardable(task, container, this.options.node)) {
-      this.exposed.set(task.ID, task);
-      this.reportExposed();
-    }
+    const needsNoBindings = this.tasks.has(task.ID) && isForwardable(task, container, this.options.node);
+    this.#guard(task.ID, needsNoBindings ? [...own.bound] : []);
     return own.forwarded;
   }
 
-  private reportExposed(): void {
-    const services = new Map([...this.exposed.values()].map(({ ServiceID, ServiceName }) => [ServiceID, ServiceName]));
-    const names = abbreviatedList([...services.values()].sort());
-    const why = `tasks of ${names} were started by Shoal 0.3.0 or older, with --task-ports open, or while the node had no VXLAN tunnel`;
-    this.options.limitations?.set('task-ports-exposed', services.size > 0 ? why : undefined, [...services.keys()]);
+  #guard(taskID: string, bound: [key: string, address: string][]): void {
+    const open = bound.filter(([, address]) => isIPv4(address) && !isLoopback(address));
+    if (String(open) === String(this.#guarded.get(taskID) ?? [])) return;
+    if (open.length > 0) this.#guarded.set(taskID, open);
+    else this.#guarded.delete(taskID);
+    this.onBoundChange(new Map([...this.#guarded.values()].flat()));
   }
 
   /** Takes the engine's bindings, and drops forwarded ports that are wanted by now. Returns the targets that need a port. */

@@ -127,12 +127,7 @@ export class TaskContainer {
     const freeRange = (protocol: string, within: PortRange) =>
       this.context.ports.freeRange(this.task, protocol, within);
     const admitsBoundOnly = attached.length === 0 && this.context.filtersByNftables();
-    const reach = {
-      ...this.context.node,
-      freeRange,
-      admitsBoundOnly,
-      opensTaskPorts: this.context.ports.opensTaskPorts,
-    };
+    const reach = { ...this.context.node, freeRange, admitsBoundOnly };
     const hosts = await this.context.networks.hostsFiles.entriesOf(task);
     const configOf = (one: Task) =>
       withExtraHosts(containerConfig(one, { ...reach, description: node }, files, attached), hosts);

@@ -94,7 +94,7 @@ export function nodeUsageHandlers({
     ReadLoad: unaryHandler<LoadRequest, LoadReport>(async (request) => ({
       Containers: await read(request.Containers),
       Time: clock.monotonic() / 1000,
-      MarksConnectionsOnly: true,
+      MarksConnectionsOnly: true, // only managers of the previous release read it
       ServerOutagesOf: servers.watch(request.ServerWatches),
       ...(await traffic.read(request)),
     })),

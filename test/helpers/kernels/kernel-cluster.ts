@@ -126,8 +126,6 @@ export class KernelCluster {
         EncryptionEpoch: this.hasIPsec && number < 3 ? epoch : 0,
         OtherAddresses: [],
         TunnelSubnets: [tunnelSubnet],
-        FirewallMatchesPublishedPort: true,
-        AcceptsOnlyNodes: true,
         ProxySubnet: '10.253.83.0/24',
         WireGuardKey: keys[number - 1]!.PublicKey,
         ...fields,

@@ -38,14 +38,11 @@ export function tunnelFilterContract(cluster: () => KernelCluster): void {
   const nft = (node: string, command: string) => cluster().machine.run(node, 'nft -f -', command);
   const otherVNI = 4097;
 
-  it('accepts no tunnel packet from another host or a container, unless the cluster has older defaults', async () => {
+  it('accepts no tunnel packet from another host or a container', async () => {
     const masquerade = 'type nat hook postrouting priority 100; iifname docker0 oifname eth0 masquerade;';
     await nft('node2', `table ip engine { chain c { ${masquerade} }; }`);
-    for (const AcceptsOnlyNodes of [false, true]) {
-      await cluster().setPeers({ AcceptsOnlyNodes });
-      for (const [sender, via] of Object.entries({ client: 'node1', app1: 'node1', web2: 'node2' }))
-        assert.equal(await isUnpacked(cluster(), sender, { via }), !AcceptsOnlyNodes, sender);
-    }
+    for (const [sender, via] of Object.entries({ client: 'node1', app1: 'node1', web2: 'node2' }))
+      assert.equal(await isUnpacked(cluster(), sender, { via }), false, sender);
     await nft('node2', 'delete table ip engine');
   });
 

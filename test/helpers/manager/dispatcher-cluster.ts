@@ -170,8 +170,6 @@ export class TestNode {
   beatsAnswered = 0;
   /** Heartbeats that a manager had asked for. */
   beatsRequested = 0;
-  /** As one of 0.1.0, it does not say that it answers requests for a heartbeat. */
-  isOld = false;
   session!: ManagerSession;
 
   constructor(
@@ -249,7 +247,6 @@ export class TestNode {
       const write = stream.write.bind(stream);
       stream.write = ((message: FromNodeInit) => {
         if (this.isMute) return true;
-        if (message.Hello && this.isOld) return write({ Hello: { ...message.Hello, AnswersRequests: false } });
         if (message.Heartbeat?.Requested) this.beatsRequested += 1;
         else if (message.Heartbeat) this.beatsSent += 1;
         return write(message);
@@ -314,9 +311,8 @@ export class TestCluster {
   }
 
   /** A node that prefers the manager and has its session with it. */
-  async connected(manager: TestManager, { id = this.idPreferring(manager), isOld = false } = {}): Promise<TestNode> {
+  async connected(manager: TestManager, { id = this.idPreferring(manager) } = {}): Promise<TestNode> {
     const node = await this.addNode(id);
-    node.isOld = isOld;
     node.start([manager]);
     await this.until(() => node.routes.length > 0 && node.manager === manager.nodeID);
     return node;

@@ -131,7 +131,7 @@ function itemsOf(nodes: readonly Node[]): NetworkTopology {
     DataPathPort: 4789,
     EncryptionEpoch: encryption.epoch,
     OtherAddresses: [],
-    TunnelSubnets: [],
+    TunnelSubnets: ['100.96.0.0/14'],
   }));
   const network = complete('Network', {
     ID: 'shut',

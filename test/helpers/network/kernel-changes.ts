@@ -133,7 +133,7 @@ class State {
       DataPathPort: 4789,
       EncryptionEpoch: 0,
       OtherAddresses: [],
-      TunnelSubnets: [],
+      TunnelSubnets: ['100.96.0.0/14'],
     };
     this.peers.set(peer.ID, { ...peer, Address: number === 1 ? '192.168.9.1' : Address });
   }

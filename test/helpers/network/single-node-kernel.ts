@@ -24,7 +24,7 @@ export async function singleNodeKernel(
     DataPathPort: 4789,
     EncryptionEpoch: 0,
     OtherAddresses: [],
-    TunnelSubnets: [],
+    TunnelSubnets: ['100.96.0.0/14'],
   };
   await kernel.apply({ peers: new Map([[self.ID, self]]), networks: new Map(), services: new Map() });
   return kernel;

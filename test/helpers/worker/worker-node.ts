@@ -146,7 +146,6 @@ export class WorkerNode {
       Configs: (init.Configs ?? []).map((config) => complete('Config', config)),
       RemovedConfigIDs: [],
       DataPathKeys: null,
-      ClosesTaskPorts: true,
       RotatesLogs: true,
       RestartsLocally: this.restartsLocally,
     });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { createNodeEncryptionController } from '../../../src/features/node-encryption/controller.js';
 import { checkJoiningEncryption } from '../../../src/manager/ca/joining-encryption.js';
-import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { systemRandom } from '../../../src/model/random.js';
 import { generateKeys } from '../../../src/network/wireguard/config.js';
@@ -50,9 +49,8 @@ describe('node encryption', () => {
       Origin: 'dispatcher',
     });
   }
-  async function start(prefix: string, count = 3, defaults: DefaultsVersion = newestDefaults): Promise<void> {
-    cluster = await UpgradedCluster.from(defaults);
-    cluster.setCluster(defaultsFields(defaults));
+  async function start(prefix: string, count = 3): Promise<void> {
+    cluster = await UpgradedCluster.from('0.5');
     [faults, phases] = [{}, ['off']];
     cluster.store.watch(() => void (phases.at(-1) !== (phase() ?? 'off') && phases.push(phase() ?? 'off')));
     const [first, ...others] = nodes();
@@ -68,7 +66,7 @@ describe('node encryption', () => {
       },
     });
   const turn = (value: string) => follow(`shoal swarm update --node-encryption ${value}`);
-  const join = (WireGuardProblem?: string) => () =>
+  const join = (WireGuardProblem: string) => () =>
     checkJoiningEncryption(complete('JoinRequest', { WireGuardProblem }), cluster.store);
 
   it('is on from the start at a public address, and refuses machines that cannot encrypt', async () => {
@@ -76,14 +74,13 @@ describe('node encryption', () => {
     settle();
     assert.deepEqual(phases, ['off', 'on']);
     join('')();
-    assert.throws(join(), /this machine cannot use WireGuard: it runs Shoal 0.4 or older/);
     assert.throws(join('no wg'), /no wg\. Fix that and join again\..* shoal swarm update --node-encryption off$/);
     faults.n1 = { Problem: 'no wg' };
     settle();
     assert.match((await cluster.shoal('status')).out, /note: n1 cannot use WireGuard, so no other node can join/);
     assert.throws(join(''), /its manager n1 cannot use WireGuard: no wg/);
     assert.equal((await turn('off')).code, 0);
-    join()();
+    join('no wg')();
   });
 
   it("warns about a URL without TLS at a node's public address", async () => {
@@ -154,8 +151,9 @@ describe('node encryption', () => {
     });
   }
 
-  it('is suggested to an upgraded cluster, switches in steps, and survives the loss of its label', async () => {
-    await start('203.0.113.', 3, '0.4');
+  it('is suggested after it was turned off, switches in steps, and survives the loss of its label', async () => {
+    await start('203.0.113.');
+    cluster.setCluster({ Spec: { ...cluster.store.cluster()!.Spec!, Labels: { 'shoal.node-encryption': 'off' } } });
     settle();
     const { out } = await cluster.shoal('status');
     assert.match(out, /note: Traffic between nodes is not encrypted/);
@@ -165,6 +163,29 @@ describe('node encryption', () => {
     assert.equal(phase(), 'on');
     assert.match((await turn('off')).err, /anyone on the path/);
     assert.deepEqual(phases, ['off', 'checking', 'sending', 'on', 'sending', 'checking', 'off']);
+  });
+
+  it('comes on by itself between public addresses, but only once every node can use WireGuard', async () => {
+    await start('203.0.113.');
+    faults.n3 = { HeardFrom: [], Problem: 'no wg' };
+    settle();
+    assert.match((await cluster.shoal('status')).out, /n3 cannot use WireGuard, so traffic .* is not encrypted yet/);
+    setNode('n3', 'n3', '203.0.113.3', 'down');
+    settle();
+    assert.deepEqual(phases, ['off', 'checking'], 'n3 would be cut off on its return');
+    delete faults.n3;
+    setNode('n3', 'n3', '203.0.113.3');
+    settle();
+    assert.deepEqual(phases, ['off', 'checking', 'sending', 'on']);
+  });
+
+  it('comes on without a node that is down after the command that status suggests', async () => {
+    await start('203.0.113.');
+    setNode('n3', 'n3', '203.0.113.3', 'down');
+    settle();
+    const { out } = await cluster.shoal('status');
+    assert.match(out, /the check of the paths waits for n3\n/);
+    assert.match((await follow(out)).out, /Node encryption is on/);
   });
 
   it('sends nothing through WireGuard while a path or a node fails, and names it', async () => {

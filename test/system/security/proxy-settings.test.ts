@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { daemonProxyFor } from '../../../src/daemon/outbound-proxy.js';
 import { accessTo } from '../../../src/features/volume-data/backups/access.js';
 import { repositoryProxy } from '../../../src/features/volume-data/restic/repository-proxy.js';
-import { type DefaultsVersion, defaultsFields, newestDefaults } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { clusterAllowsProxy, selectProxy } from '../../../src/model/network/proxy-settings.js';
 import { ApiFixture } from '../../helpers/api-fixture.js';
@@ -43,12 +42,10 @@ describe('the proxy for an outbound request', () => {
       );
   });
 
-  it('is used in new clusters, and never for their nodes', () => {
+  it("is never used for the cluster's nodes", () => {
     const nodes = [complete('Node', { Description: { Hostname: 'Node1' }, Status: { Addr: '192.0.2.1' } })];
-    const allows = (defaults: DefaultsVersion) => (host: string) =>
-      clusterAllowsProxy(new URL(`http://${host}:8080`), complete('Cluster', defaultsFields(defaults)), nodes);
-    const hosts = ['x.test', 'node1', '192.0.2.1'];
-    assert.deepEqual([hosts.filter(allows(newestDefaults)), hosts.filter(allows('0.3'))], [['x.test'], []]);
+    const allows = (host: string) => clusterAllowsProxy(new URL(`http://${host}:8080`), undefined, nodes);
+    assert.deepEqual(['x.test', 'node1', '192.0.2.1'].filter(allows), ['x.test']);
   });
 
   it('reaches restic with encoded credentials, and only for S3', () => {
@@ -58,7 +55,7 @@ describe('the proxy for an outbound request', () => {
     for (const location of ['/backups', 'sftp:x.test:/a', 's3:http://x.test/a']) assert.equal(of(location), undefined);
   });
 
-  it("follows the cluster's settings, and a backup says how to reach one on loopback", async () => {
+  it('serves daemons and backups, and a backup says how to reach one on loopback', async () => {
     const api = await new ApiFixture().start();
     try {
       api.backend.initCluster();
@@ -69,9 +66,6 @@ describe('the proxy for an outbound request', () => {
       const ofBackup = () =>
         repositoryProxy(Location, accessTo(view(), complete('BackupRepository', { Location }))!, variables);
       const ofDaemon = () => daemonProxyFor(new URL('https://x.test'), view(), variables);
-      await shoal('swarm update --outbound-proxy off --confirm outbound-proxy');
-      assert.deepEqual([ofBackup(), ofDaemon()], [undefined, undefined]);
-      await shoal('swarm update --outbound-proxy environment --confirm outbound-proxy');
       const advice = 'swarm update --volume-backup-network host';
       assert.throws(ofBackup, new RegExp(`"shoal ${advice}"`));
       await shoal(advice);

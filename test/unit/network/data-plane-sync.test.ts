@@ -191,7 +191,7 @@ describe('synchronisation of the data plane', () => {
         DataPathPort: 0,
         EncryptionEpoch: 0,
         OtherAddresses: [],
-        TunnelSubnets: [],
+        TunnelSubnets: ['100.96.0.0/14'],
       }));
     other.receive(message(5, { Full: true, Peers: peers(1) }));
     other.receive(message(6, { Peers: peers(2) }));

@@ -27,7 +27,7 @@ export function suggestUntagged({ err }: CommandContext, results: readonly Resul
   if (count === 0) return;
   const command = ['shoal system prune --untagged --dry-run', ...nodes.map(quoteShellWord)].join(' ');
   err.write(
-    `Not included: ${countOf(count, 'unused image')} without a tag, which you or an earlier version of Shoal pulled. See: ${command}\n`,
+    `Not included: ${countOf(count, 'unused image')} without a tag, which Shoal has no record of pulling. See: ${command}\n`,
   );
 }
 

@@ -27,7 +27,7 @@ const force = booleanFlag('force', 'Do not prompt for confirmation', { short: 'f
 const format = choiceFlag('format', 'Output format', ['text', 'json'], 'text');
 const untagged = booleanFlag(
   'untagged',
-  'Also remove unused images without a tag that you, or Shoal before 0.4.0, pulled from a registry',
+  'Also remove unused images without a tag that came from a registry, even if Shoal has no record of pulling them',
 );
 
 export const systemPrune: CommandSpec = {

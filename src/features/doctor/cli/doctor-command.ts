@@ -56,7 +56,7 @@ async function diagnose(context: CommandContext, values: FlagValues, isLocal: bo
     (await client.stream('/_ping', { version: '', timeout_ms: ping_ms_max })).resume();
     return await client.post('/shoal/doctor', { query: { node: values.get(nodeFlag) }, timeout_ms: diagnosis_ms_max });
   } catch (error) {
-    // An older daemon passes the request on to its engine, whose errors have no code.
+    // A Docker Engine does not know the path, and its errors have no code.
     const isRefusal = error instanceof DaemonError && (error.status !== 404 || error.code !== undefined);
     if (isRefusal || !(error instanceof CliError)) throw error;
     return diagnoseWithoutDaemon(context, error, isLocal, values.get(daemonFlagsFlag));

@@ -34,10 +34,10 @@ export async function diagnoseWithoutDaemon(
 function explainUnusableDaemon(host: string, failure: CliError, isLocal: boolean): NewFinding | undefined {
   if (failure instanceof DaemonError) {
     return {
-      Code: 'daemon-too-old',
+      Code: 'daemon-not-shoal',
       Message: `The daemon at ${host} cannot run these checks`,
-      Cause: 'it is Shoal 0.3.0 or older, or a Docker Engine',
-      Fix: 'Upgrade Shoal there, or select the Shoal daemon with -H.',
+      Cause: 'it is a Docker Engine, or another program without these checks',
+      Fix: 'Select the Shoal daemon with -H.',
     };
   }
   const { code } = (failure.cause ?? {}) as NodeJS.ErrnoException;

@@ -142,18 +142,14 @@ function judgeTunnel(pair: NodePair): Outcome {
   };
 }
 
-function unknownSourceFault([from, to]: NodePair): Fault {
+function unknownSourceFault([from]: NodePair): Fault {
   const { Address } = from.peer!;
   return {
     Code: 'tunnel-source-unknown',
     traffic: `VXLAN packets with the source ${Address}`,
     at: from,
-    Cause: `NAT gives them a source address that ${from.name} neither has nor advertises. With the 0.5 defaults, nodes drop such packets`,
+    Cause: `NAT gives them a source address that ${from.name} neither has nor advertises. Nodes drop such packets`,
     Fix: `Make the NAT send the packets of ${from.name} from ${Address}, or restart its daemon with their source address as --advertise-addr.`,
-    ...(!to.peer!.AcceptsOnlyNodes && {
-      Severity: 'note',
-      detail: 'they come from an unknown address, which the tunnel still accepts',
-    }),
   };
 }
 

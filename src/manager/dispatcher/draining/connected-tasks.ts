@@ -1,5 +1,5 @@
 import { formerTasks } from '../../../model/node/restart-window.js';
-import { hasDrainLimits, mustDrain, streamsOf } from '../../../model/task/draining.js';
+import { mustDrain, streamsOf } from '../../../model/task/draining.js';
 import type { View } from '../../../store/view.js';
 import type { Session } from '../sessions/session.js';
 
@@ -8,8 +8,7 @@ import type { Session } from '../sessions/session.js';
  * leave rotation later are known to it by id.
  */
 export function connectedTasks(store: View, session: Session, reported: readonly string[]): string[] {
-  // With older defaults, the other managers may not know `streamsOf`.
-  const entries = new Set(hasDrainLimits(store.cluster()) ? reported : []);
+  const entries = new Set(reported);
   const entryOf = (id: string, reportedAs = id) => (entries.has(streamsOf(reportedAs)) ? streamsOf(id) : id);
   const known = reported.filter((id) => store.get('Task', id) !== undefined).map((id) => entryOf(id));
   if (!reported.includes(formerTasks)) return known;

@@ -1,4 +1,4 @@
-import { drainLimits, hasAddress, hasDrainLimits, mustDrain, streamsOf } from '../../../model/task/draining.js';
+import { drainLimits, hasAddress, mustDrain, streamsOf } from '../../../model/task/draining.js';
 import { isTaskReady } from '../../../model/task/readiness.js';
 import { drainTime_ms_max, stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import type { Task } from '../../../model/types.js';
@@ -19,7 +19,7 @@ export interface DrainProgress {
 }
 
 export interface DrainReport extends DrainProgress {
-  /** The highest session epoch that the manager knew of; 0 if it does not say. Reports with the same one agree on which manager has which node. */
+  /** The highest session epoch that the manager knew of. Reports with the same one agree on which manager has which node. */
   newestSession: number;
 }
 
@@ -112,13 +112,11 @@ export class DrainGate {
 
   #timeLimit_ms(task: Task): number {
     if (isBeingMoved(task) && task.DesiredState === 'shutdown') return drainTime_ms_max; // nobody waits for it
-    const grace_ms = stopGracePeriod_ms(task.Spec);
-    if (!hasDrainLimits(this.store.cluster())) return grace_ms;
     if (this.#isReported(task.ID)) return limitsOf(this.store, task).requests_ms;
     const index = task.Version?.Index ?? 0;
     const haveAllReported = [...this.progress.values()].every(({ revision }) => revision >= index);
     if (haveAllReported && this.#isReported(streamsOf(task.ID))) return limitsOf(this.store, task).streams_ms;
-    return Math.max(grace_ms, report_ms);
+    return Math.max(stopGracePeriod_ms(task.Spec), report_ms);
   }
 
   #isReported(entry: string): boolean {
@@ -140,7 +138,6 @@ export class DrainGate {
   /** A node that moves to another manager is in no report between the first of its former manager without it, and the first of its new one with it. */
   private coversAllNodes(): boolean {
     const epochs = new Set([...this.progress.values()].map(({ newestSession }) => newestSession));
-    epochs.delete(0);
     return epochs.size <= 1;
   }
 }

@@ -40,7 +40,7 @@ interface IncomingStream {
 
 /**
  * Exchanges the progress of draining with every other manager. Nothing of it is stored; only the newest report counts. Silence means a failure,
- * except between two managers that have both said that they are idle. Those of release 0.1.0 never say so.
+ * except between two managers that have both said that they are idle.
  */
 export class ManagerPeers {
   private readonly outgoing = new Map<string, PeerStream>();

@@ -37,9 +37,9 @@ export class AssignmentPublisher {
     }
   }
 
-  /** New keys of encrypted networks, a new feature level and the setting for local restarts may concern every node. */
+  /** New keys of encrypted networks and the setting for local restarts may concern every node. */
   recordClusterChange(before: Cluster | undefined, after: Cluster | undefined): void {
-    const sent = (one: Cluster | undefined) => [one?.FeatureLevel, one?.DataPathKeys, restartsLocally(one)];
+    const sent = (one: Cluster | undefined) => [one?.DataPathKeys, restartsLocally(one)];
     if (isDeepStrictEqual(sent(before), sent(after))) return;
     for (const nodeID of this.nodeSessions.keys()) if (!this.changed.has(nodeID)) this.changed.set(nodeID, new Set());
   }

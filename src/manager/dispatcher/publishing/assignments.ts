@@ -1,8 +1,5 @@
-import { settingOf } from '../../../model/defaults/settings.js';
-import { isEnabled, levelOf, supportedLevelOf } from '../../../model/feature-level.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
-import { taskPortsLabel } from '../../../model/network/task-ports-label.js';
 import { diskLabels } from '../../../model/node/disk-labels.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
 import { holdTime_ms } from '../../../model/service/connection-hold.js';
@@ -24,7 +21,6 @@ import type {
 } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { mayUseRegistryOfTeam } from '../../access/team-registries.js';
-import { ignoresUnusedPorts } from '../../reconcile/updates/expected-ports.js';
 
 /** Whether the node must be sent the change. Status reports came from there, and are not sent back. */
 export function affectsNode(before: Task | undefined, after: Task | undefined): boolean {
@@ -58,7 +54,6 @@ export class AssignmentLedger {
   private keys: string | undefined;
   /** Whether one of its tasks is on an encrypted network; undefined until that is asked. */
   private needsKeys: boolean | undefined;
-  private observesPorts = false;
   private restartsLocally = false;
 
   constructor(
@@ -72,7 +67,6 @@ export class AssignmentLedger {
     this.secrets.clear();
     this.configs.clear();
     this.keys = undefined;
-    this.observesPorts = false;
     this.restartsLocally = false;
     this.needsKeys = undefined;
     return {
@@ -81,6 +75,7 @@ export class AssignmentLedger {
         [...view.tasksOfNode(this.nodeID)].map((task) => task.ID),
       ),
       Full: true,
+      ObservesPorts: true, // only nodes of the previous release read it
     };
   }
 
@@ -108,25 +103,17 @@ export class AssignmentLedger {
     const hasChanged = Tasks.length + RemovedTaskIDs.length > 0;
     const files = hasChanged && dependsOnFiles ? this.dependencies(view) : noFiles();
     if (hasChanged) this.needsKeys = undefined;
-    const ports = clusterSetting(taskPortsLabel, view.cluster()) === 'closed' && { ClosesTaskPorts: true };
     return {
       Full: false,
       Tasks,
       RemovedTaskIDs,
       ...files,
-      ...ports,
+      ClosesTaskPorts: true, // only nodes of the previous release read it
       ...(clusterSetting(diskLabels.logRotation, view.cluster()) === 'on' && { RotatesLogs: true }),
-      ...(settingOf('log-archive', view.cluster()) === 'on' && { ArchivesLogs: true }),
+      ...(clusterSetting(diskLabels.logArchive, view.cluster()) === 'on' && { ArchivesLogs: true }),
       ...this.dataPathKeys(view),
-      ...this.portObservation(view),
       ...this.localRestarts(view),
     };
-  }
-
-  private portObservation(view: View): Pick<AssignmentsInit, 'ObservesPorts'> {
-    if (this.observesPorts || !isEnabled('readiness', view.cluster())) return {};
-    this.observesPorts = true;
-    return { ObservesPorts: true };
   }
 
   private localRestarts(view: View): Pick<AssignmentsInit, 'RestartsLocally'> {
@@ -184,9 +171,9 @@ export class AssignmentLedger {
 
 /** Adds the fields that are sent, but never stored. */
 function withNodeFields(view: View, stored: Task): Task {
-  const reportsUse = stored.NetworksAttachments.length > 0 && ignoresUnusedPorts(view.cluster());
   const asked = needsDataCheck(view, stored) ? { ...stored, ChecksData: true } : stored;
-  const task = withPortsForNode(view, reportsUse ? { ...asked, ReportsUse: true } : asked);
+  // Only nodes of the previous release read `ReportsUse`.
+  const task = stored.NetworksAttachments.length > 0 ? { ...asked, ReportsUse: true } : asked;
   const RegistryAuth = registryAuthOf(view, task);
   const withAuth = RegistryAuth === '' ? task : { ...task, RegistryAuth };
   const sent = mayUseRegistryOfTeam(view, task) ? { ...withAuth, VerifiesPulls: true } : withAuth;
@@ -201,13 +188,6 @@ function needsDataCheck(view: View, task: Task): boolean {
   return isReleaseTask(service, task) && monitorPeriod_ms(service) >= monitor_ms_default;
 }
 
-/** A node that does not look up the ports of images would bind the 0 that stands for one. */
-function withPortsForNode(view: View, task: Task): Task {
-  if (!task.Http?.Ports.some(({ Port }) => Port === 0)) return task;
-  if (supportedLevelOf(view.get('Node', task.NodeID) ?? {}) >= levelOf('http-proxy-options')) return task;
-  return { ...task, Http: { Ports: task.Http.Ports.filter(({ Port }) => Port !== 0) } };
-}
-
 function noFiles(): Dependencies {
   return { Secrets: [], Configs: [], RemovedSecretIDs: [], RemovedConfigIDs: [] };
 }
@@ -218,7 +198,7 @@ function usesFiles(spec: TaskSpec | null): boolean {
 }
 
 export function isEmptyAssignment(assignments: AssignmentsInit): boolean {
-  if (assignments.DataPathKeys || assignments.ObservesPorts || assignments.RestartsLocally !== undefined) return false;
+  if (assignments.DataPathKeys || assignments.RestartsLocally !== undefined) return false;
   return [
     assignments.Tasks,
     assignments.RemovedTaskIDs,

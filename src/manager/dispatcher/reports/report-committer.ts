@@ -17,8 +17,6 @@ const retryableCodes: readonly ErrorCode[] = ['unavailable', 'overloaded', 'no-l
  */
 export class ReportCommitter {
   private readonly buffer = new ReportBuffer();
-  /** What is being committed. */
-  private batch: OperationInit[] = [];
   private running = false;
   private stopped = false;
   /** The last error, so that it is logged once and not ten times a second while a disk is full. */
@@ -44,12 +42,10 @@ export class ReportCommitter {
     if (!this.running) void this.run();
   }
 
-  /** Discards all reports, except those on the nodes in `keptNodeIDs`. */
-  clear(keptNodeIDs: ReadonlySet<string> = new Set()): void {
+  /** Discards all reports. */
+  clear(): void {
     this.generation += 1;
-    for (const { Node } of [...this.batch, ...this.buffer.take(Number.POSITIVE_INFINITY)])
-      if (Node?.ID && keptNodeIDs.has(Node.ID)) this.buffer.addNode({ ...Node, ID: Node.ID });
-    this.batch = [];
+    this.buffer.take(Number.POSITIVE_INFINITY);
   }
 
   stop(): void {
@@ -61,9 +57,9 @@ export class ReportCommitter {
     this.running = true;
     await new Promise(setImmediate); // includes what arrives in this turn of the event loop
     for (;;) {
-      this.batch = this.buffer.take(transaction_bytes_max);
-      if (this.batch.length === 0) break;
-      await this.commit(this.batch);
+      const batch = this.buffer.take(transaction_bytes_max);
+      if (batch.length === 0) break;
+      await this.commit(batch);
     }
     this.running = false;
   }

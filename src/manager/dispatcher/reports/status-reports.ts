@@ -1,7 +1,6 @@
 import type { Logger } from 'winston';
 import type { Clock } from '../../../model/async/clock.js';
 import { messageOf } from '../../../model/errors.js';
-import { featureLevelOf, newestLevel } from '../../../model/feature-level.js';
 import type { Node, NodeDescription, NodeReport, TaskReport } from '../../../model/types.js';
 import type { Proposer, View } from '../../../store/view.js';
 import { validateDescription, validateStatus } from '../sessions/node-input.js';
@@ -21,10 +20,6 @@ export class StatusReports {
   private readonly reports: ReportCommitter;
   /** Epochs in which nodes were marked down, so that it is logged once however long the commit takes. */
   private readonly markedDownInEpoch = new Map<string, number>();
-  /** The latest reports, while the feature level is too low to store all of their fields. */
-  private readonly unstored = new Map<string, [Session, NodeReport]>();
-  /** As of the last commit. */
-  private level = 0;
 
   constructor(private readonly options: StatusReportsOptions) {
     this.reports = new ReportCommitter(options.proposer, options.clock, options.log);
@@ -40,30 +35,8 @@ export class StatusReports {
     else log.warn('ignored an invalid report', { node: nodeID, task: TaskID, state: Status?.State.slice(0, 30) });
   }
 
-  /** Keeps a report until all of it is stored: the node would not send it again. */
-  remember(session: Session, report: NodeReport): void {
-    const stored = this.options.store.get('Node', session.nodeID)?.Description;
-    const { Limitations, WireGuard } = report.Description ?? {};
-    if ((Limitations?.length && !stored?.Limitations.length) || (WireGuard && !stored?.WireGuard)) {
-      this.unstored.set(session.nodeID, [session, report]);
-    } else this.forget(session.nodeID);
-  }
-
-  forget(nodeID: string): void {
-    this.unstored.delete(nodeID);
-  }
-
-  recordCommit(): void {
-    const before = this.level;
-    this.level = featureLevelOf(this.options.store.cluster());
-    if (this.level === before && this.level < newestLevel) return;
-    for (const [session, report] of this.unstored.values()) this.addNodeReport(session, report);
-  }
-
   addNodeReport(session: Session, report: NodeReport): void {
     const { nodeID, epoch } = session;
-    if (featureLevelOf(this.options.store.cluster()) === newestLevel) this.forget(nodeID);
-    else this.remember(session, report);
     const { Description: reported, EngineError, Disks } = report;
     const node = this.options.store.get('Node', nodeID);
     const known = node?.Status ?? null;
@@ -91,10 +64,10 @@ export class StatusReports {
     this.reports.addNode({ ID, Status: { ...Status, ...silentNode } });
   }
 
-  /** Discards reports that are not committed yet. Nodes report tasks again after full assignments, but 0.4.0 reports the node only in a new session. */
-  clear(connectedNodeIDs: ReadonlySet<string>): void {
+  /** Discards reports that are not committed yet. Nodes send them again after full assignments. */
+  clear(): void {
     this.markedDownInEpoch.clear();
-    this.reports.clear(connectedNodeIDs);
+    this.reports.clear();
   }
 
   stop(): void {

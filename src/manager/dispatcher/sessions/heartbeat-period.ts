@@ -1,5 +1,3 @@
-import { clusterSetting } from '../../../model/labels/cluster-setting.js';
-import { adaptiveHeartbeatLabel } from '../../../model/node/heartbeat-labels.js';
 import {
   heartbeat_ms_default,
   missedHeartbeats_max,
@@ -84,10 +82,7 @@ export class HeartbeatPeriod {
   }
 
   get #isAdaptive(): boolean {
-    const { store } = this.options;
-    return (
-      store.count('Node') > nodesAtFixedPeriod_max && clusterSetting(adaptiveHeartbeatLabel, store.cluster()) === 'on'
-    );
+    return this.options.store.count('Node') > nodesAtFixedPeriod_max;
   }
 
   #probe(): void {

@@ -38,7 +38,6 @@ export class HeartbeatRequests {
       this.paused.clear();
       let count = 0;
       for (const session of this.options.sessions()) {
-        if (!session.answersRequests) continue;
         if (++count > sessionsPerRound_max) break;
         if (!this.ask(session)) this.paused.add(session);
       }

@@ -9,6 +9,7 @@ import type { IdentityOf } from '../../../security/identity.js';
 import type { Proposer, View } from '../../../store/view.js';
 import { removalReason } from '../../membership/removal.js';
 import { mergeDescription, nodeState } from '../reports/node-state.js';
+import { checkNodeBuild } from './node-build.js';
 import { validateHello } from './node-input.js';
 import { Session, type SessionCall } from './session.js';
 
@@ -27,7 +28,7 @@ export interface SessionRegistrationOptions {
   /** See RaftLiveness. */
   raftSilence_ms(nodeID: string): number | undefined;
   /** Throws when the session is not accepted. */
-  onOpen(session: Session, hello: Hello): void;
+  onOpen(session: Session): void;
   onMessage(session: Session, message: FromNode): void;
   /** The stream has ended. Called only after `onOpen`. */
   onClose(session: Session): void;
@@ -64,7 +65,7 @@ export class SessionRegistration {
     const registerSession = async (hello: Hello) => {
       const registered = await this.register(nodeID, hello, call);
       if (isClosed) return onAbandoned(registered);
-      onOpen(registered, hello);
+      onOpen(registered);
       session = registered;
     };
     call.sendMetadata(new grpc.Metadata()); // the node learns that the manager answers, before its registration has gone through Raft
@@ -90,6 +91,7 @@ export class SessionRegistration {
     const { store, proposer, clock, self, checkServing, heartbeat_ms, raftSilence_ms } = this.options;
     checkServing();
     const hello = validateHello(received, store.get('Node', self)?.ManagerStatus?.Addr ?? '');
+    checkNodeBuild(nodeID, hello);
     if (this.registering.has(nodeID)) {
       throw new ShoalError('overloaded', `node ${nodeID}: another session is already being opened`);
     }
@@ -128,7 +130,6 @@ export class SessionRegistration {
       call,
       clock,
       heartbeat_ms: heartbeat_ms(),
-      answersRequests: hello.AnswersRequests,
       raftSilence_ms: () => raftSilence_ms(nodeID),
     });
   }

@@ -11,8 +11,6 @@ export interface NodeSessionOptions {
   call: SessionCall;
   clock: Clock;
   heartbeat_ms: number;
-  /** Whether the node knows requests for a heartbeat; those of 0.1.0 do not. */
-  answersRequests: boolean;
   /** Of the node: see RaftLiveness. */
   raftSilence_ms(): number | undefined;
 }
@@ -27,7 +25,6 @@ export class Session {
   holdsLeases = false;
   /** See `connectedTasks`. */
   possibleFormerTasks: readonly string[] | undefined;
-  readonly answersRequests: boolean;
   private readonly call: SessionCall;
   private readonly clock: Clock;
   private readonly raftSilence_ms: () => number | undefined;
@@ -44,11 +41,10 @@ export class Session {
     readonly nodeID: string,
     /** Raft index of the registration. Messages under an older epoch are ignored. */
     readonly epoch: number,
-    { call, clock, heartbeat_ms, answersRequests, raftSilence_ms }: NodeSessionOptions,
+    { call, clock, heartbeat_ms, raftSilence_ms }: NodeSessionOptions,
   ) {
     this.call = call;
     this.clock = clock;
-    this.answersRequests = answersRequests;
     this.raftSilence_ms = raftSilence_ms;
     this.lastActivity_ms = clock.monotonic();
     this.announcedHeartbeat_ms = this.followedHeartbeat_ms = heartbeat_ms;

@@ -7,7 +7,6 @@ import {
   formatDirectRoute,
   peerPairAddress,
   peerPairAddresses,
-  peerTunnelSubnets,
   tunnelAddress,
   tunnelAddresses,
 } from '../../kernel/identifiers.js';
@@ -68,7 +67,7 @@ function takenOf(
   self: NetworkPeer,
   { subnets }: LinkSeen,
 ): AddressBlock[] {
-  const tunnels = parseBlocks(peerTunnelSubnets(self));
+  const tunnels = parseBlocks(self.TunnelSubnets);
   return [
     ...subnets,
     ...[...networks.values()].flatMap((network) => subnetsOf(network).map(({ block: subnet }) => subnet)),
@@ -85,7 +84,7 @@ export function withoutAddressConflicts(
   nodeID: string,
   { subnets }: Pick<ObservedState, 'subnets'>,
 ): ReadonlyMap<string, NetworkPeer> {
-  const known = new Set([...peers.values()].flatMap(peerTunnelSubnets));
+  const known = new Set([...peers.values()].flatMap((peer) => peer.TunnelSubnets));
   const tunnels = parseBlocks(known);
   const taken = subnets.filter((block) => tunnels.some((tunnel) => overlap(block, tunnel)));
   if (taken.length === 0) return peers;

@@ -19,7 +19,7 @@ export interface ImageInventory {
   stages: ReadonlyMap<string, StackBuild>;
 }
 
-/** Each includes the one before. `untagged`: also what looks like a pull of version 0.3.0, which kept no record. */
+/** Each includes the one before. `untagged`: also what looks like a pull of which there is no record. */
 export type RemovalScope = 'builds' | 'all' | 'untagged';
 
 export interface ImageRemoval {

@@ -37,7 +37,7 @@ describe('shoal doctor', () => {
   });
 
   it('passes on the refusal of a token, and recognises an older daemon', async () => {
-    assert.match((await cli(daemon, ['doctor'])).out, /daemon-too-old/);
+    assert.match((await cli(daemon, ['doctor'])).out, /daemon-not-shoal/);
     daemon.routes['POST /shoal/doctor'] = new ErrorResponse(403, 'needs the role operate', 'forbidden');
     assert.deepEqual(await cli(daemon, ['doctor']), {
       code: 1,

@@ -3,7 +3,12 @@ import { endInterimServer, startInterimServer } from '../../../../src/network/dn
 
 describe('the program that answers names while a daemon restarts', () => {
   const socket = `\0shoal-interim-test-${process.pid}`;
-  const records = { topology: { peers: new Map(), networks: new Map(), services: new Map() }, networks: [] };
+  const records = {
+    topology: { peers: new Map(), networks: new Map(), services: new Map() },
+    networks: [],
+    clients: [],
+    port: 53,
+  };
 
   it('runs until the next daemon ends it, and only once', async function () {
     this.timeout(60_000);

@@ -57,7 +57,7 @@ const items = (...services: NetworkService[]): NetworkTopology => ({
         DataPathPort: 4789,
         EncryptionEpoch: 0,
         OtherAddresses: [],
-        TunnelSubnets: [],
+        TunnelSubnets: ['100.96.0.0/14'],
       },
     ]),
   ),

@@ -306,7 +306,7 @@ const items = (epochs: Record<number, number> = { 1: 7, 2: 7, 3: 7, 4: 0 }): Net
         DataPathPort: 4789,
         EncryptionEpoch,
         OtherAddresses: [],
-        TunnelSubnets: [],
+        TunnelSubnets: ['100.96.0.0/14'],
       },
     ]),
   ),

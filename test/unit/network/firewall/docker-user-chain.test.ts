@@ -5,6 +5,7 @@ import { DockerUserChain } from '../../../../src/network/firewall/docker-user-ch
 import type { KernelTools } from '../../../../src/network/tools/kernel-tools.js';
 
 const ours = '-m mark --mark 0x53000000/0xff000000 -j ACCEPT';
+const exempt = '-m mark --mark 0x5340ffff -j ACCEPT';
 const engine = (...rules: string[]) => new Map([['DOCKER-USER', rules]]);
 
 /** The filter rules of both variants of iptables, by chain, and the commands that are here; `iptables` is the nft one. */
@@ -38,7 +39,7 @@ class Machine implements KernelTools {
     const rules = filter.get(chain) ?? (['FORWARD', 'INPUT'].includes(chain) ? [] : undefined);
     if (rules === undefined) throw new ShoalError('unavailable', 'No chain/target/match by that name.');
     filter.set(chain, rules);
-    if (action === '-I' && chain === 'DOCKER-USER') rules.unshift(...this.racingRules.splice(0, 1));
+    if (action === '-I' && chain !== 'FORWARD') rules.unshift(...this.racingRules.splice(0, 1));
     const at = rules.indexOf(rest.join(' '));
     const hidden = chain === 'FORWARD' && this.hasImplicitJump(filter) ? 1 : 0;
     if (action === '-I') rules.splice(Number(rest[0]) - 1 - hidden, 0, rest.slice(1).join(' '));
@@ -107,34 +108,33 @@ describe('the accept rule in DOCKER-USER', () => {
     assert.deepEqual(machine.nft.get('DOCKER-USER'), ['-s 192.0.2.0/24 -j DROP', '-j RETURN']);
   });
 
-  it('ends up after rules that a script inserts at the same time', async () => {
+  it('ends up after rules that a script inserts into a closed chain at the same time', async () => {
     for (const count of [1, 2, 5]) {
-      const machine = new Machine(engine('-j RETURN'));
+      const machine = new Machine(new Map([['INPUT', ['-j DROP']]]));
       const drops = Array.from({ length: count }, (_, at) => `-s 192.0.2.${at} -j DROP`);
       machine.racingRules = drops.toReversed();
       await machine.chain.ensureAccepted();
       await machine.chain.ensureAccepted();
-      assert.deepEqual(machine.nft.get('DOCKER-USER'), [...drops, ours, '-j RETURN']);
+      assert.deepEqual(machine.nft.get('INPUT'), [...drops, ours, '-j DROP']);
     }
   });
 
-  it('is the last rule of a chain without a final return, and the only one of an empty chain', async () => {
-    for (const before of [['-s 192.0.2.0/24 -j DROP'], []]) {
-      const machine = new Machine(engine(...before));
-      await machine.chain.ensureAccepted();
-      assert.deepEqual(machine.nft.get('DOCKER-USER'), [...before, ours]);
-    }
+  it('ends up after rules that a script inserts at the same time', async () => {
+    const machine = new Machine(engine('-j RETURN'));
+    machine.racingRules = ['-s 192.0.2.1 -j DROP'];
+    await machine.chain.ensureAccepted();
+    await machine.chain.ensureAccepted();
+    assert.deepEqual(machine.nft.get('DOCKER-USER'), ['-s 192.0.2.1 -j DROP', ours, '-j RETURN']);
   });
 
-  it('makes way for appended rules where they match the published port, and follows the jump to the chain', async () => {
-    const exempt = '-m mark --mark 0x5340ffff -j ACCEPT';
+  it('makes way for appended rules, and follows the jump to the chain', async () => {
     const machine = new Machine(engine(ours, '-j DROP'));
     machine.nft.set('FORWARD', [ours, '-j DOCKER-USER', '-j DOCKER-FORWARD', exempt, ours]);
-    await machine.chain.ensureAccepted(true);
+    await machine.chain.ensureAccepted();
     assert.deepEqual(machine.nft.get('DOCKER-USER'), ['-j DROP']);
     assert.deepEqual(machine.nft.get('FORWARD'), [exempt, '-j DOCKER-USER', ours, '-j DOCKER-FORWARD']);
     machine.asked.length = 0;
-    await machine.chain.ensureAccepted(true);
+    await machine.chain.ensureAccepted();
     assert.deepEqual(machine.asked, ['iptables-nft -w -S']);
     await machine.chain.remove();
     assert.deepEqual(machine.nft.get('FORWARD'), ['-j DOCKER-USER', '-j DOCKER-FORWARD']);

@@ -65,12 +65,11 @@ describe('a rule in DOCKER-USER that clients bypass', () => {
     }
   });
 
-  it('is found in the kernel if it names Swarm’s bridge, or the published port in an older cluster', () => {
+  it('is found in the kernel if it names Swarm’s bridge, or the published port on a node that cannot rewrite packets', () => {
     assert.match(reasons(['DOCKER-USER -o docker_gwbridge -j DROP'], [inKernel]), /output interface/);
-    const older = { match: 'task-port' } as const;
-    assert.match(reasons([closed], [inKernel], { match: 'unsupported' }), /--ctorigdstport/);
-    assert.match(reasons([closed], [inKernel], older), /--firewall-match published-port/);
-    assert.equal(reasons(['DOCKER-USER -m conntrack --ctorigdstport 8080 -j DROP'], [inKernel], older), '');
+    const unsupported = { match: 'unsupported' } as const;
+    assert.match(reasons([closed], [inKernel], unsupported), /--ctorigdstport/);
+    assert.equal(reasons(['DOCKER-USER -m conntrack --ctorigdstport 8080 -j DROP'], [inKernel], unsupported), '');
   });
 
   it('is reported once for a range of ports, and found inside one', () => {

@@ -22,7 +22,7 @@ const peers = new Map<string, NetworkPeer>(
       DataPathPort: 4789,
       EncryptionEpoch: 0,
       OtherAddresses: [],
-      TunnelSubnets: [],
+      TunnelSubnets: ['100.96.0.0/14'],
     },
   ]),
 );

@@ -83,7 +83,7 @@ describe('the kernel data plane', () => {
       DataPathPort: 4789,
       EncryptionEpoch: 0,
       OtherAddresses: [],
-      TunnelSubnets: [],
+      TunnelSubnets: ['100.96.0.0/14'],
     };
     await kernel.apply({ peers: new Map([[self.ID, self]]), networks: new Map(), services: new Map() });
     plane = new KernelDataPlane({ userSpace: base, kernel, ownRoutes: () => ['tcp/2377'] });

@@ -24,7 +24,7 @@ import type { NetworkTopology } from '../../../../src/network/routes/network-tab
 import { type Ruleset, renderChange, renderRuleset } from '../../../../src/network/tools/nft-ruleset.js';
 import { scaled } from '../../../helpers/seeds.js';
 
-const end = (number: number) => ({ Number: number, TunnelSubnets: [] });
+const end = (number: number) => ({ Number: number, TunnelSubnets: ['100.96.0.0/14'] });
 const tunnelAddress = (number: number) => tunnelAddressOf(end(number));
 const pairAddress = (one: number, other: number) => pairAddressOf(end(one), end(other));
 
@@ -42,7 +42,7 @@ const peer = (number: number) => ({
   DataPathPort: 4789,
   EncryptionEpoch: 0,
   OtherAddresses: [],
-  TunnelSubnets: [],
+  TunnelSubnets: ['100.96.0.0/14'],
 });
 /** With IPv6, and one more segment of each. */
 const dual = (number: number, more: object = {}) => {

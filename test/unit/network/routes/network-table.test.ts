@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { RoutePublisher } from '../../../../src/manager/dispatcher/publishing/route-publisher.js';
 import { complete, encode } from '../../../../src/model/encoding/codec.js';
-import { buildLabels } from '../../../../src/model/feature-level.js';
 import type { NetworkService, Task } from '../../../../src/model/types.js';
 import { DnsRecords } from '../../../../src/network/dns/dns-records.js';
 import { DesiredRoutes } from '../../../../src/network/routes/desired-routes.js';
@@ -21,7 +20,6 @@ describe('peers in the network table', () => {
         Number: 2,
         Status: { Addr: '10.0.0.2', ClusterAddr: '10.0.0.2:2378' },
         Description: {
-          Engine: { Labels: buildLabels() },
           HostNetwork: { Addresses: ['10.0.0.2', '100.101.0.2', '1.2.3.4 } drop'] },
         },
       }),
@@ -32,7 +30,11 @@ describe('peers in the network table', () => {
       cluster: () => undefined,
     } as unknown as View;
     const { peers } = new NetworkTable(view);
-    assert.deepEqual([peers.get('a')?.MayDropProbes, peers.get('b')?.MayDropProbes], [true, undefined]);
+    assert.deepEqual(
+      [peers.get('a')?.AcceptsOnlyNodes, peers.get('a')?.FirewallMatchesPublishedPort],
+      [true, true],
+      'for 0.5.0',
+    );
     assert.equal(peers.get('b')?.ClusterAddress, '10.0.0.2:2378');
     assert.deepEqual(peers.get('b')?.OtherAddresses, ['100.101.0.2'], 'nothing else gets into rules');
     assert.deepEqual(

@@ -466,10 +466,6 @@ describe('the container of a task', () => {
       '2/tcp': [{ HostIp: publishAddress, HostPort: '2' }],
     });
     assert.deepEqual(bindings({ acceptsTunnelTraffic: true, admitsBoundOnly: true }, ingress), { '1/tcp': [local] });
-    for (const balancesInKernel of [true, false]) {
-      const node = { acceptsTunnelTraffic: true, balancesInKernel };
-      assert.deepEqual(bindings({ ...node, opensTaskPorts: true }, ingress), { '1/tcp': [open] });
-    }
     assert.deepEqual(bindings({ publishAddress }, ingress), { '1/tcp': [open] }, 'there is no other way to it');
   });
 

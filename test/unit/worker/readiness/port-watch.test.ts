@@ -25,7 +25,6 @@ function watch(init: TaskInit, portsAt: (age_s: number) => number[], own: Partia
     hasHadClients: () => true,
     ...own,
   });
-  observation.isEnabled = true;
   const watcher = new PortWatch(
     complete('Task', init),
     { clock, observation },
@@ -61,7 +60,7 @@ describe("the watch on a task's ports", () => {
 
   it('reports the first client of an undeclared port within 10 s', async () => {
     let hasClient = false;
-    const { at } = watch({ ...onOverlay, ReportsUse: true }, () => [80], { hasHadClients: () => hasClient });
+    const { at } = watch(onOverlay, () => [80], { hasHadClients: () => hasClient });
     assert.ok((await at(600)).Status?.Listening?.IsUnused);
     hasClient = true;
     assert.ok(!(await at(610)).Status?.Listening?.IsUnused);

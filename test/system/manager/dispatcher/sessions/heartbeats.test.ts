@@ -35,12 +35,6 @@ describe('heartbeats', () => {
     assert.deepEqual(await beatsWithin(30_000, worker), { own: 0, requested: 30 });
   });
 
-  it('of a worker of 0.1.0 come by themselves', async () => {
-    const worker = await cluster.connected(leader, { isOld: true });
-    assert.deepEqual(await beatsWithin(30_000, worker), { own: 30, requested: 0 });
-    assert.equal(worker.states.length, 1);
-  });
-
   it("of a manager's node come once in ten seconds while all managers are idle, and every second after a change", async () => {
     const node = await leadersNode();
     await fallIdle();
@@ -83,7 +77,7 @@ describe('heartbeats', () => {
 
   it('are missed after half a minute if Raft hears a manager whose node is silent', async () => {
     const { clock } = cluster;
-    const options = { call: undefined as never, clock, heartbeat_ms: 1_000, answersRequests: true };
+    const options = { call: undefined as never, clock, heartbeat_ms: 1_000 };
     const session = new Session('node', 1, { ...options, raftSilence_ms: () => 0 });
     clock.skip(32_999);
     assert.equal(session.hasExpired(1_000), false);
@@ -103,7 +97,7 @@ describe('heartbeats', () => {
   it('count by a shorter period only once the node has answered it', () => {
     const { clock } = cluster;
     const call = { write: () => true } as never;
-    const options = { call, clock, heartbeat_ms: 5_000, answersRequests: true };
+    const options = { call, clock, heartbeat_ms: 5_000 };
     const session = new Session('node', 1, { ...options, raftSilence_ms: () => undefined });
     clock.skip(5_000);
     session.requestHeartbeat(1_000);

@@ -4,6 +4,7 @@ import * as grpc from '@grpc/grpc-js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { serviceClient } from '../../../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../../../src/model/errors.js';
+import { levelLabel } from '../../../../../src/model/feature-level.js';
 import { restartWindow_ms } from '../../../../../src/model/node/restart-window.js';
 import type { FromNodeInit, TaskInit, TaskState } from '../../../../../src/model/types.js';
 import { logLines } from '../../../../helpers/log-lines.js';
@@ -194,7 +195,7 @@ describe('sessions of nodes with managers', () => {
     assert.equal(kept()!.TLSInfo!.TrustRoot, 'one\ntwo ');
   });
 
-  it('are refused if they do not start with Hello, or with invalid fields', async () => {
+  it('are refused if they do not start with Hello, with invalid fields, or from a build before the previous release', async () => {
     const node = await cluster.connected(one);
     const refusal = (message: FromNodeInit) =>
       new Promise<grpc.ServiceError>((resolve) => {
@@ -228,6 +229,8 @@ describe('sessions of nodes with managers', () => {
         assert.equal(details, `Hello.${field}: ${address} is not routable between nodes`);
       }
     }
+    for (const Hello of [{}, { AnswersRequests: true, Description: { Engine: { Labels: { [levelLabel]: '5' } } } }])
+      assert.match((await refusal({ Hello })).details, /older than 0\.5\.0.*install 0\.5\.0 or newer there/);
     assert.equal(nodeStatus(node)?.Addr, '10.0.0.1');
     assert.equal(nodeStatus(node)?.DataPathAddr, '10.9.0.1');
     assert.equal(node.manager, one.nodeID, 'the session that was open is not disturbed');

@@ -24,7 +24,7 @@ import { observeKernel } from '../../../../../src/network/kernel/observed-state.
 import type { NetworkTopology } from '../../../../../src/network/routes/network-table.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
 
-const end = (number: number) => ({ Number: number, TunnelSubnets: [] });
+const end = (number: number) => ({ Number: number, TunnelSubnets: ['100.96.0.0/14'] });
 const tunnelAddress = (number: number) => tunnelAddressOf(end(number));
 const pairAddress = (one: number, other: number, use?: 'probe') => pairAddressOf(end(one), end(other), use);
 
@@ -35,7 +35,7 @@ const peer = (number: number, Address = `192.168.0.${number}`): NetworkPeer => (
   DataPathPort: 4789,
   EncryptionEpoch: 0,
   OtherAddresses: [],
-  TunnelSubnets: [],
+  TunnelSubnets: ['100.96.0.0/14'],
 });
 const linkWith = (...others: NetworkPeer[]): SharedLink => ({
   self: peer(1),
