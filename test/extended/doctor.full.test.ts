@@ -9,11 +9,9 @@ import { eventually } from '../helpers/eventually.js';
 import { onHost } from '../helpers/host-firewalls.js';
 import { api, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
 
 describe('shoal doctor on three hosts, the third behind NAT', function () {
   this.timeout(180_000);
-  const oldRelease = useRelease(releases.find(({ version }) => version === '0.3.0')!);
   const lab = useTestLab(3, { clock: '+0', nats: { 3: 'no-hairpin' } });
   let manager: Host;
   let worker: NamespaceHost;
@@ -260,18 +258,6 @@ describe('shoal doctor on three hosts, the third behind NAT', function () {
     const [finding] = (await expectFindings(manager, 'manager-locked node1')).Findings;
     await onHost(manager, `echo ${key} | ${finding!.Command}`);
     await eventually(async () => (await shoal(manager, 'doctor')).code === 0, 'all nodes are back', 90_000);
-  });
-
-  it('shows a node of 0.3.0 as unknown', async () => {
-    await worker.signalDaemon('SIGTERM');
-    await worker.install(oldRelease);
-    await worker.startDaemon();
-    await eventually(
-      async () => /^tunnel +unknown +4 paths: node2 runs Shoal 0.3.0/m.test((await shoal(manager, 'doctor')).stdout),
-      'it has rejoined',
-      60_000,
-    );
-    assert.match((await shoal(worker, 'doctor')).stdout, /daemon-too-old/);
   });
 
   it('names the cause of a lost quorum', async () => {

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { onHost, prepareFirewalls } from '../helpers/host-firewalls.js';
 import { getFromClient, relaxedHeartbeat, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
@@ -19,6 +18,8 @@ import { nodesOf, nodesReady } from '../helpers/service.js';
 import { argumentsIn } from '../helpers/suggested-commands.js';
 import { engineOutput, takeoverArguments } from '../helpers/swarm-in-use.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { startRequests } from '../helpers/upgrades/request-load.js';
+import { upgrade } from '../helpers/upgrades/upgrade-node.js';
 
 const onPublicAddresses = {
   addresses: ['203.0.113.1/24'],
@@ -34,8 +35,7 @@ async function refusalOf(host: Host, args: string[]): Promise<string> {
 describe('a new cluster on public addresses, whose ufw allows only two ports between nodes', function () {
   this.timeout(240_000);
   after(() => traffic?.stop()); // before the lab is removed
-  const oldRelease = useRelease(releases.find(({ version }) => version === '0.4.0')!);
-  const lab = useTestLab(3, { ...onPublicAddresses, installations: { node3: oldRelease } });
+  const lab = useTestLab(3, onPublicAddresses);
   let first: Host;
   let second: Host;
   let third: Host;
@@ -58,11 +58,9 @@ describe('a new cluster on public addresses, whose ufw allows only two ports bet
   const staysEncrypted = async (change: () => Promise<unknown>) =>
     assertEncrypted(await captureBetweenHosts(lab(), () => change().then(() => traffic.reaches(second, third)), 1));
 
-  it('refuses a machine with 0.4.0 or without WireGuard, and accepts it once that is fixed', async () => {
+  it('refuses a machine without WireGuard, and accepts it once that is fixed', async () => {
     const joining = await joinArguments(first);
-    assert.match(await refusalOf(third, joining), /cannot use WireGuard: it runs Shoal 0\.4/);
     await third.signalDaemon('SIGTERM');
-    await third.install(packageRoot());
     const install = await uninstallWireGuard(third);
     await third.startDaemon();
     assert.match(await refusalOf(third, joining), /this machine cannot use WireGuard.*wireguard-tools/);
@@ -95,6 +93,37 @@ describe('a new cluster on public addresses, whose ufw allows only two ports bet
     const { stdout } = await shoal(first, 'status');
     await shoalOutput(first, ...argumentsIn(stdout, 'swarm update --node-encryption'));
     await staysEncrypted(async () => {});
+  });
+});
+
+describe('a cluster on public addresses that 0.5.0 ran in clear text, and whose worker lacks WireGuard', function () {
+  this.timeout(240_000);
+  const installation = useRelease(releases.find(({ version }) => version === '0.5.0')!);
+  const lab = useTestLab(2, { ...onPublicAddresses, installation });
+
+  it('serves through the upgrade, and encrypts by itself once the worker can', async () => {
+    const [first, second] = lab().hosts as [Host, Host];
+    const install = await uninstallWireGuard(second);
+    await shoalOutput(first, 'swarm', 'init', '--defaults=0.4', relaxedHeartbeat);
+    await shoalOutput(second, ...(await joinArguments(first)));
+    const create = 'service create --no-resolve-image --name web --mode global -p 8080:80 shoal/web:1';
+    await shoalOutput(first, ...create.split(' '));
+    const requests = startRequests(lab(), lab().hosts, 8080);
+    let errors: object;
+    try {
+      for (const host of lab().hosts) await upgrade(host);
+      await eventually(
+        async () => /node2 cannot use WireGuard/.test((await shoal(first, 'status')).stdout),
+        'status names the worker',
+        60_000,
+      );
+      assert.equal(await encryptionPhase(first), 'checking');
+      await install();
+      await eventually(async () => (await encryptionPhase(first)) === 'on', 'encryption is on', 90_000);
+    } finally {
+      ({ errors } = await requests.stop());
+    }
+    assert.deepEqual(errors, {});
   });
 });
 

@@ -5,10 +5,21 @@ import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { tryRun } from '../../src/lab/run.js';
 import { eventually } from '../helpers/eventually.js';
-import { dockerOutput, formCluster, networkDifferences, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
+import {
+  docker,
+  dockerOutput,
+  formCluster,
+  getFromClient,
+  networkDifferences,
+  relaxedHeartbeat,
+  shoal,
+  shoalOutput,
+  useTestLab,
+} from '../helpers/lab.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 import { nodeProgram } from '../helpers/task-shell.js';
 import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { startRequests } from '../helpers/upgrades/request-load.js';
 import { upgrade } from '../helpers/upgrades/upgrade-node.js';
 
 /** Responds with its node and the client's address. */
@@ -59,10 +70,85 @@ function useNftByHost(): (host: Host, script: string) => void {
   return (host, script) => write(host.name, script);
 }
 
-describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node with an old nft', function () {
+describe('the ports of tasks that 0.5.0 started with the defaults of 0.3', function () {
+  this.timeout(240_000);
+  const lab = useTestLab(2, { installation: useRelease(releases.find(({ version }) => version === '0.5.0')!) });
+  let first: Host;
+  let second: Host;
+  const taskIDs = async () => (await runningOf(first, 'web')).map(({ ID }) => ID).sort();
+
+  /** Where the engines have bound ports for the tasks, each with the command of a client. */
+  async function boundPorts(): Promise<{ on: Host; command(address: string): string[] }[]> {
+    const found = lab().hosts.map(async (on) => {
+      const { stdout } = await docker(on, 'engine', 'ps', '--format={{.Ports}}');
+      return [...stdout.matchAll(/:(\d+)->80\/(tcp|udp)/g)].map(([, port, protocol]) => ({
+        on,
+        command: (address: string) => clients[protocol as 'tcp' | 'udp'](address, Number(port)),
+      }));
+    });
+    return (await Promise.all(found)).flat();
+  }
+  /** How many of those respond to an outside client. */
+  async function countOpen(addressOf = (on: Host) => on.address): Promise<number> {
+    const responses = (await boundPorts()).map(({ on, command }) => {
+      const [program = '', ...args] = [...lab().clientPrefix(), ...command(addressOf(on))];
+      return tryRun(program, args);
+    });
+    return (await Promise.all(responses)).filter(({ stdout }) => stdout !== '').length;
+  }
+
+  before(async () => {
+    [first, second] = lab().hosts as [Host, Host];
+    await shoalOutput(first, 'swarm', 'init', '--defaults=0.3', relaxedHeartbeat);
+    const token = await dockerOutput(first, 'swarm', 'join-token', '-q', 'worker');
+    await shoalOutput(second, 'swarm', 'join', '--token', token, first.address);
+    const create = 'service create -d --no-resolve-image --name=web --mode=global -p8080:80 -p8080:80/udp';
+    await dockerOutput(first, ...create.split(' '), ...nodeProgram(server));
+    await converged(first, 'web', 2);
+    for (const { address } of lab().hosts)
+      await eventually(async () => (await getFromClient(lab(), address, 8080)) !== undefined, 'the port is published');
+    // Without the engine's own rules, its docker-proxy gets the clients.
+    assert.equal((await second.exec(['iptables', '-t', 'nat', '-F', 'DOCKER'])).code, 0);
+  });
+
+  it('are closed by the upgrade, which restarts no task and fails no request', async () => {
+    const before = await taskIDs();
+    assert.equal(await countOpen(), 4);
+    const requests = startRequests(lab(), lab().hosts, 8080);
+    let errors: object;
+    try {
+      await upgrade(second);
+      assert.equal(await countOpen(), 2, 'the worker closes its ports under a manager of 0.5.0');
+      await upgrade(first);
+      assert.equal(await countOpen(), 0);
+    } finally {
+      ({ errors } = await requests.stop());
+    }
+    assert.deepEqual([errors, await taskIDs(), (await boundPorts()).length], [{}, before, 4]);
+    for (const on of lab().hosts) await eventually(() => networkDifferences(on));
+    assert.doesNotMatch((await shoal(first, 'status')).stdout, /anyone can reach/);
+  });
+
+  it('stay open to nodes', async () => {
+    for (const { on, command } of await boundPorts())
+      for (const from of lab().hosts) assert.notEqual((await from.exec(command(on.address))).stdout, '', from.name);
+  });
+
+  it('are closed over IPv6, where the published port is open', async () => {
+    const addressOf = (on: Host) => `fd53::${on.index}`;
+    const add = (address: string) => ['ip', 'address', 'add', `${address}/64`, 'dev', 'eth0', 'nodad'];
+    for (const on of lab().hosts) await on.exec(add(addressOf(on)));
+    const [program = '', ...prefix] = lab().clientPrefix();
+    await tryRun(program, [...prefix, ...add('fd53::ff')]);
+    assert.notEqual((await tryRun(program, [...prefix, ...clients.tcp(addressOf(first), 8080)])).stdout, '');
+    assert.equal(await countOpen(addressOf), 0);
+  });
+});
+
+describe('the ports of tasks, in a cluster that has a node with an old nft', function () {
   this.timeout(240_000);
   const setNft = useNftByHost();
-  const lab = useTestLab(3, { installation: useRelease(releases.find(({ version }) => version === '0.3.0')!) });
+  const lab = useTestLab(3);
   const host = (at: number) => lab().hosts[at] as Host;
   const outside = (command: readonly string[]) => {
     const [program = '', ...args] = [...lab().clientPrefix(), ...command];
@@ -73,7 +159,6 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
     assert.equal(code, 0, stderr);
     return stdout;
   };
-  const taskIDs = async (name: string) => (await runningOf(host(0), name)).map(({ ID }) => ID).sort();
   const statusText = async () => (await shoal(host(0), 'status')).stdout.replace(/\s+/g, ' ');
   const statusShows = (text: RegExp, isShown = true) =>
     eventually(() => statusText().then((all) => (text.test(all) === isShown ? undefined : all)));
@@ -124,30 +209,13 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
   before(async () => {
     await formCluster(lab(), 1);
     await nodesReady(host(0), 3);
-    await create('old', 8080);
+    await create('plain', 8080);
+    await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--subnet=172.30.0.0/24', 'blue');
+    await create('overlaid', 8081, '--network=blue');
   });
 
-  it('are reached from nodes of both versions, and no task restarts in the upgrade', async () => {
-    const first = await taskIDs('old');
-    await upgrade(host(0));
-    assert.deepEqual(await taskIDs('old'), first);
-    await shoalOutput(host(0), 'service', 'update', '--force', 'old');
-    const before = await taskIDs('old');
-    assert.match(
-      await dockerOutput(host(0), 'ps', '--format={{.Ports}}'),
-      /->80\/tcp/,
-      'ports stay open until the owner closes them',
-    );
-    await statusShows(/anyone can reach.*shoal swarm update --defaults latest/);
-    await shoalOutput(host(0), 'swarm', 'update', '--task-ports', 'closed');
-    await dockerOutput(host(0), 'network', 'create', '-d', 'overlay', '--subnet=172.30.0.0/24', 'blue');
-    await create('new', 8081, '--network=blue');
+  it('are reached from all nodes, also from one that balances in user space', async () => {
     for (const port of [8080, 8081]) await servesEverywhere(port);
-    await upgrade(host(1));
-    await shoalOutput(host(0), 'service', 'update', '--force', 'new');
-    for (const port of [8080, 8081]) await servesEverywhere(port);
-    await upgrade(host(2));
-    assert.deepEqual(await taskIDs('old'), before);
     assert.doesNotMatch(await nft(host(1), 'list chains ip'), /pub_tcp/, 'node2 balances in user space');
   });
 
@@ -155,7 +223,7 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
     const labels = ['host=web.test', 'port=81', 'certificate=off'].map((one) => `--label-add=shoal.http.${one}`);
     for (const on of lab().hosts) await nft(on, providerFirewall);
     try {
-      await shoalOutput(host(0), 'service', 'update', '--detach', ...labels, 'new');
+      await shoalOutput(host(0), 'service', 'update', '--detach', ...labels, 'overlaid');
       for (const port of [8080, 8081]) await servesEverywhere(port);
       for (const on of lab().hosts) await reachesAllTasks(undefined, clients.tcp(on.address, 80));
       for (const on of lab().hosts) await eventually(() => networkDifferences(on));
@@ -182,14 +250,6 @@ describe('the ports of tasks, in a cluster that began with 0.3.0 and has a node 
       return stdout === `node3 ${host(0).address}\n` ? undefined : stdout;
     });
     await dockerOutput(host(0), 'service', 'rm', 'host');
-  });
-
-  it('are reported as open for tasks of 0.3.0, until the suggested command has replaced them', async () => {
-    await statusShows(/anyone can reach/);
-    for (const name of ['old', 'new']) await shoalOutput(host(0), 'service', 'update', '--update-parallelism=1', name); // UDP is not held
-    const command = /anyone can reach.*?shoal (swarm update --defaults latest)/.exec(await statusText())![1]!;
-    assert.doesNotMatch(await shoalOutput(host(0), ...command.split(' '), '--yes'), /Not restarted/);
-    await statusShows(/anyone can reach/, false);
   });
 
   it('are reached outside a blocked tunnel from user space, and status reports the tunnel', async () => {

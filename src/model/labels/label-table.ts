@@ -2,7 +2,6 @@ import * as featureLabels from '../../features/labels.js';
 import { maskedLabel, maskedVolumeLabel } from '../access/masked-settings.js';
 import { nodeEncryptionLabel } from '../network/node-encryption.js';
 import { proxySubnetLabel } from '../network/proxy-subnet.js';
-import { taskPortsLabel } from '../network/task-ports-label.js';
 import { tunnelSubnetLabel } from '../network/tunnel-subnet.js';
 import { acceptedLimitationLabel } from '../node/accepted-limitations.js';
 import { diskLabels } from '../node/disk-labels.js';
@@ -47,7 +46,6 @@ export const labelTable: readonly LabelRow[] = [
   ...Object.values(projectLabels),
   nodeEncryptionLabel,
   proxySubnetLabel,
-  taskPortsLabel,
   localRestartsLabel,
   ...Object.values(diskLabels),
   ...Object.values(featureLabels).flatMap((rows) => Object.values<LabelRow>(rows)),

@@ -1,5 +1,4 @@
-import { settingOf } from '../defaults/settings.js';
-import type { Cluster, Task } from '../types.js';
+import type { Task } from '../types.js';
 import { isStopRequested } from './task-states.js';
 
 /** How long a task that has left rotation keeps its connections: while another task serves, and while none does, so that new clients are held. */
@@ -8,9 +7,7 @@ export const drainLimits = {
   held: { requests_ms: 10_000, streams_ms: 1_000 },
 };
 
-/** Without `drainLimits`, the stop grace period limits draining. */
-export const hasDrainLimits = (cluster: Cluster | undefined): boolean =>
-  settingOf('drain-timeout', cluster) === 'separate';
+export const hasDrainLimits = (_cluster: unknown): boolean => true;
 
 export const hasAddress = ({ Status }: Task): boolean => Boolean(Status?.Addresses.length);
 

@@ -6,7 +6,6 @@ import winston from 'winston';
 import { nodeDiskHandlers } from '../../../src/features/disk-usage/node.js';
 import { relieveDisk } from '../../../src/features/disk-usage/relieve-disk.js';
 import { findUnusedImages } from '../../../src/manager/images/needed-images.js';
-import { newestDefaults } from '../../../src/model/defaults/versions.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { buildLabels } from '../../../src/model/feature-level.js';
 import { sha256Hex } from '../../../src/model/sha256.js';
@@ -96,20 +95,6 @@ describe('the disk space of a node', () => {
   });
 
   /** The API's notices. `shoal status` prints its line about old defaults instead. */
-  async function hints(): Promise<string> {
-    const { Notices = [] } = (await api.call('GET', '/shoal/status')).body;
-    return Notices.flatMap(
-      ({
-        Message,
-        Command,
-        Alternatives = [],
-      }: {
-        Message: string;
-        Command: string;
-        Alternatives?: { Command: string }[];
-      }) => [Message, Command, ...Alternatives.map((one) => one.Command)],
-    ).join('\n');
-  }
 
   it('is listed with task logs and free space, and what cannot be seen is unknown', async () => {
     await pull(version(1));
@@ -186,11 +171,11 @@ describe('the disk space of a node', () => {
     assert.deepEqual(await unused.withSurvey(async (survey) => survey.builds), [...builds.slice(1), build(2_000)]);
   });
 
-  it('is pruned although other nodes are down or too old, which fails the command', async () => {
+  it('is pruned although another node is down, which fails the command', async () => {
     await pull(version(1));
     addNode(3, 'lost', { Status: { State: 'down' } });
     const { code, err } = await shoal('system', 'prune', '-f');
-    assert.match(err, /lost: the node is down\nnode1: .*needs 0.4.0 or newer\n.*2 of 3 nodes: lost, node1/);
+    assert.match(err, /lost: the node is down\n.*1 of 3 nodes: lost/);
     assert.deepEqual([code, present()], [1, []]);
     assert.match((await shoal('system', 'df', 'nowhere')).err, /nowhere not found/);
     assert.match((await shoal('system', 'prune', '-f', '')).err, /is empty/);
@@ -244,12 +229,11 @@ describe('the disk space of a node', () => {
     assert.deepEqual(present(), ['own:1']);
   });
 
-  it('lets pulls expire in an upgraded cluster once the hint was followed, after a restart, and never without a quorum', async () => {
-    api.backend.useDefaults('0.3');
+  it('lets pulls expire once the setting allows it, after a restart, and never without a quorum', async () => {
+    await must('swarm', 'update', '--image-expiry', 'builds');
     await pull(version(1));
     await passChecks(2);
-    await must(...argumentsIn(await hints(), 'swarm update --log-rotation on'));
-    assert.doesNotMatch(await hints(), /rotate/);
+    await must('swarm', 'update', '--image-expiry', 'all');
     unused.stop();
     startExpiry();
     await passChecks(1);
@@ -277,23 +261,15 @@ describe('the disk space of a node', () => {
     assert.deepEqual(removed, ['step']);
   });
 
-  it('has a hint for upgraded clusters that does not fail the status, and that can be declined', async () => {
-    api.backend.useDefaults('0.3');
-    await must('node', 'rm', '--force', 'worker');
-    await must('status');
-    await must(...argumentsIn(await hints(), 'swarm update --log-rotation off'));
-    assert.doesNotMatch(await hints(), /rotate/);
-  });
-
-  it('holds five unused pulls of a repository during the retention time, but all with the defaults of 0.3', async () => {
-    api.backend.useDefaults('0.3');
+  it('holds five unused pulls of a repository during the retention time, but all if only builds expire', async () => {
+    await must('swarm', 'update', '--image-expiry', 'builds');
     const pullTen = async (first: number) => {
       for (let number = first; number < first + 10; number++) await pull(version(number));
       await prune('--dry-run'); // waits for the check
     };
     await pullTen(0);
     assert.equal(present().length, 10);
-    api.backend.useDefaults(newestDefaults);
+    await must('swarm', 'update', '--image-expiry', 'all');
     await pullTen(10);
     assert.deepEqual(present(), [15, 16, 17, 18, 19].map(version));
   });
@@ -317,15 +293,5 @@ describe('the disk space of a node', () => {
     assert.deepEqual(await statuses('view'), [200, 403, 403]);
     assert.deepEqual(await statuses('operate'), [200, 200, 403]);
     assert.deepEqual(await statuses('operate', 'shop'), [403, 403, 403]);
-  });
-
-  it('is unknown to a daemon of 0.3.0, and the commands say so', async () => {
-    const old = await api.addEngine('old');
-    old.handle = ({ method }, response) => {
-      const refusal = { message: 'POST /shoal/system/prune does not support dryRun; supported: …' };
-      response.writeHead(method === 'POST' ? 400 : 404).end(JSON.stringify(method === 'POST' ? refusal : {}));
-    };
-    for (const command of ['df', 'prune'])
-      assert.match((await cli({ host: `unix://${old.path}` }, ['system', command])).err, /newer than 0\.3\.0/);
   });
 });

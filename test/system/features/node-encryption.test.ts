@@ -4,10 +4,12 @@ import { checkJoiningEncryption } from '../../../src/manager/ca/joining-encrypti
 import { complete } from '../../../src/model/encoding/codec.js';
 import { systemRandom } from '../../../src/model/random.js';
 import { generateKeys } from '../../../src/network/wireguard/config.js';
-import { UpgradedCluster } from '../../helpers/deployments/upgraded-cluster.js';
+import { cli } from '../../helpers/cli.js';
+import { ReleasingCluster } from '../../helpers/deployments/releasing-cluster.js';
+import { argumentsIn } from '../../helpers/suggested-commands.js';
 
 describe('node encryption', () => {
-  let cluster: UpgradedCluster;
+  let cluster: ReleasingCluster;
   /** What the nodes report, by hostname. */
   let faults: Record<string, object>;
   let phases: string[];
@@ -19,11 +21,11 @@ describe('node encryption', () => {
 
   /** The nodes report, and a new leader takes a step. */
   function step(): void {
-    for (const { ID, Description } of nodes()) {
-      const HeardFrom = phase() === 'checking' ? nodes().map((node) => node.Number) : [];
-      cluster.describeNode(ID, {
-        WireGuard: { PublicKey, Phase: phase(), HeardFrom, ...faults[Description!.Hostname] },
-      });
+    for (const node of nodes()) {
+      const HeardFrom = phase() === 'checking' ? nodes().map((one) => one.Number) : [];
+      const WireGuard = { PublicKey, Phase: phase(), HeardFrom, ...faults[node.Description!.Hostname] };
+      const Node = { ...node, Description: { ...node.Description, WireGuard } };
+      cluster.api.backend.commit({ Operations: [{ Action: 'observe', Node }], Origin: 'dispatcher' });
     }
     const { transactions } = createNodeEncryptionController({} as never)!.plan(
       cluster.store,
@@ -50,7 +52,7 @@ describe('node encryption', () => {
     });
   }
   async function start(prefix: string, count = 3): Promise<void> {
-    cluster = await UpgradedCluster.from('0.5');
+    cluster = await new ReleasingCluster(1, { monotonic_ms: () => cluster?.clock.now() ?? 0 }).start();
     [faults, phases] = [{}, ['off']];
     cluster.store.watch(() => void (phases.at(-1) !== (phase() ?? 'off') && phases.push(phase() ?? 'off')));
     const [first, ...others] = nodes();
@@ -59,7 +61,7 @@ describe('node encryption', () => {
     for (let at = 1; at <= count; at++) setNode(at === 1 ? first!.ID : `n${at}`, `n${at}`, prefix + at);
   }
   const follow = (text: string) =>
-    cluster.follow(text, 'swarm update --node-encryption', {
+    cli(cluster, argumentsIn(text, 'swarm update --node-encryption'), {
       onSleep: () => {
         step();
         cluster.pass(5);

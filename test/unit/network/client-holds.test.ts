@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import winston from 'winston';
 import { AssignmentLedger } from '../../../src/manager/dispatcher/publishing/assignments.js';
 import { RoutePublisher } from '../../../src/manager/dispatcher/publishing/route-publisher.js';
-import { defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { valueProblem } from '../../../src/model/labels/label-row.js';
 import { holdLabels } from '../../../src/model/service/connection-hold.js';
@@ -197,8 +196,8 @@ describe('the clients of a service with one replica', () => {
     return new AssignmentLedger(NodeID, () => false).changes(world.store, [ID]).Tasks![0]!.ChecksHealthEarly === true;
   };
 
-  it('are refused in an upgraded cluster, and health is checked as before, until it gets the setting', async () => {
-    setCluster(defaultsFields('0.3'));
+  it('are refused if the cluster’s setting is 0s, and health is checked early only with a hold', async () => {
+    setCluster({ Spec: { Name: 'default', Labels: { 'shoal.lb.default-hold': '0s' } } });
     await serve();
     assert.deepEqual([await beginUpdate(), checksEarly()], ['served refused', false]);
     setCluster({ Spec: { Name: 'default', Labels: { 'shoal.lb.default-hold': '1m' } } });

@@ -32,10 +32,7 @@ export const systemDf: CommandSpec = {
   usage: '[OPTIONS] [NODE...]',
   flags: [listFormatFlag, verboseFlag],
   async run(context, values, nodes) {
-    const rows = await receiveResults(
-      'system df',
-      context.client.get<Row[]>('/shoal/system/df', { query: nodesQuery(nodes) }),
-    );
+    const rows = await receiveResults(context.client.get<Row[]>('/shoal/system/df', { query: nodesQuery(nodes) }));
     if (values.get(listFormatFlag) === 'json') {
       for (const row of rows) context.out.write(`${JSON.stringify(row)}\n`); // in bytes, for scripts
     } else {

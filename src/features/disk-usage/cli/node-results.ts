@@ -6,7 +6,6 @@ import { abbreviatedList } from '../../../model/node/node-names.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import { formatBytes } from '../../../model/units.js';
 import { countOf } from '../../../model/wording.js';
-import { explainMissingCommand } from '../../task-access/cli/old-daemon.js';
 import type { NodeResult } from '../responses.js';
 
 type Result = NodeResult<{ Warnings: string[]; UntaggedImages: number }>;
@@ -14,8 +13,8 @@ type Result = NodeResult<{ Warnings: string[]; UntaggedImages: number }>;
 export const nodesQuery = (nodes: readonly string[]) => (nodes.length > 0 ? { nodes: nodes.join() } : {});
 
 /** Sorted by name. */
-export async function receiveResults<T extends Result>(command: string, response: Promise<T[]>): Promise<T[]> {
-  return (await response.catch(explainMissingCommand(command))).sort((a, b) => compareNames(a.Node, b.Node));
+export async function receiveResults<T extends Result>(response: Promise<T[]>): Promise<T[]> {
+  return (await response).sort((a, b) => compareNames(a.Node, b.Node));
 }
 
 export const describeSize = (bytes: number | undefined, isEstimate = false): string =>

@@ -36,7 +36,7 @@ export const systemPrune: CommandSpec = {
   async run(context, values, nodes) {
     const prune = (isDryRun: boolean, targets: readonly string[] = nodes) => {
       const query = { ...nodesQuery(targets), untagged: values.get(untagged), dryRun: isDryRun || undefined };
-      return receiveResults('system prune', context.client.post<Result[]>('/shoal/system/prune', { query }));
+      return receiveResults(context.client.post<Result[]>('/shoal/system/prune', { query }));
     };
     const isDryRun = values.has(dryRun);
     const asks = !isDryRun && !values.get(force);

@@ -11,7 +11,6 @@ import { ellipsis, oneLine } from '../../../cli/base/output/table.js';
 import { printWarnings } from '../../../cli/base/output/warnings.js';
 import { plainText } from '../../../model/access/mask-output.js';
 import { tryParseJSON } from '../../../model/text.js';
-import { explainMissingCommand } from '../../task-access/cli/old-daemon.js';
 import { topListings } from './columns.js';
 import { type TopResponse, type TopRow, topPath } from './response.js';
 
@@ -62,10 +61,9 @@ export const topCommand: CommandSpec = {
       context.out.write(text);
       printWarnings(context, { Warnings: notes });
     };
-    const done = isOnce
+    await (isOnce
       ? context.client.get<TopResponse>(topPath, { query, timeout_ms }).then(show)
-      : follow(context, query, show);
-    await done.catch(explainMissingCommand('top'));
+      : follow(context, query, show));
   },
 };
 

@@ -36,7 +36,7 @@ describe('shoal doctor', () => {
     assert.equal((await cli(daemon, ['doctor', 'node2'])).code, 125);
   });
 
-  it('passes on the refusal of a token, and recognises an older daemon', async () => {
+  it('passes on the refusal of a token, and recognises a Docker Engine', async () => {
     assert.match((await cli(daemon, ['doctor'])).out, /daemon-not-shoal/);
     daemon.routes['POST /shoal/doctor'] = new ErrorResponse(403, 'needs the role operate', 'forbidden');
     assert.deepEqual(await cli(daemon, ['doctor']), {

@@ -26,8 +26,8 @@ describe('logs on nodes', () => {
   let one: LoggingNode;
   let two: LoggingNode;
   let web: string;
-  async function addNode(ID: string, level?: number, more: NodeInit = {}) {
-    const Description = { Hostname: ID, Engine: { Labels: buildLabels(level) } };
+  async function addNode(ID: string, more: NodeInit = {}) {
+    const Description = { Hostname: ID, Engine: { Labels: buildLabels() } };
     api.backend.addNode({ Description, Spec: { Labels: { 'shoal.http': 'proxy' } }, ...more, ID }, ID);
     nodes.push(await new LoggingNode(api, ID).start());
     return nodes.at(-1)!;
@@ -146,12 +146,12 @@ describe('logs on nodes', () => {
       assert.deepEqual(readdirSync(one.stateDirectory), []);
     });
 
-    for (const place of ['an archive', 'a container', 'a node of 0.4.0']) {
+    for (const place of ['an archive', 'a container']) {
       it(`are filtered before their tail is taken, in ${place}`, async () => {
         const log = [...lines('a1 b2 a3 b4 a5 b6'), [7, 'x'.repeat(16_384)] as const, [7, 'y\n'] as const];
         api.backend.engines.clear(); // the manager must leave the search to the node
         if (place === 'an archive') await one.archive('a', log);
-        else (place === 'a container' ? one : await addNode('old', 5)).run('a', log);
+        else one.run('a', log);
         assert.equal(await words('--grep (?i)^A\\d$ --tail 2'), 'a3 a5');
         assert.equal(await words(`--until ${loggedAt(3)} --tail 2`), 'b2 a3');
         assert.equal(await words(`--since ${loggedAt(2)} --until ${loggedAt(4)} --grep a`), 'a3');
@@ -191,7 +191,7 @@ describe('logs on nodes', () => {
     });
 
     it('name a node that is down, without failing', async () => {
-      await addNode('lost', undefined, { Status: { State: 'down' } });
+      await addNode('lost', { Status: { State: 'down' } });
       await one.archive('a', lines('a1'));
       const err = 'warning: older logs on node lost may be missing: the node is down\n';
       assert.deepEqual(await run('service logs --raw web'), { code: 0, out: 'a1\n', err });
@@ -325,26 +325,24 @@ describe('logs on nodes', () => {
       assert.equal(paths(seen.text), '/1/2/3');
     });
 
-    it('prints what it has, and fails with the proxies that are down or too old', async () => {
-      await addNode('lost', undefined, { Status: { State: 'down' } });
-      await addNode('old', 5);
+    it('prints what it has, and fails with the proxies that are down', async () => {
+      await addNode('lost', { Status: { State: 'down' } });
       serve(one, 1);
       const { code, out, err } = await run('route logs');
       assert.deepEqual([code, paths(out)], [1, '/1']);
       assert.match(err, /node lost: the node is down/);
-      assert.match(err, /node old: it needs Shoal 0.5.0/);
     });
 
-    it('is off with older defaults or on request, and says how to turn it on', async () => {
+    it('is off on request or without the archive, and says how to turn it on', async () => {
       const isOn = () => settingsByRole(api.backend.view).proxy.ArchivesAccess === true;
       assert.ok(isOn());
       await output('swarm update --http-access-log off');
       assert.ok(!isOn());
       await output(argumentsIn((await run('route logs')).err).join(' '));
       assert.ok(isOn());
-      api.backend.useDefaults('0.4');
+      await output('swarm update --log-archive off');
       assert.deepEqual([isOn(), settingsByRole(api.backend.view).proxy.LogsAccess], [false, true]);
-      await output(`${argumentsIn((await run('route logs')).err).join(' ')} --yes`);
+      await output(argumentsIn((await run('route logs')).err).join(' '));
       assert.ok(isOn());
     });
   });

@@ -43,7 +43,7 @@ describe('shoal top', () => {
     assert.equal((await table()).lines[1], 'web|3|25%*|100MiB*|0|unknown|unknown|unknown');
   });
 
-  it('shows CPU and memory of a node of 0.3.0, and its requests and disk as unknown', async () => {
+  it('shows CPU and memory of a node that reports neither requests nor its disk, and those as unknown', async () => {
     cluster.oldNodes.add(localNodeID);
     const { lines, err } = await table('--nodes');
     assert.equal(lines[1], 'node1|1|100% / 400%|2GiB / 8GiB|0|unknown|unknown|unknown');

@@ -50,13 +50,31 @@ describe('the ports that lead to tasks', () => {
   describe('on a node with the tunnel', () => {
     beforeEach(() => start({ hasKernel: true }));
 
-    /** As 0.3.0 left it. */
+    /** Started while the node had no tunnel. */
     async function runBound() {
       await start({ hasKernel: false });
       const id = await run(1, web);
       await start({ hasKernel: true });
       return id;
     }
+
+    it('are closed to outside clients where the engine has bound them, from the assignment until the task ends', async () => {
+      const id = await runBound();
+      const expected = [[`tcp/${portsOf(id)[0]}`, node.address]];
+      await run(2, web);
+      await node.stop();
+      node.start();
+      let closed: [string, string][] = [];
+      node.agent!.ports.onBoundChange = (ports) => {
+        closed = [...ports];
+      };
+      node.assignAll();
+      assert.equal(closed.length, 2, 'the containers have not been inspected yet');
+      await passUntil(() => closed.length === 1);
+      assert.deepEqual([closed, node.state(id)], [expected, 'running']);
+      node.setDesiredState(id, 'shutdown');
+      await passUntil(() => closed.length === 0);
+    });
 
     it('are not bound by the engine, and local-only ones have a range of their own', async () => {
       const id = await run(1, [...web, { TargetPort: 81, PublishedPort: 8081, HostIPs: ['127.0.0.1'] }]);

@@ -9,7 +9,7 @@ import { newClusterFields } from '../../../helpers/new-cluster.js';
 const legacy = '100.96.0.0/14';
 const start = Date.parse('2030-01-01T00:00:00Z');
 
-/** A cluster whose nodes do at once what it says, unless they are busy, old or down. */
+/** A cluster whose nodes do at once what it says, unless they are busy or down. */
 class World {
   now = start;
   cluster: Cluster;
@@ -23,9 +23,9 @@ class World {
     this.cluster = complete('Cluster', { ID: 'c', ...newClusterFields(), TunnelSubnet, Spec: { Labels } });
   }
 
-  addNode(ID: string, { uses = [] as string[], isOld = false, State = 'ready' as NodeState } = {}): void {
-    const Tunnel = isOld ? null : { Subnets: [], InUse: [], Absent: false };
-    const HostNetwork = isOld ? null : { Subnets: uses, SummaryRoutes: [] };
+  addNode(ID: string, { uses = [] as string[], State = 'ready' as NodeState } = {}): void {
+    const Tunnel = { Subnets: [], InUse: [], Absent: false };
+    const HostNetwork = { Subnets: uses, SummaryRoutes: [] };
     this.nodes.push(complete('Node', { ID, Status: { State }, Description: { Hostname: ID, Tunnel, HostNetwork } }));
   }
 
@@ -50,7 +50,7 @@ class World {
   follow(...ids: string[]): void {
     this.nodes = this.nodes.map((node) => {
       const { ID, Description } = node;
-      if (Description?.Tunnel === null || (ids.length > 0 && !ids.includes(ID))) return node;
+      if (ids.length > 0 && !ids.includes(ID)) return node;
       const [current, ...others] = knownTunnelSubnets(this.cluster);
       const InUse = others.filter((subnet) => this.busy.get(ID)?.includes(subnet));
       const Tunnel: NodeTunnel = { Subnets: [current!, ...others], InUse, Absent: false };
@@ -138,27 +138,6 @@ describe('the tunnel subnet', () => {
     world.follow();
     world.settle();
     assert.deepEqual(knownTunnelSubnets(world.cluster), [third]);
-  });
-
-  it('does not move while a node runs a former version, and the log names that node', () => {
-    const world = new World('');
-    world.addNode('a', { uses: ['100.64.0.0/10'] });
-    world.addNode('old', { isOld: true });
-    world.follow();
-    assert.deepEqual(world.settle(), []);
-    assert.match(world.log[0]!, /cannot move .* before every node runs this version; older ones: old$/);
-  });
-
-  it('is used beside the subnet of former versions while a node knows no other', () => {
-    const world = new World(first);
-    world.addNode('a');
-    world.addNode('old', { isOld: true });
-    world.follow();
-    world.settle();
-    assert.deepEqual(knownTunnelSubnets(world.cluster), [first, legacy]);
-    world.nodes.pop();
-    world.settle();
-    assert.deepEqual(knownTunnelSubnets(world.cluster), [first]);
   });
 
   it("is the operator's choice, with a warning when something else uses it", () => {

@@ -77,7 +77,6 @@ describe('a limitation of a node', () => {
       ],
     });
     const reports = new StatusReports({ store, proposer, clock, log: silentLog });
-    store.watch(() => reports.recordCommit());
     const stored = async () => {
       for (let turn = 0; turn < 10; turn++) await clock.advance(100);
       return store.get('Node', 'node')?.Description?.Limitations.map(({ Code }) => Code);

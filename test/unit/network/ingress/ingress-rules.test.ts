@@ -87,6 +87,13 @@ describe('published ports in the kernel', () => {
     assert.deepEqual([...sets.get('marks')!.elements].at(0), ['02:53:00:00:00:02', '0x53000002']);
   });
 
+  it('close a port that the engine has bound for a task, unless a service publishes it', () => {
+    const boundPorts = new Map(['tcp/32768', 'udp/32769'].map((port) => [port, '192.168.0.1']));
+    const shadowed = new Map([['udp/32769', '192.168.0.1']]);
+    const { sets } = ipv4Ruleset(items, 'node1', [], ingress([web], { boundPorts, shadowed }));
+    assert.deepEqual([...sets.get('bound_ports')!.elements.keys()], ['192.168.0.1 . tcp . 32768']);
+  });
+
   it('lead to a node’s own address where something else on this host uses its tunnel address', () => {
     const { routes, engineBridges, snatBridges, ...rest } = ingress([web]);
     const observed: ObservedState = {

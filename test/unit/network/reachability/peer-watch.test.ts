@@ -207,21 +207,12 @@ describe('a working peer stays in rotation', () => {
     await staysIn(await busy({ Routes: [web] }, node));
   });
 
-  it('if a manager of 0.2.0 tells neither its cluster port nor its version', async () => {
+  it('if its cluster port is unknown', async () => {
     const node = new ProbingNode();
     node.silence(2);
     await staysIn(await busy({ Routes: [web], Peers: peersUpTo(3, { hasClusterAddress: false }) }, node));
     node.silence(2, 3);
     await staysIn(node);
-  });
-
-  it('if it runs 0.2.0, and a new firewall drops all that is asked in the tunnel; and still leaves when it dies', async () => {
-    const node = await busy({ Routes: [web], Peers: peersUpTo(3).map((peer) => ({ ...peer, MayDropProbes: true })) });
-    node.fate = ({ host }) => (host.startsWith('246.') ? 'lost' : 'answered');
-    await staysIn(node);
-    node.silence(3);
-    await node.clock.advance(10_000);
-    assert.deepEqual(node.nodesOf(80), ['n1', 'n2']);
   });
 
   it('if this node cannot send probes', async () => {

@@ -63,9 +63,9 @@ describe('idle managers', () => {
     assert.ok(one.reports[0]?.Time);
   });
 
-  it('report every second to a manager of 0.1.0, and expect that of it', async () => {
+  it('report every second to a manager that never says that it is idle, and expect that of it', async () => {
     two.deliverReport = (report) => ({ ...report, Idle: false });
-    one.deliverReport = (report) => ({ ...report, Idle: false }); // it does not know the field
+    one.deliverReport = (report) => ({ ...report, Idle: false });
     await fallIdle();
     assert.deepEqual(await reportsWithin(10_000), [10, 10]);
     two.deliverReport = () => undefined;

@@ -2,13 +2,12 @@ import assert from 'node:assert/strict';
 import { connectedTasks } from '../../../../../src/manager/dispatcher/draining/connected-tasks.js';
 import { DrainGate } from '../../../../../src/manager/dispatcher/draining/drain-gate.js';
 import type { Session } from '../../../../../src/manager/dispatcher/sessions/session.js';
-import { type DefaultsVersion, defaultsFields } from '../../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { drainReportOf, streamsOf } from '../../../../../src/model/task/draining.js';
 import type { View } from '../../../../../src/store/view.js';
 
 /** For how many seconds the task `t` drains while a node has these connections to it. */
-function drainTime_s(entries: string[], isServed: boolean, grace_s: number, defaults: DefaultsVersion = '0.5'): number {
+function drainTime_s(entries: string[], isServed: boolean, grace_s: number): number {
   const Spec = { ContainerSpec: { StopGracePeriod: grace_s * 1e9 } };
   const task = complete('Task', {
     ID: 't',
@@ -16,9 +15,7 @@ function drainTime_s(entries: string[], isServed: boolean, grace_s: number, defa
     DesiredState: 'shutdown',
     Status: { State: 'running', Addresses: [{ Port: 1 }] },
   });
-  const cluster = complete('Cluster', defaultsFields(defaults));
   const view = {
-    cluster: () => cluster,
     get: (_: string, id: string) => (id === 't' ? task : undefined),
     tasksOfService: () => [task, { ...task, DesiredState: isServed ? 'running' : 'ready' }],
   } as unknown as View;
@@ -46,10 +43,4 @@ describe('the time limit of draining', () => {
       );
     });
   }
-
-  it('is the stop grace period with the defaults of 0.4', () =>
-    assert.deepEqual(
-      connections.map((one) => drainTime_s(one, false, 60, '0.4')),
-      [60, 60, 60, 0],
-    ));
 });

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { HeartbeatPeriod } from '../../../../../src/manager/dispatcher/sessions/heartbeat-period.js';
-import { defaultsFields, newestDefaults } from '../../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { NodeLimitations } from '../../../../../src/model/node/node-limitations.js';
 import { seededRandom } from '../../../../../src/model/random.js';
@@ -8,10 +7,9 @@ import { ManualClock } from '../../../../helpers/manual-clock.js';
 import { silentLog } from '../../../../helpers/worker/worker-node.js';
 
 describe('the heartbeat period', () => {
-  function start({ nodes = 65, defaults = newestDefaults, configured_s = 1 } = {}) {
+  function start({ nodes = 65, configured_s = 1 } = {}) {
     const clock = new ManualClock();
     const cluster = complete('Cluster', {
-      ...defaultsFields(defaults),
       Spec: { Dispatcher: { HeartbeatPeriod: configured_s * 1e9 } },
     });
     const limitations = new NodeLimitations(clock);
@@ -48,8 +46,8 @@ describe('the heartbeat period', () => {
     assert.deepEqual(shown(), []);
   });
 
-  it('stays as configured in a small cluster, in one that 0.3.0 created, and where it is long already', async () => {
-    for (const cluster of [{ nodes: 64 }, { defaults: '0.3' as const }, { configured_s: 10 }]) {
+  it('stays as configured in a small cluster, and where it is long already', async () => {
+    for (const cluster of [{ nodes: 64 }, { configured_s: 10 }]) {
       const { changes, lag } = start(cluster);
       await lag(500, 5);
       assert.deepEqual(changes, []);
