@@ -1,5 +1,4 @@
-import { isUtf8 } from 'node:buffer';
-import { decodeText, fileErrorMessage } from '../model/text-files.js';
+import { decodeLossy, decodeText, fileErrorMessage } from '../model/text-files.js';
 import { escapedCharacters } from '../template/quote.js';
 import { ComposeError } from './errors.js';
 import { type Environment, substitute, variableOf } from './interpolate.js';
@@ -111,19 +110,10 @@ export async function readDotenv(
     throw new ComposeError(fileErrorMessage(path, thrown), { cause: thrown });
   }
   const missing = (variable: string) => context.missing(path, variable);
-  const text = decodeText(withoutForeignComments(content), path);
+  const text = decodeLossy(content);
+  if (text.includes('\0')) decodeText(content, path); // throws with the line
   const found = parseDotenv(text, path, environment, missing, options);
-  // Within quotes such a line was no comment: this throws with its number.
-  if ([...found.values()].some((value) => value.includes(foreignComment))) decodeText(content, path);
+  // Comments may have invalid bytes, but values must not.
+  if (found.values().some((value) => value.includes('\uFFFD'))) decodeText(content, path);
   return found;
-}
-
-const foreignComment = '#\x01';
-
-/** Comments may be in any encoding. */
-function withoutForeignComments(content: Buffer): Buffer {
-  if (isUtf8(content) || content.includes(0)) return content; // zeros are UTF-16
-  const isForeign = (line: string) => /^[ \t]*#/.test(line) && !isUtf8(Buffer.from(line, 'latin1'));
-  const lines = content.toString('latin1').split('\n');
-  return Buffer.from(lines.map((line) => (isForeign(line) ? foreignComment : line)).join('\n'), 'latin1');
 }

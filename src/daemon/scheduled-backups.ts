@@ -13,6 +13,7 @@ import { maskOutput, secretsInEnvironment } from '../model/access/mask-output.js
 import type { Clock } from '../model/async/clock.js';
 import { notTextMessage, weakLineMessage } from '../model/backup-passphrase.js';
 import { messageOf, ShoalError } from '../model/errors.js';
+import { decodeText } from '../model/text-files.js';
 
 export interface BackupSettings {
   directory: string;
@@ -145,10 +146,7 @@ export class ScheduledBackups {
     // Otherwise `swarm restore` would refuse the same file, or read another passphrase from it (UTF-16).
     if (!isUtf8(content) || content.includes(0))
       throw new ShoalError('invalid-argument', notTextMessage(passphraseFile));
-    const [passphrase = ''] = content
-      .toString('utf8')
-      .replace(/^\ufeff/, '')
-      .split(/\r?\n/);
+    const [passphrase = ''] = decodeText(content, passphraseFile).split(/\r?\n/);
     const weakness = weakLineMessage(passphrase, passphraseFile);
     if (weakness !== undefined) throw new ShoalError('invalid-argument', weakness);
     if (passphrase === '') throw new ShoalError('invalid-argument', `${passphraseFile}: its first line is empty`);

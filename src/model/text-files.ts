@@ -1,48 +1,26 @@
+import { isUtf8 } from 'node:buffer';
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 import { ShoalError } from './errors.js';
 
-const newline = 0x0a;
-
 /**
- * Decodes a text file: UTF-8 with or without byte-order mark, or UTF-16 as written by PowerShell's `>`.
- * Throws `ShoalError` with file and line for other encodings: guessing could silently change passwords.
+ * Decodes UTF-8, or UTF-16 with a byte order mark, by the WHATWG algorithm "decode". Invalid bytes become U+FFFD, so this is for formats in which they
+ * may be part of comments.
  */
+export function decodeLossy(content: Uint8Array): string {
+  return legacyHookDecode(content);
+}
+
+/** As `decodeLossy`, but throws `ShoalError` for invalid and zero bytes. It names file and line, and quotes nothing: a line may be a password. */
 export function decodeText(content: Uint8Array, file: string): string {
-  const encoding = encodingOf(content);
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(content);
-  } catch {
-    throw new ShoalError(
-      'invalid-argument',
-      encoding === 'utf-8'
-        ? notUTF8(content, file)
-        : `${file}: the file is truncated: it ends in the middle of a UTF-16 character`,
-    );
-  }
-}
-
-/** Detected by the byte-order mark, or by the zero byte of ASCII characters in UTF-16 (YAML 1.2.2, 5.2). */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  if (first === 0xfe && second === 0xff) return 'utf-16be';
-  if (first === undefined || second === undefined) return 'utf-8';
-  if (first !== 0 && second === 0) return 'utf-16le';
-  return first === 0 && second !== 0 ? 'utf-16be' : 'utf-8';
-}
-
-function notUTF8(content: Uint8Array, file: string): string {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  for (let line = 1, from = 0; from < content.length; line++) {
-    const end = content.indexOf(newline, from);
-    const bytes = content.subarray(from, end < 0 ? content.length : end);
-    try {
-      decoder.decode(bytes);
-    } catch {
-      const shown = new TextDecoder('windows-1252').decode(bytes).trim().slice(0, 60);
-      return `${file}:${line}: invalid UTF-8 in ${JSON.stringify(shown)}: save the file as UTF-8 (it looks like Windows-1252 or Latin-1)`;
-    }
-    from += bytes.length + 1;
-  }
-  return `${file}: invalid UTF-8: save the file as UTF-8`;
+  const text = decodeLossy(content);
+  // U+FFFD in valid UTF-8 is the file's own.
+  const at = text.search(isUtf8(content) ? /\0/ : /[\0\uFFFD]/);
+  if (at < 0) return text;
+  const line = text.slice(0, at).split(/\r\n?|\n/).length;
+  throw new ShoalError(
+    'invalid-argument',
+    `${file}:${line}: invalid UTF-8 text: save the file as UTF-8, or as UTF-16 with a byte order mark`,
+  );
 }
 
 const reasons: Readonly<Record<string, string>> = {

@@ -246,7 +246,14 @@ describe('the structure of the sources', () => {
 
   it('loads no package for a command that only the daemon needs', () => {
     const commands = [...files.filter((file) => folderOf(file) === 'cli'), ...listsOf('cli').flatMap(filesOfList)];
-    assert.deepEqual([...packagesLoadedBy(commands)].sort(), ['commander', 'croner', 'ignore', 'protobufjs', 'yaml']); // all but the first for stacks
+    assert.deepEqual([...packagesLoadedBy(commands)].sort(), [
+      '@exodus/bytes/encoding-lite.js',
+      'commander',
+      'croner',
+      'ignore',
+      'protobufjs',
+      'yaml',
+    ]); // all but the first two for stacks
   });
 
   it('loads no package for the table of labels, from which commands have flags', () => {

@@ -2,6 +2,7 @@
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { messageOf, ShoalError } from '../errors.js';
+import { decodeLossy } from '../text-files.js';
 import { readCertificates, readChain, type ServerChain } from './pem.js';
 import { joinPEM } from './pem-blocks.js';
 
@@ -52,10 +53,9 @@ export function readKeyPair(bytes: Uint8Array): KeyPair {
   return { ...chain, KeyPEM };
 }
 
-/** PEM is ASCII. Leaving out all else reads UTF-16 in either order and drops byte order marks, also of files that were joined. */
+/** PEM is ASCII. Leaving out all else drops remarks in any encoding, and the byte order marks of files that were joined. */
 function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes)
-    .toString('latin1')
+  return decodeLossy(bytes)
     .replace(/[^\n\r -~]/g, '')
     .split(/[\r\n]+/)
     .map((line) => line.trim())

@@ -3,6 +3,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tryParseJSON } from '../../model/text.js';
+import { decodeLossy } from '../../model/text-files.js';
 import { type ResolverSettings, readResolvConf } from '../../network/dns/resolv-conf.js';
 
 /** A container's own settings come first, then the engine's, then the host's; each of the three lists by itself. */
@@ -54,7 +55,7 @@ export class EngineDns {
   }
 
   private read(path: string): Promise<string> {
-    return readFile(join(this.root, path), 'utf8').catch(() => '');
+    return readFile(join(this.root, path)).then(decodeLossy, () => '');
   }
 }
 
@@ -67,7 +68,7 @@ function flagValues(args: readonly string[], flag: string): string[] {
 
 /** Empty for a file that is missing, or that the engine cannot have started with. */
 function parseConfig(text: string): Record<string, unknown> {
-  return { ...(tryParseJSON(text.replace(/^\uFEFF/, '')) as object | undefined) };
+  return { ...(tryParseJSON(text) as object | undefined) };
 }
 
 const stringsIn = (value: unknown): string[] =>

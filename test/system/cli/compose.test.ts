@@ -42,7 +42,6 @@ describe('a compose file', () => {
     for (const encode of [
       (words: string) => Buffer.from(`\ufeff${words}`),
       (words: string) => Buffer.from(`\ufeff${words}`, 'utf16le'),
-      (words: string) => Buffer.from(words, 'utf16le'),
       big,
     ]) {
       const { code, err } = await run('deploy', { '/s/c.yml': encode(text), '/s/a.env': encode('A=ü\r\nB=2\r\n') });
@@ -52,7 +51,11 @@ describe('a compose file', () => {
     }
     const windows = await run('deploy', { '/s/c.yml': Buffer.from(text, 'latin1') });
     assert.deepEqual([windows.code, daemon.requests.length], [1, 0]);
-    assert.match(windows.err, /^\/s\/c\.yml:2: invalid UTF-8 in .*grün.*save the file as UTF-8/);
+    assert.match(windows.err, /^\/s\/c\.yml:2: invalid UTF-8 text: save the file as UTF-8/);
+    for (const name of ['/s/c.yml', '/s/a.env']) {
+      const unmarked = await run('deploy', { '/s/c.yml': text, [name]: Buffer.from('A=1', 'utf16le') });
+      assert.match(unmarked.err, new RegExp(`^${name}:1: .*UTF-16 with a byte order mark`));
+    }
     const variables = await run('deploy', { '/s/c.yml': text, '/s/a.env': Buffer.from('A=1\nB=ü', 'latin1') });
     assert.match(variables.err, /^\/s\/a\.env:2: invalid UTF-8/);
   });

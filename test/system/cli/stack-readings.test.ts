@@ -1,7 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: variables of compose files look like those of templates
 import assert from 'node:assert/strict';
-import { ApiFixture } from '../../helpers/api-fixture.js';
 import { type CliEnvironment, cli } from '../../helpers/cli.js';
+import { stackLabels, VolumeCluster } from '../../helpers/reported-volumes.js';
 
 type Files = Record<string, string>;
 const db = (keys: string) => `services: {db: {image: db, ${keys}}}\n`;
@@ -81,10 +81,9 @@ const cases: Record<string, { deployed: string; files: Files; env?: Files; says:
 };
 
 describe('a deployed stack whose files were read in another way', () => {
-  let api: ApiFixture;
+  let api: VolumeCluster;
   beforeEach(async () => {
-    api = await new ApiFixture().start();
-    api.backend.initCluster();
+    api = await new VolumeCluster().start();
     await api.addEmptyEngine();
   });
   afterEach(() => api.stop());
@@ -140,6 +139,29 @@ describe('a deployed stack whose files were read in another way', () => {
     const { err } = await deploy({ 'a.yml': files['a.yml']! }, ['-c', '-'], { input: files['b.yml'] });
     assert.match(err, /standard input:1: service s_db: the mount at \/data is s_data/);
   });
+
+  const mounted = `${db('volumes: ["${VOLUME}:/data"]')}volumes: {data: {name: production}}`;
+  const renamings: Record<string, Files> = {
+    'a merge and .env together': {
+      'a.yml': mounted,
+      'b.yml': labelled('volumes', 'data'),
+      '.env': 'VOLUME=data',
+    },
+    'a # at the start of a value': {
+      'a.yml': `${withData}volumes: {data: {name: "s_data\${NEW:+_new}"}}`,
+      '.env': 'NEW= # optional',
+    },
+  };
+  for (const [name, files] of Object.entries(renamings)) {
+    it(`is still stopped by the data guard where ${name} would leave its volume behind`, async () => {
+      await succeeds({ 'a.yml': deployed });
+      api.addTask('s_db', 'node2');
+      api.addVolume('node2', 's_data', { Labels: stackLabels('s') });
+      const { code, err } = await deploy(files, ['--accept-new-reading']);
+      assert.deepEqual([code, await source()], [1, 's_data'], err);
+      assert.match(err, /s_data.*--accept-data-loss/s);
+    });
+  }
 
   it('takes changes of the files and of their variables without a flag', async () => {
     const text = `${db('volumes: ["data:/data"], secrets: [key]')}secrets: {key: {environment: P}}\n`;

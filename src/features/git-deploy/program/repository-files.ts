@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, realpat
 import { dirname, join, relative } from 'node:path';
 import { parseDotenv } from '../../../compose/dotenv.js';
 import { messageOf } from '../../../model/errors.js';
-import { decodeText, fileErrorMessage } from '../../../model/text-files.js';
+import { decodeLossy, decodeText, fileErrorMessage } from '../../../model/text-files.js';
 import { isPathWithin } from '../../../model/volume/directories.js';
 import type { DeployJob } from '../protocol.js';
 import { DecryptedValues } from './decrypted-values.js';
@@ -85,7 +85,7 @@ export class RepositoryFiles {
 /** As Compose reads them, if it is an env file. For SOPS, quotes are part of a value. */
 function variablesIn(content: Buffer): Map<string, string> {
   try {
-    return parseDotenv(content.toString(), '', {}, () => {});
+    return parseDotenv(decodeLossy(content), '', {}, () => {});
   } catch {
     return new Map();
   }

@@ -1,6 +1,7 @@
 import { createDecipheriv, createHash } from 'node:crypto';
 import { isSeq, parseAllDocuments, stringify, visit } from 'yaml';
 import { splitPair } from '../../../model/text.js';
+import { decodeLossy } from '../../../model/text-files.js';
 
 // Reads the file format of SOPS. The age library decrypts the file's data key; each value is AES-256-GCM with its path as additional data, and a
 // SHA-512 of all values protects the whole. Comments are left out of the result.
@@ -20,7 +21,7 @@ export async function decryptSops(
   name: string,
   key: { identity: string; recipient: string },
 ): Promise<{ content: Buffer; secrets: string[] }> {
-  const text = content.toString().replace(/^\uFEFF/, '');
+  const text = decodeLossy(content);
   if (/^\[sops\]/m.test(text)) throw new Error('is an INI file of SOPS; encrypt it with --input-type binary');
   const isDotenv = /^sops_mac=/m.test(text);
   const documents = isDotenv ? [readDotenvTree(text)] : readYAML(text);

@@ -2,7 +2,7 @@ import type { AcmeChallenge, AcmeSettings, DNSProvider } from '../../../model/ce
 import { contentID } from '../../../model/encoding/content-id.js';
 import type { LabelMap } from '../../../model/labels/label-row.js';
 import { parseIP } from '../../../model/network/ip.js';
-import { decodeText } from '../../../model/text-files.js';
+import { decodeLossy } from '../../../model/text-files.js';
 import type { Secret, WantedCertificate } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isWildcard } from '../routes/host-names.js';
@@ -75,7 +75,8 @@ function readSettings(source: ResolverSource, choice: AcmeChoice, defaultDirecto
     return 'no CA is configured, because the leader runs with SHOAL_ACME_DIRECTORY=off. Set one with `shoal swarm update --acme-directory`';
   const secret = secretName ? source.secretByName(secretName) : undefined;
   if (secretName && secret === undefined) return 'the secret specified by --acme-secret does not exist. Create it';
-  const text = textOf(secret);
+  // Only ASCII counts in it, so comments may have any encoding.
+  const text = secret?.Spec ? decodeLossy(secret.Spec.Data) : '';
   const rootsPEM = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   const keyID = /^EAB_KID=(\S+)\s*$/m.exec(text)?.[1];
   const hmacKey = /^EAB_HMAC_KEY=([\w+/=-]+)\s*$/m.exec(text)?.[1];
@@ -91,16 +92,6 @@ function fingerprintOf({ labels, secretByName }: ResolverSource): string {
   const settings = Object.entries(labels).filter(([name]) => name.startsWith('shoal.acme.'));
   const secretIDs = [...resolverSecrets(labels, secretByName).keys()].map((name) => secretByName(name)?.ID);
   return contentID([settings.sort(), secretIDs.sort()]);
-}
-
-/** Only ASCII counts in it, so comments may have any encoding. */
-function textOf(secret: Secret | undefined): string {
-  const content = Buffer.from(secret?.Spec?.Data ?? []);
-  try {
-    return decodeText(content, '');
-  } catch {
-    return content.toString('latin1');
-  }
 }
 
 function readProvider({ labels, secretByName }: ResolverSource, own: LabelMap): DNSProvider | string | undefined {

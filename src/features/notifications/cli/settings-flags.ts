@@ -73,7 +73,7 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
     const [path, value] = [values.get(file), values.get(other)];
     if (path === undefined) return typeof value === 'string' ? value : value ? '' : undefined;
     if (value) throw new CliError(`--${file.name} and --${other.name} cannot be combined`);
-    const text = secretText(await readContent(context, path), path).trim();
+    const text = decodeText(await readContent(context, path), path).trim();
     // The daemon would take an empty one for a removal.
     if (text === '') throw new CliError(`error reading from ${path}: data is empty`);
     return text;
@@ -89,13 +89,4 @@ export async function readReceiverSettings(context: CommandContext, values: Flag
     IncludesDeployments: values.get(deploymentsFlag),
     IncludesImageUpdates: values.get(imageUpdatesFlag),
   } satisfies { [Field in keyof ReceiverSettings]?: unknown };
-}
-
-/** The decoder's own error would quote the line. */
-function secretText(content: Uint8Array, path: string): string {
-  try {
-    return decodeText(content, path);
-  } catch {
-    throw new CliError(`error reading from ${path}: expected text in UTF-8 or UTF-16; certificates as PEM`);
-  }
 }

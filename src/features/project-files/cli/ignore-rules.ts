@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { getOrAdd } from '../../../model/collections.js';
-import { tryReadFile } from '../../../model/optional-file.js';
+import { decodeLossy } from '../../../model/text-files.js';
 
 /** What git would ignore, for where it is not installed, finds no repository, or refuses one of another user. All paths are real and absolute. */
 export class IgnoreRules {
@@ -46,11 +46,14 @@ export function topOf(directory: string, project: string, mayBeInCheckout: boole
   );
 }
 
-const linesOf = (file: string) =>
-  (tryReadFile(file) ?? '')
-    .normalize()
-    .split(/^\uFEFF|\r?\n/)
-    .filter((line) => line.trim() !== '' && !line.startsWith('#'));
+function linesOf(file: string): string[] {
+  try {
+    const lines = decodeLossy(fs.readFileSync(file)).normalize().split(/\r?\n/);
+    return lines.filter((line) => line.trim() !== '' && !line.startsWith('#'));
+  } catch {
+    return [];
+  }
+}
 
 /** A subdirectory's rule as one of the top directory. Only a slash before its end anchors it. */
 function rebased(rule: string, directory: string): string {

@@ -1,8 +1,8 @@
 // How the cluster's state is stored in a repository.
 
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { copyName } from '../../../model/service/image-name.js';
 import { sha256Hex } from '../../../model/sha256.js';
-import { decodeText } from '../../../model/text-files.js';
 import type { BackupSnapshot } from '../../../model/types.js';
 
 /** Of its record, and of its directory in a snapshot. No volume can have this name, so no `volume` command reaches the state. */
@@ -10,10 +10,16 @@ export const stateName = '_cluster-state';
 
 export const isClusterState = ({ Volumes }: { Volumes: readonly string[] }): boolean => Volumes.includes(stateName);
 
-/** The same for a secret and for the owner's copy of it, whatever editor has saved that. */
+/**
+ * The same for a secret and for the owner's copy of it, whatever editor has saved that. Snapshots are encrypted with the result, so it must never change
+ * for any bytes: random ones with a zero among the first two count as UTF-16, too.
+ */
 export function passphraseOf(secret: Uint8Array): string {
+  const [first, second] = secret;
+  const unmarked = first && second === 0 ? 'utf-16le' : first === 0 && second ? 'utf-16be' : 'utf-8';
   try {
-    return decodeText(secret, '').replace(/\r\n?/g, '\n').trim();
+    const text = new TextDecoder(getBOMEncoding(secret) ?? unmarked, { fatal: true }).decode(secret);
+    return text.replace(/\r\n?/g, '\n').trim();
   } catch {
     return Buffer.from(secret).toString('base64'); // random bytes
   }

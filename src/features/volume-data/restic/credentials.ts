@@ -1,6 +1,7 @@
 // Reads the secret with a repository's credentials. No message quotes it.
 import { getOrAdd } from '../../../model/collections.js';
 import { ShoalError } from '../../../model/errors.js';
+import { decodeLossy } from '../../../model/text-files.js';
 import type { RepositoryCredentials } from './job.js';
 
 export type RepositoryKind = 'folder' | 'sftp' | 's3';
@@ -37,9 +38,7 @@ export function kindOf(location: string): RepositoryKind {
 
 export function readCredentials(kind: RepositoryKind, secret: Uint8Array): RepositoryCredentials {
   if (kind === 'folder') return {};
-  // The decoder drops a byte order mark.
-  const encoding = secret[0] === 0xff && secret[1] === 0xfe ? 'utf-16le' : 'utf-8';
-  const text = new TextDecoder(encoding).decode(secret).replace(/\r\n?/g, '\n');
+  const text = decodeLossy(secret).replace(/\r\n?/g, '\n');
   return kind === 's3' ? readS3(text) : readSSH(text);
 }
 
@@ -49,7 +48,9 @@ function readS3(text: string): RepositoryCredentials {
   // As in AWS's tools, AWS_REGION overrides AWS_DEFAULT_REGION.
   for (const [name, value] of [...settings, ...settings.filter(([name]) => name === 'AWS_REGION')]) {
     const variable = s3VariableOf(name);
-    if (variable !== undefined) environment[variable] = value;
+    if (variable === undefined) continue;
+    if (value.includes('\uFFFD')) throw refusal(`${variable} in the credentials is not valid text: save them as UTF-8`);
+    environment[variable] = value;
   }
   // Without keys, restic would ask the network for those of the machine.
   const missing = requiredVariables.filter((name) => !environment[name]);

@@ -129,7 +129,7 @@ describe('the settings of receivers', () => {
       assert.equal(api.backend.view.byName('Receiver', encoding)?.Spec?.URL, address);
     }
     const { err } = await add('ops', Buffer.from(`${address}é\n`, 'latin1'));
-    assert.match(err, /expected text in UTF-8/);
+    assert.match(err, /^file:1: invalid UTF-8 text: save the file as UTF-8/);
     assert.doesNotMatch(err, /hidden/);
   });
 

@@ -14,6 +14,10 @@ describe('the credentials of a repository', () => {
     const text = `\ufeff# keys\r\nexport AWS_ACCESS_KEY_ID = 'id' # ours\r\n\r\n  AWS_SECRET_ACCESS_KEY="se/cr+et="`;
     assert.deepEqual(read('s3', text), { environment });
     assert.deepEqual(readCredentials('s3', Buffer.from(text, 'utf16le')), { environment });
+    assert.deepEqual(readCredentials('s3', Buffer.from(text, 'utf16le').swap16()), { environment });
+    const latin = (lines: string) => readCredentials('s3', Buffer.from(`${text.slice(1)}\n${lines}`, 'latin1'));
+    assert.deepEqual(latin('# clé'), { environment });
+    assert.throws(() => latin('AWS_SESSION_TOKEN=clé'), /AWS_SESSION_TOKEN in the credentials is not valid text/);
   });
 
   it("are read in AWS's own formats", () => {

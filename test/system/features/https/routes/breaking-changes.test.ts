@@ -204,7 +204,6 @@ describe('a change to a site that works', () => {
     const text = `${htpasswdLine}\r\n`;
     const utf16 = (content: string) => Buffer.from(content, 'utf16le');
     const files = [
-      utf16(text),
       utf16(`\ufeff${text}`),
       utf16(`\ufeff${text}`).swap16(),
       Buffer.from(`\ufeff${text}`),
