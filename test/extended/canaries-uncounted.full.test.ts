@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { release, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { packageRoot } from '../../src/model/package-root.js';
 import type { Service } from '../../src/model/types.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, formCluster, getFromClient, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
 
 /** As before Linux 5.16. It is first in PATH. */
 const nftWithoutPayload = `#!/bin/sh
@@ -18,9 +16,9 @@ case $rules in *@ih*) echo 'Error: Could not process rule: Operation not support
 printf '%s\\n' "$rules" | nft "$@"
 `;
 
-describe('canaries in a cluster with an old kernel and a worker of 0.3.0', function () {
+describe('canaries in a cluster with an old kernel and a worker with a new one', function () {
   this.timeout(240_000);
-  const lab = useTestLab(2, { installation: useRelease(releases.find(({ version }) => version === '0.3.0')!) });
+  const lab = useTestLab(2);
   const manager = () => lab().hosts[0]!;
   const run = (command: string) => shoalOutput(manager(), ...command.split(' '));
   const inspect = async () => (await api<Service>(manager(), 'GET', '/services/web')).body;
@@ -43,7 +41,6 @@ describe('canaries in a cluster with an old kernel and a worker of 0.3.0', funct
     directory = mkdtempSync(join(tmpdir(), 'shoal-nft-'));
     writeFileSync(join(directory, 'nft'), nftWithoutPayload, { mode: 0o755 });
     await manager().signalDaemon('SIGTERM');
-    await manager().install(packageRoot());
     const { PATH } = process.env;
     process.env.PATH = `${directory}:${PATH}`;
     await manager()

@@ -7,11 +7,11 @@ import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { dockerOutput, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import { converged, nodesReady } from '../helpers/service.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { previousRelease, useRelease } from '../helpers/upgrades/releases.js';
 
 describe("Docker's socket in containers", function () {
   this.timeout(180_000);
-  const lab = useTestLab(2, { installation: useRelease(releases.find(({ version }) => version === '0.2.0')!) });
+  const lab = useTestLab(2, { installation: useRelease(previousRelease) });
   const manager = () => lab().hosts[0]!;
   const worker = () => lab().hosts[1]!;
   const must = async (host: Host, ...command: string[]) => {
@@ -37,7 +37,7 @@ describe("Docker's socket in containers", function () {
 
   before(async () => {
     await formCluster(lab(), 1);
-    // The manager as the guide of 0.2.0 leaves it; the worker as it is installed.
+    // The manager with a link that its owner has made; the worker as it is installed.
     await must(manager(), 'ln', '-s', manager().apiSocket, '/run/docker.sock');
     await must(worker(), 'ln', '-s', worker().engineSocket, '/run/docker.sock');
     await dockerOutput(manager(), ...service('early', '/var/run/docker.sock'));
@@ -46,7 +46,7 @@ describe("Docker's socket in containers", function () {
     await converged(manager(), 'early', 2);
   });
 
-  it('works on through an upgrade from 0.2.0, in containers that are not restarted', async () => {
+  it('works on through an upgrade from the previous release, in containers that are not restarted', async () => {
     const processes = () => Promise.all(['early', 'plain'].map((name) => pidOf(manager(), name)));
     const before = await processes();
     for (const host of lab().hosts) {

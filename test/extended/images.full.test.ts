@@ -3,13 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Host } from '../../src/lab/hosts/host.js';
-import { buildImageArchive, importImage } from '../../src/lab/image.js';
-import type { Lab } from '../../src/lab/lab.js';
-import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
 import { docker, dockerOutput, formCluster, shoal, shoalOutput, useTestLab } from '../helpers/lab.js';
-import { converged, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { nodesReady } from '../helpers/service.js';
 
 const atEngine = async (host: Host, ...args: string[]): Promise<string> => {
   const { code, stdout, stderr } = await docker(host, 'engine', ...args);
@@ -101,33 +97,5 @@ describe('images that the cluster brought', function () {
     await deploy('four');
     await haveVersions(['four']);
     await eventually(async () => !(await atEngine(hosts()[0], 'image', 'ls', '-aq')).includes(last), 'its removal');
-  });
-});
-
-const [release] = releases;
-
-describe(`images of one node, in a cluster with a node of ${release.version}`, function () {
-  this.timeout(170_000);
-  const older = useRelease(release);
-  const lab: () => Lab = useTestLab(3, { installations: { '3': older } });
-  const hosts = () => lab().hosts as [Host, Host, Host];
-
-  it('reach the newer nodes, and the older one after its upgrade', async () => {
-    const [first, , last] = hosts();
-    await formCluster(lab(), 1);
-    await nodesReady(first, 3);
-    await importImage(await buildImageArchive(lab().layout.directory), first.engineSocket, new Map([['app', 'own']]));
-    const create = ['service', 'create', '-d', '--name', 'app', '--mode', 'global', '--restart-delay', '1s', 'app'];
-    await dockerOutput(first, ...create);
-    await eventually(async () => {
-      const running = await runningOf(first, 'app');
-      const failed = (await tasksOf(first, 'app')).find(({ Status }) => Status.Err?.includes('No such image'));
-      return running.length === 2 && failed !== undefined ? undefined : JSON.stringify([running.length, failed]);
-    });
-    await last.install(packageRoot());
-    await last.signalDaemon('SIGKILL');
-    await last.startDaemon();
-    await nodesReady(first, 3);
-    await converged(first, 'app', 3);
   });
 });

@@ -6,11 +6,11 @@ import { dockerOutput, formCluster, networkDifferences, startClient, useTestLab 
 import { lookUp, nameServerSource } from '../helpers/network/name-server.js';
 import { converged, nodesReady, runningOf } from '../helpers/service.js';
 import { runInContainer } from '../helpers/task-shell.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { previousRelease, useRelease } from '../helpers/upgrades/releases.js';
 
-describe('a container that version 0.2.0 started', function () {
+describe('a container that the previous release started', function () {
   this.timeout(180_000);
-  const lab = useTestLab(1, { installation: useRelease(releases.find(({ version }) => version === '0.2.0')!) });
+  const lab = useTestLab(1, { installation: useRelease(previousRelease) });
   const outside = '10.99.0.100';
   let server: { stop(): Promise<string> } | undefined;
   after(() => server?.stop());

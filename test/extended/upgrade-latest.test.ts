@@ -5,14 +5,13 @@ import { eventually } from '../helpers/eventually.js';
 import { formCluster, useTestLab } from '../helpers/lab.js';
 import { converged, createService, leaderOf, nodesReady, webSpec } from '../helpers/service.js';
 import { managersAgree } from '../helpers/upgrades/managers-agree.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { previousRelease as release, useRelease } from '../helpers/upgrades/releases.js';
 import { underLoad } from '../helpers/upgrades/under-load.js';
 import { swarmOf, upgrade } from '../helpers/upgrades/upgrade-node.js';
 
-const release = releases.at(-1)!;
 const port = 8080;
 
-// The path of the upgrade guide. Downgrades, crashes, role changes and the older releases are in upgrade-suite.ts.
+// The path of the upgrade guide. Downgrades, crashes and role changes are in upgrade.full.test.ts.
 describe(`an upgrade from the latest release, ${release.version}, under load`, function () {
   this.timeout(300_000);
   const lab = useTestLab(4, { installation: useRelease(release) });

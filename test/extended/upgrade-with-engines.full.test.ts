@@ -10,10 +10,9 @@ import { docker, dockerOutput, relaxedHeartbeat, useTestLab } from '../helpers/l
 import { converged, leaderOf, nodesOf, nodesReady, runningOf } from '../helpers/service.js';
 import { changeNode } from '../helpers/upgrades/change-node.js';
 import { managersAgree } from '../helpers/upgrades/managers-agree.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { previousRelease as release, useRelease } from '../helpers/upgrades/releases.js';
 import { underLoad } from '../helpers/upgrades/under-load.js';
 
-const [release] = releases;
 const newestEngine = '29';
 const port = 8080;
 const stack = join(packageRoot(), 'deploy/stacks/shop.yml');
@@ -102,7 +101,6 @@ describe(`a cluster of ${release.version} on four versions of Docker Engine`, fu
       }
     };
     await underLoad(load(), async () => {
-      // Managers of 0.1.0 stop tasks without waiting for a restarting node, so the requested service is updated once they are gone.
       await whileUpdating('shop_web', () => upgrade(...managers().filter((host) => host !== leader), leader));
       await whileUpdating('web', () => upgrade(...lab().hosts.slice(3)));
     });

@@ -11,7 +11,6 @@ import { docker, dockerOutput, formCluster, shoalOutput, useTestLab } from '../h
 import { TestClient } from '../helpers/net.js';
 import { watchForward } from '../helpers/port-forwards.js';
 import { type RemoteClient, tokenListenerFlags, useRemoteClients } from '../helpers/real-programs/remote-clients.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
 
 const servers =
   "trap 'exit 0' TERM; httpd -p 127.0.0.1:81 -h /www; httpd -p $(hostname -i | grep -om1 ^[0-9.]*):82 -h /www; nc -ll -p 7 -e cat & wait";
@@ -28,7 +27,6 @@ const cases = [
 ];
 
 describe('shoal cp and shoal port-forward on real engines', () => {
-  const previousRelease = useRelease(releases.find(({ version }) => version === '0.3.0')!);
   const lab = useTestLab(2, { daemonFlags: tokenListenerFlags });
   const manager = () => lab().hosts[0]!;
   const worker = () => lab().hosts[1]!;
@@ -191,15 +189,5 @@ describe('shoal cp and shoal port-forward on real engines', () => {
       await eventually(
         async () => (await docker(host, 'engine', 'ps', '-aqf', 'name=port-forward')).stdout || undefined,
       );
-  });
-
-  it('a worker with 0.3.0 serves cp, and a forward says that it is too old', async () => {
-    const { output } = await forward(clients.socket(), 'web', ':81');
-    await worker().signalDaemon('SIGTERM');
-    await eventually(() => /Waiting: .*node/.test(output()));
-    await worker().install(previousRelease);
-    await worker().startDaemon();
-    await eventually(async () => (/needs Shoal 0\.4\.0/.test(output()) ? undefined : output()), 60_000);
-    await sh('shoal cp web:/data/a c; cmp a c');
   });
 });

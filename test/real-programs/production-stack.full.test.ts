@@ -6,7 +6,6 @@ import { shoalCommand } from '../../src/lab/hosts/daemon-command.js';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { run } from '../../src/lab/run.js';
 import { packageRoot } from '../../src/model/package-root.js';
-import { traefikInterval_ms_default } from '../../src/model/service/proxy-discovery.js';
 import { eventually } from '../helpers/eventually.js';
 import { api, dockerOutput, formCluster, shoalOutput, useTestLab } from '../helpers/lab.js';
 import {
@@ -18,13 +17,10 @@ import {
   underRequests,
 } from '../helpers/real-programs/production-stack.js';
 import { converged, type ListedTask, nodesOf, nodesReady, runningOf, tasksOf } from '../helpers/service.js';
-import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import { previousRelease as release, useRelease } from '../helpers/upgrades/releases.js';
 
-const release = releases.find(({ version }) => version === '0.2.0')!;
 /** Traefik's interval and a little: only then would a proxy that has lost its socket, or a task too early, show. */
 const nextPoll_ms = 17_000;
-/** A part of Traefik's interval, counted from the start of its container: it has asked by then, and a daemon has time to stop before it asks again. */
-const betweenPolls_ms = { from: 3_000, to: 10_000 };
 
 describe('the production stack on three hosts, behind the real Traefik with its defaults', function () {
   this.timeout(600_000);
@@ -40,8 +36,6 @@ describe('the production stack on three hosts, behind the real Traefik with its 
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), 'shoal-production-'));
     owner = new StackOwner(host(1).apiSocket, folder);
-    // That release gave tasks the cluster only where its owner had made this link.
-    for (const each of lab().hosts) await each.exec(['ln', '-sf', each.apiSocket, '/run/docker.sock']);
     await formCluster(lab(), 3);
     await nodesReady(host(1), 3);
     await owner.prepare(lab().hosts);
@@ -77,19 +71,6 @@ describe('the production stack on three hosts, behind the real Traefik with its 
     for (const name of ['db', 'registry']) await converged(via, `production_${name}`, 1);
     await sitesSettled(via);
     await eventually(() => query('select 1').then(() => undefined)); // nodes learn of a task after the managers
-  }
-
-  /**
-   * The release refuses calls while it stops. If that begins in the middle of a poll, Traefik drops the routes of the services that it has not read
-   * yet, until its next one.
-   */
-  async function awaitPauseOfProxy(target: Host): Promise<void> {
-    const id = await dockerOutput(target, 'ps', '-q', '--filter=name=production_proxy');
-    const startedAt = Date.parse(await dockerOutput(target, 'inspect', '--format={{.State.StartedAt}}', id));
-    await eventually(async () => {
-      const phase_ms = (Date.now() - startedAt) % traefikInterval_ms_default;
-      return phase_ms >= betweenPolls_ms.from && phase_ms <= betweenPolls_ms.to ? undefined : 'Traefik may be asking';
-    });
   }
 
   /** Asks the database by its name, with the secret's password. */
@@ -131,7 +112,6 @@ describe('the production stack on three hosts, behind the real Traefik with its 
       const before = await tasks();
       for (const each of lab().hosts) {
         await each.install(packageRoot());
-        await awaitPauseOfProxy(each);
         const { code, stderr } = await each.exec(['shoal', 'upgrade', '--quiet']);
         assert.equal(code, 0, `${each.name}: ${stderr}`);
       }

@@ -16,7 +16,7 @@ describe('a backup repository that 0.4.0 has written', function () {
   const lab = useTestLab(2, { installation: useRelease(releases.find(({ version }) => version === '0.4.0')!) });
   const type = (host: Host, line: string) => shoalOutput(host, ...splitWords(line));
 
-  it('restores the cluster with its data, and takes backups with the newest defaults', async () => {
+  it('restores the cluster with its data, and adds backups to it', async () => {
     const [old, fresh] = lab().hosts as [Host, Host];
     const at = (name: string) => join(lab().layout.directory, name);
     writeFileSync(at('password'), 'for-restic');
@@ -40,7 +40,6 @@ describe('a backup repository that 0.4.0 has written', function () {
     assert.match(await type(fresh, restore), /The restore is complete/);
     await eventually(async () => (await shoal(fresh, 'exec', 'db', 'true')).code === 0, 'a task of db');
     assert.match(await type(fresh, 'exec db cat /a/rows /b/rows /c/rows'), /^1\n2\n3/);
-    assert.match(await type(fresh, 'swarm update --defaults latest --yes'), /Defaults: 0.4 ->/);
     await type(fresh, 'swarm backup');
   });
 });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/model/package-root.js';
-import { releases } from '../helpers/upgrades/releases.js';
 import {
   directoryOf,
   durations_s,
@@ -56,14 +55,6 @@ describe('the test commands', () => {
       Object.keys(durations_s).filter((file) => !files.includes(file)),
       [],
     );
-  });
-
-  it('upgrade from every release', () => {
-    for (const { version } of releases)
-      assert.equal(
-        filesWith(new RegExp(`describeUpgradeFrom\\('${version}'`), [`extended/upgrade-from-${version}.full`]).length,
-        1,
-      );
   });
 
   it('start no lab and no browser without root', () => {

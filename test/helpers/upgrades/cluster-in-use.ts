@@ -3,12 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from '../../../src/lab/hosts/host.js';
 import type { Lab } from '../../../src/lab/lab.js';
-import { levelOf } from '../../../src/model/feature-level.js';
 import { eventually } from '../eventually.js';
-import { docker, dockerOutput, shoal, shoalOutput } from '../lab.js';
+import { docker, dockerOutput, shoalOutput } from '../lab.js';
 import { converged, nodesOf, runningOf } from '../service.js';
 import { changeNode } from './change-node.js';
-import type { Release } from './releases.js';
 
 const stack = `services:
   site:
@@ -23,14 +21,9 @@ configs:
 `;
 
 /**
- * Uses what a cluster offers, with every second command on another one of the managers, and removes it again. The first manager runs `older`; `drained` is a node that runs tasks.
+ * Uses what a cluster offers, with every second command on another one of the managers, and removes it again. The first manager runs the previous release; `drained` is a node that runs tasks.
  */
-export async function useInFull(
-  lab: Lab,
-  older: Release,
-  managers: readonly [Host, Host],
-  drained: Host,
-): Promise<void> {
+export async function useInFull(lab: Lab, managers: readonly [Host, Host], drained: Host): Promise<void> {
   let turn = 0;
   const next = () => managers[turn++ % 2]!;
   const run = (...args: string[]) => dockerOutput(next(), ...args);
@@ -65,12 +58,8 @@ export async function useInFull(
   // One entry with a new version of the config and the update of its service, which the older managers apply too.
   writeFileSync(join(folder, 'page.txt'), 'another page');
   const deploy = ['stack', 'deploy', '-d', '--resolve-image=never', '-c', join(folder, 'stack.yaml'), 'whole'];
-  if (older.featureLevel < levelOf('stack-history')) {
-    assert.match((await shoal(managers[0], ...deploy)).stderr, /is older than this command/);
-  } else {
-    assert.match(await shoalOutput(managers[0], ...deploy), /^Updating service whole_site/);
-    writeFileSync(join(folder, 'page.txt'), 'a third page');
-  }
+  assert.match(await shoalOutput(managers[0], ...deploy), /^Updating service whole_site/);
+  writeFileSync(join(folder, 'page.txt'), 'a third page');
   assert.match(await shoalOutput(managers[1], ...deploy), /^Updating service whole_site/);
   const page = await dockerOutput(managers[0], 'config', 'inspect', '--format', '{{.ID}}', 'whole_page');
   await converged(managers[0], 'whole_site', 2, ({ Spec }) => JSON.stringify(Spec).includes(page));

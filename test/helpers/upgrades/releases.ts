@@ -12,7 +12,7 @@ export interface Release {
   featureLevel: number;
 }
 
-/** Every release that a cluster can be upgraded from, the oldest first. A new one is added when it is out. */
+/** Every release, the oldest first. A new one is added when it is out. */
 export const releases: readonly [Release, ...Release[]] = [
   { version: '0.1.0', commit: '05822bd98f6ff51202a0dc4a1ffb48a7bd733ff5', featureLevel: 2 },
   { version: '0.2.0', commit: '50c4fc6545df8167a14508685cb9b4c54a89e4b2', featureLevel: 3 },
@@ -20,6 +20,9 @@ export const releases: readonly [Release, ...Release[]] = [
   { version: '0.4.0', commit: '75ab884e0f5eef81d37b75d31a2c99dfcf2bd731', featureLevel: 5 },
   { version: '0.5.0', commit: '7e8787b9daf882669756737dbd5342fe07896677', featureLevel: 6 },
 ];
+
+/** The only release from which a running cluster can be upgraded. */
+export const previousRelease: Release = releases.at(-1)!;
 
 /** The Node.js in the packages of a release, on which labs run its daemons. */
 const nodeOf = ({ featureLevel }: Release) =>

@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildImageArchive } from '../../../src/lab/image.js';
 import { run } from '../../../src/lab/run.js';
-import { levelOf } from '../../../src/model/feature-level.js';
 import { splitWords } from '../../../src/model/shell-words.js';
 import { eventually } from '../eventually.js';
 import { dockerOutput, relaxedHeartbeat, useTestLab } from '../lab.js';
@@ -11,15 +10,15 @@ import { loadImage } from '../real-programs/images.js';
 import { useRegistry } from '../registry.js';
 import { converged, nodesReady } from '../service.js';
 import { runInTask } from '../task-shell.js';
-import { type Release, useRelease } from './releases.js';
+import { previousRelease, useRelease } from './releases.js';
 import { type RequestTarget, startRequestsTo } from './request-load.js';
 
 interface Workload {
-  /** The end of its `service create`. */
-  args: string;
+  /** The end of its `service create`. Without it, the service is one of `stack`. */
+  args?: string;
   replicas?: number;
   port?: number;
-  /** At NAME.test. */
+  /** At `hostnameOf` its name. */
   hasRoute?: boolean;
   isBackedUp?: boolean;
   /** The paths of its volumes. */
@@ -28,8 +27,27 @@ interface Workload {
 
 const registryAddress = '10.99.0.100:5000';
 
+/** Responds on port 80 only, whatever the image exposes. */
+const onPort80 = `trap 'exit 0' TERM; httpd -f -p 80 -h /www & wait`;
+
+const stack = `services:
+  notes:
+    image: shoal/web:1
+    ports: ["8086:80"]
+    volumes: ["pages:/named", "/anonymous", "/srv/notes:/bound"]
+  site:
+    image: site:1
+    command: [sh, -c, "${onPort80}"]
+    deploy:
+      labels: { shoal.http.host: app-site.test, shoal.http.certificate: "off" }
+volumes:
+  pages: {}
+`;
+
 /** All respond with "v1". The tags `latest` move to "v2" once they run. */
 export const workloads: Record<string, Workload> = {
+  app_notes: { port: 8086, data: ['/named', '/anonymous', '/bound'] },
+  app_site: { hasRoute: true },
   cache: { args: '--mount target=/anonymous shoal/web:1', port: 8080, data: ['/anonymous'] },
   db: {
     args: `--with-registry-auth --mount source=rows,target=/named --mount target=/anonymous ${registryAddress}/db:1`,
@@ -44,7 +62,7 @@ export const workloads: Record<string, Workload> = {
     data: ['/named'],
   },
   single: { args: '--http-port 80 local:latest', port: 8083, hasRoute: true },
-  site: { args: `site:1 sh -c "trap 'exit 0' TERM; httpd -f -p 80 -h /www & wait"`, hasRoute: true },
+  site: { args: `site:1 sh -c "${onPort80}"`, hasRoute: true },
   unresolved: { args: '--no-resolve-image local:latest', port: 8084 },
   web: {
     args: `--http-port 80 --with-registry-auth ${registryAddress}/web:latest`,
@@ -54,9 +72,18 @@ export const workloads: Record<string, Workload> = {
   },
 };
 
-/** A manager and two workers that run the workloads, set up by the release's own daemon and client. */
-export function useServingCluster(release: Release) {
-  const installation = useRelease(release);
+const hostnameOf = (name: string) => `${name.replace('_', '-')}.test`;
+
+export interface ServingCluster {
+  /** The previous release's `--defaults`. */
+  defaults: string;
+  /** Of three nodes. */
+  managers: number;
+}
+
+/** Three nodes that run the workloads, set up by the previous release's own daemon and client. The third has the stack. */
+export function useServingCluster({ defaults, managers }: ServingCluster) {
+  const installation = useRelease(previousRelease);
   const lab = useTestLab(3, { installation, engineFlags: [`--insecure-registry=${registryAddress}`] });
   const registry = useRegistry(lab);
   const manager = () => lab().host('1');
@@ -69,13 +96,14 @@ export function useServingCluster(release: Release) {
   const backupFlags = (name: string) =>
     `--volume-backup @yearly --volume-backup-password password --volume-backup-repository ${registry.at(`restic-${name}`)}`;
   const tasksOf = (name: string) => converged(manager(), name, workloads[name]!.replicas ?? 1);
+  const deployLine = () => `stack deploy -c ${registry.at('stack.yaml')} app`;
   const written: string[] = [];
 
   function targets(): RequestTarget[] {
     return Object.entries(workloads).flatMap(([name, { port, hasRoute }]) =>
       [port ?? [], hasRoute ? 80 : []].flat().map((each) => ({
         urls: lab().hosts.map(({ address }) => `http://${address}:${each}/?${name}`),
-        headers: { host: `${name}.test` },
+        headers: { host: hostnameOf(name) },
         prefix: 'v1 ',
         pause_ms: 100,
         timeout_ms: 120_000, // as long as a node holds a request
@@ -116,10 +144,11 @@ export function useServingCluster(release: Release) {
   }
 
   before('form the cluster', async () => {
-    await shoal(`swarm init ${relaxedHeartbeat}`);
-    const token = (await shoal('swarm join-token -q worker')).trim();
-    for (const host of lab().hosts.slice(1))
+    await shoal(`swarm init --defaults ${defaults} ${relaxedHeartbeat}`);
+    for (const host of lab().hosts.slice(1)) {
+      const token = (await shoal(`swarm join-token -q ${host.index <= managers ? 'manager' : 'worker'}`)).trim();
       await dockerOutput(host, 'swarm', 'join', '--token', token, `${manager().address}:2377`);
+    }
     await nodesReady(manager(), 3);
   });
 
@@ -128,18 +157,25 @@ export function useServingCluster(release: Release) {
     await registry.publish('web', 'latest');
     await registry.publish('db', '1', 'VOLUME /of-image');
     await onEngines('tag', 'shoal/web:1', 'local:latest');
-    // Before 0.4.0, a route without a port leads to port 80, whatever the image exposes.
-    const exposed = release.featureLevel < levelOf('readiness') ? 9000 : 80;
+    // With the defaults of 0.3, a route without a port leads to port 80, whatever the image exposes.
+    const exposed = defaults === '0.3' ? 9000 : 80;
     await onEngines('import', `--change=EXPOSE ${exposed}`, await buildImageArchive(lab().layout.directory), 'site:1');
   });
 
   before('start the services, back up, and move the tags', async () => {
     writeFileSync(registry.at('password'), 'for-restic');
     await shoal(`secret create password ${registry.at('password')}`);
+    // Every node has the directory, so a task could start without its data.
+    for (const host of lab().hosts) await host.exec(['mkdir', '-p', '/srv/notes']);
+    writeFileSync(registry.at('stack.yaml'), stack);
+    for (const node of ['node1', 'node2']) await shoal(`node update --availability pause ${node}`);
+    await shoal(deployLine());
+    for (const node of ['node1', 'node2']) await shoal(`node update --availability active ${node}`);
     for (const [name, { args, replicas = 1, port, hasRoute, isBackedUp }] of Object.entries(workloads)) {
+      if (args === undefined) continue;
       const flags = [
         port && `-p ${port}:80`,
-        hasRoute && `--http-host ${name}.test --http-certificate off`,
+        hasRoute && `--http-host ${hostnameOf(name)} --http-certificate off`,
         isBackedUp && backupFlags(name),
       ];
       await shoal(`service create -d --name ${name} --replicas ${replicas} ${flags.filter(Boolean).join(' ')} ${args}`);
@@ -151,5 +187,5 @@ export function useServingCluster(release: Release) {
     await eventually(requestEach);
   });
 
-  return { lab, manager, backupFlags, tasksOf, appendAndCheckData, underTraffic };
+  return { lab, manager, deployLine, tasksOf, appendAndCheckData, requestEach, underTraffic };
 }

@@ -6,12 +6,12 @@ import { curlSite, deploySite, runOnClient, siteName, siteResponds } from '../..
 import { underRouteLoad } from '../../../helpers/https/route-load.js';
 import { formCluster, shoalOutput, useTestLab } from '../../../helpers/lab.js';
 import { nodesReady } from '../../../helpers/service.js';
-import { releases, useRelease } from '../../../helpers/upgrades/releases.js';
+import { previousRelease, useRelease } from '../../../helpers/upgrades/releases.js';
 import { upgrade } from '../../../helpers/upgrades/upgrade-node.js';
 
-describe('forwarding to HTTP proxies during an upgrade from 0.3.0, with a forwarder behind NAT', function () {
+describe('forwarding to HTTP proxies during an upgrade from the previous release, with a forwarder behind NAT', function () {
   this.timeout(600_000);
-  const installation = useRelease(releases.find(({ version }) => version === '0.3.0')!);
+  const installation = useRelease(previousRelease);
   const lab = useTestLab(4, { installation, nats: { 3: 'no-hairpin' } });
   const hosts = () => lab().hosts as readonly [Host, Host, Host, Host];
   let ca: string;
@@ -72,10 +72,10 @@ describe('forwarding to HTTP proxies during an upgrade from 0.3.0, with a forwar
     const [manager, proxy, forwarder] = hosts();
     for (const host of [manager, forwarder, proxy]) await upgradeUnderLoad(host);
     for (const host of hosts()) assert.doesNotMatch(readFileSync(host.daemonLog, 'utf8'), /its PROXY header/);
-    assert.match(await replay(), /^HTTP\/1.1 200/);
+    assert.equal(await replay(), '', 'a recorded header is refused');
   });
 
-  it('refuses a recorded header once the last forwarder is upgraded', async () => {
+  it('loses no request while the last forwarder is upgraded', async () => {
     await upgradeUnderLoad(hosts()[3]);
     await eventually(async () => (await replay()) === '', 'the header is refused');
     for (const { address } of hosts()) await siteResponds(lab(), address);

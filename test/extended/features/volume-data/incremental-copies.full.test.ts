@@ -6,14 +6,12 @@ import { copyVolumeName } from '../../../../src/model/volume/copies.js';
 import { eventually } from '../../../helpers/eventually.js';
 import { api, docker, formCluster, shoalOutput, useTestLab } from '../../../helpers/lab.js';
 import { nodesReady } from '../../../helpers/service.js';
-import { releases, useRelease } from '../../../helpers/upgrades/releases.js';
 
 const image = 'shoal/web:1';
 const size_bytes = 40e6;
 
 describe('a volume with a standby copy, on real engines', function () {
   this.timeout(300_000);
-  const older = useRelease(releases.find(({ version }) => version === '0.3.0')!);
   const lab = useTestLab(2, { installation: packageRoot() });
   const [manager, worker] = [() => lab().host('node1'), () => lab().host('node2')];
   const run = (line: string) => shoalOutput(manager(), ...line.split(' '));
@@ -87,11 +85,5 @@ describe('a volume with a standby copy, on real engines', function () {
 
   it('is not sent in full by a move to the node of its standby, nor for the standby on the node that it left', async () => {
     assert.ok((await trafficOf(() => run('volume move data node2'))) < 0.05);
-  });
-
-  it('is sent in full from and to a node with 0.3.0', async () => {
-    await worker().install(older);
-    assert.ok((await trafficOf(() => restart(worker()))) > 1);
-    assert.ok((await trafficOf(() => run('volume move data node1'))) > 2);
   });
 });

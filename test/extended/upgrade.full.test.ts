@@ -11,21 +11,13 @@ import { converged, leaderOf, nodesOf, nodesReady } from '../helpers/service.js'
 import { changeNode, tryChangeNode } from '../helpers/upgrades/change-node.js';
 import { useInFull } from '../helpers/upgrades/cluster-in-use.js';
 import { managersAgree } from '../helpers/upgrades/managers-agree.js';
-import { type Release, releases, useRelease } from '../helpers/upgrades/releases.js';
+import { previousRelease as release, useRelease } from '../helpers/upgrades/releases.js';
 import { underLoad as changeUnderLoad } from '../helpers/upgrades/under-load.js';
 import { swarmOf, upgrade } from '../helpers/upgrades/upgrade-node.js';
 
 const port = 8080;
 
-/** Each release has a test file that calls this, since one takes most of a shard's time. */
-export function describeUpgradeFrom(version: string): void {
-  const release = releases.find((each) => each.version === version)!;
-  describe(`an upgrade from ${release.version}`, function () {
-    upgradeFrom.call(this, release);
-  });
-}
-
-function upgradeFrom(this: Mocha.Suite, release: Release): void {
+describe(`an upgrade from ${release.version}`, function () {
   this.timeout(300_000);
   const older = useRelease(release);
   const newer = packageRoot();
@@ -66,10 +58,9 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
       return node?.ManagerStatus?.Reachability === reachability ? undefined : `${target.name}: ${JSON.stringify(node)}`;
     });
 
-  /** Restarts the daemon without `shoal upgrade`, which 0.1.0 does not have. */
+  /** Restarts the daemon without `shoal upgrade`. */
   const restart = async (target: Host, whileAway?: () => Promise<unknown>) => {
-    const removesPortsWhenStopped = (await daemonVersion(target.apiSocket)) === '0.1.0';
-    await target.signalDaemon(removesPortsWhenStopped ? 'SIGKILL' : 'SIGTERM');
+    await target.signalDaemon('SIGTERM');
     await whileAway?.();
     await target.startDaemon();
     await eventually(async () => {
@@ -138,7 +129,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     await upgrade(first);
     await upgrade(second);
     await dockerOutput(old, 'swarm', 'update', '--snapshot-interval', '20');
-    await useInFull(lab(), release, [old, first], host(4));
+    await useInFull(lab(), [old, first], host(4));
     await promote(host(4)); // gets a snapshot from an older leader
     await managersAgree(lab(), managers);
   });
@@ -149,7 +140,7 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     await restartLeader(old);
     assert.notEqual(await leader(), old);
     await joinAs(host(5), 'manager'); // gets a snapshot from a newer leader
-    await useInFull(lab(), release, [old, first], host(5));
+    await useInFull(lab(), [old, first], host(5));
     await managersAgree(lab(), managers);
 
     // With one newer manager left, an older one leads next.
@@ -218,4 +209,4 @@ function upgradeFrom(this: Mocha.Suite, release: Release): void {
     const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
     return new Map(files.map(({ parentPath, name }) => [name, readFileSync(join(parentPath, name), 'hex')]));
   };
-}
+});

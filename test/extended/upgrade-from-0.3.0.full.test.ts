@@ -1,3 +1,0 @@
-import { describeUpgradeFrom } from './upgrade-suite.js';
-
-describeUpgradeFrom('0.3.0');

@@ -1,0 +1,3 @@
+import { describeUpgrade } from './upgrade-suite.js';
+
+describeUpgrade({ defaults: '0.5', managers: 1 });
