@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { newestLevel } from '../../../src/model/feature-level.js';
+import { newestLevel, previousLevel } from '../../../src/model/feature-level.js';
 import type { Service } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
 import type { World } from '../world.js';
@@ -62,7 +62,7 @@ class Scenario {
     this.asksForAll = kind !== 'cluster';
     this.setsClocks = kind === 'clocks';
     this.upgrades = kind === 'upgrades';
-    const level = this.upgrades ? newestLevel - 1 : newestLevel;
+    const level = this.upgrades ? previousLevel : newestLevel;
     this.cluster = new Cluster(this.world, this.world.between(1, 4), level, kind === 'rebalancing');
     const { trace, managers } = this.cluster;
     const wishes = this.asksForAll ? new ServiceFeatures(this.world, seed % 2 === 0, kind === 'placement') : undefined;
@@ -82,14 +82,14 @@ class Scenario {
     for (const user of this.users) this.keepActing(user);
     this.keepLooking();
     this.faults.begin();
-    if (this.upgrades) this.inBackground(() => new Upgrades(this.cluster, faultsOfServices_ms).run());
+    const upgrades = this.upgrades ? new Upgrades(cluster, faultsOfServices_ms) : undefined;
+    if (upgrades) this.inBackground(() => upgrades.run());
     await world.run(world.now_ms + (this.asksForAll ? faultsOfServices_ms : faults_ms));
     await this.settle();
     if (this.setsClocks && this.wishes !== undefined) await this.calm.run(this.wishes);
     if (this.kind === 'placement') await this.calm.preempt();
     await this.rest();
-    if (this.upgrades)
-      assert.equal(this.cluster.leader?.view?.cluster()?.FeatureLevel, newestLevel, 'the feature level');
+    upgrades?.checkMigrated();
     await this.spread();
     return {
       seed: this.seed,

@@ -1,6 +1,11 @@
+import assert from 'node:assert/strict';
+import { updateIfUnchanged } from '../../../src/manager/replicated-store/optimistic-updates.js';
 import { newestLevel } from '../../../src/model/feature-level.js';
 import type { Cluster } from './cluster.js';
 import type { Host } from './hosts/host.js';
+
+/** Of a setting that the newest build does not have. */
+const removedLabel = 'shoal.task-ports';
 
 /** Brings every host to the newest build, one after the other in any order, and some of them back in between. */
 export class Upgrades {
@@ -14,10 +19,28 @@ export class Upgrades {
     const pause_ms = this.within_ms / (2 * hosts.length);
     for (let left = this.older; left.length > 0; left = this.older) {
       await world.sleep(world.between(10, pause_ms));
+      this.#returnToOldDefaults();
       await this.install(world.pick(left) as Host, newestLevel);
       const back = world.pick(hosts.filter(({ installed }) => installed === newestLevel)) as Host;
       if (world.oneIn(4) && this.canGoBack(back)) await this.install(back, this.cluster.level);
     }
+  }
+
+  /** To be called once all has come to rest. */
+  checkMigrated(): void {
+    const { FeatureLevel, Defaults, Spec } = this.cluster.leader!.view!.cluster()!;
+    assert.equal(FeatureLevel, newestLevel, 'the feature level');
+    assert.ok(!Defaults && !(removedLabel in Spec!.Labels), 'the cluster still has former settings');
+  }
+
+  /** As `swarm update --defaults 0.3 --task-ports open` at a manager of the previous release. Faults may keep it from being applied. */
+  #returnToOldDefaults(): void {
+    const manager = this.cluster.managers.find(({ process }) => process?.level === this.cluster.level);
+    const cluster = manager?.view?.cluster();
+    if (!manager || !cluster) return;
+    const Spec = { ...cluster.Spec!, Labels: { ...cluster.Spec!.Labels, [removedLabel]: 'open' } };
+    const update = updateIfUnchanged('Cluster', { ...cluster, Spec, Defaults: { Version: '0.3', Kept: [] } });
+    manager.propose({ Time: cluster.UpdatedAt, Operations: [update] }).catch(() => {});
   }
 
   private get older(): Host[] {

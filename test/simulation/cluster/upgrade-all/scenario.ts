@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { runLife_ms, upgradeID } from '../../../../src/features/cluster-upgrade/run/stored-run.js';
 import { clusterUpgradeStatus } from '../../../../src/features/cluster-upgrade/status.js';
-import { featureLevelOf, newestLevel } from '../../../../src/model/feature-level.js';
+import { featureLevelOf, newestLevel, previousLevel } from '../../../../src/model/feature-level.js';
 import type { View } from '../../../../src/store/view.js';
 import type { PlayedUpgrade } from '../../../helpers/upgrades/played-upgrade.js';
 import type { World } from '../../world.js';
@@ -12,7 +12,7 @@ import { SimulatedUpgrade } from './simulated-upgrade.js';
 const disturbances = ['failure', 'interrupt', 'kill', 'rival'] as const;
 const commands_max = 12;
 /** By seed: a cluster that keeps its level, and one of the latest release. */
-const startLevels = [newestLevel, newestLevel - 1];
+const startLevels = [newestLevel, previousLevel];
 
 /**
  * `shoal upgrade --all` is disturbed and repeated until it is done, while a service is updated. With `level` below the newest
