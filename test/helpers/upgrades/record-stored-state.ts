@@ -2,15 +2,20 @@ import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import type protobuf from 'protobufjs';
 import { run } from '../../../src/lab/run.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import { reserveName } from '../../../src/raft/log/reserve.js';
+import type { ObjectKind } from '../../../src/store/kinds.js';
+import type { Store } from '../../../src/store/store.js';
 import { eventually } from '../eventually.js';
-import { docker, dockerOutput, formCluster, relaxedHeartbeat, startClient, useTestLab } from '../lab.js';
+import { docker, dockerOutput, relaxedHeartbeat, startClient, useTestLab } from '../lab.js';
 import { loadImage } from '../real-programs/images.js';
 import { tokenListenerFlags } from '../real-programs/remote-clients.js';
 import { useRegistry } from '../registry.js';
 import { converged, nodesReady } from '../service.js';
+import { fieldsWithoutValue } from './field-values.js';
+import { rareFieldsOf, recordOldDefaults } from './level-6.js';
 import { releases, useRelease } from './releases.js';
 import {
   backupFileOf,
@@ -20,9 +25,12 @@ import {
   fixtureOf,
   loadStore,
   logBaseOf,
-  missingKinds,
+  newFieldsFileOf,
   objectsFileOf,
+  oldDefaultsBackupFile,
   type RecordedVersion,
+  rareEntryFile,
+  rareObjectsFile,
   recordedVersions,
 } from './stored-state.js';
 import { client, useFeatures } from './use-features.js';
@@ -35,7 +43,7 @@ const webhookServer = `require('http').createServer((request, response) => respo
 
 for (const release of recordedVersions.filter((each) => !existsSync(fixtureOf(each)))) {
   describe(`the stored state of ${release.version}`, function () {
-    this.timeout(900_000);
+    this.timeout(1_500_000);
     record(release);
   });
 }
@@ -57,10 +65,7 @@ function record(release: RecordedVersion): void {
   const lab = useTestLab(2, {
     installation,
     engineFlags: [`--insecure-registry=${client}:5000`],
-    daemonFlags: [
-      ...(release.featureLevel >= 4 ? failingBackups : []),
-      ...(release.featureLevel >= 6 ? tokenListenerFlags : []),
-    ],
+    daemonFlags: [...failingBackups, ...tokenListenerFlags],
   });
   const registry = useRegistry(lab);
   let webhooks: ReturnType<typeof startClient> | undefined;
@@ -76,11 +81,16 @@ function record(release: RecordedVersion): void {
     run(join(installation, 'bin/shoal'), ['-H', `unix://${manager().apiSocket}`, ...line.split(' '), ...more], {
       env: { DOCKER_CONFIG: registry.at(''), REPOSITORY: join(directory, 'restic') },
     });
-  const awaitAllKinds = (source: 'log' | 'snapshot') =>
+  /** Imports a module of the release. */
+  const load = (path: string) => import(join(installation, 'dist/src', path));
+  const allKinds = async (): Promise<ObjectKind[]> => (await load('store/kinds.js')).objectKinds;
+  const awaitAllKinds = (source: Parameters<typeof loadStore>[1]) =>
     eventually(async () => {
-      const missing = missingKinds(await loadStore(stateDirectory(), source), release);
+      const store = await loadStore(stateDirectory(), source);
+      const missing = (await allKinds()).filter((kind) => store.count(kind) === 0);
       return missing.length === 0 ? undefined : `the ${source} has no ${missing.join(', ')}`;
     });
+  const backUp = (name: string) => shoal(`swarm backup --passphrase-file ${directory}/passphrase ${directory}/${name}`);
 
   /** Only a cluster that was restored from a repository has a Recovery. */
   async function formRestoredCluster(): Promise<void> {
@@ -107,18 +117,13 @@ function record(release: RecordedVersion): void {
 
   /** Saves what the release's own code reads from the stopped manager. */
   async function saveFixture(): Promise<void> {
-    const load = (path: string) => import(join(installation, 'dist/src', path));
     const { Store } = await load('store/store.js');
-    const history =
-      release.featureLevel >= 5
-        ? new (await load('manager/event-store/event-history.js')).EventHistory(Date.now)
-        : undefined;
+    const history = new (await load('manager/event-store/event-history.js')).EventHistory(Date.now);
     const store = await loadStore(stateDirectory(), 'snapshot and log', new Store(undefined, undefined, history));
-    for (const name of ['node.json', 'certificates', 'raft', ...(release.featureLevel >= 6 ? ['uploads'] : [])]) {
+    for (const name of ['node.json', 'certificates', 'raft', 'uploads']) {
       cpSync(join(stateDirectory(), name), join(fixtureOf(release), name), { recursive: true, filter: isState });
     }
-    writeFileSync(objectsFileOf(release), `${dumpObjects(store, release).join('\n')}\n`);
-    if (release.featureLevel < 5) return;
+    writeFileSync(objectsFileOf(release), `${dumpObjects(store, release, await allKinds()).join('\n')}\n`);
     writeFileSync(
       eventsFileOf(release),
       history
@@ -128,22 +133,49 @@ function record(release: RecordedVersion): void {
     );
     cpSync(logBaseOf(stateDirectory()), logBaseOf(fixtureOf(release)), { recursive: true });
     cpSync(join(directory, 'swarm.backup'), backupFileOf(release));
+    writeFileSync(newFieldsFileOf(release), `${(await newFields()).join('\n')}\n`);
+    if (release.featureLevel !== 6) return;
+    cpSync(join(directory, 'old-defaults.backup'), oldDefaultsBackupFile);
+    await saveRareFields(store);
   }
 
-  it('is recorded with every kind of object', async () => {
+  async function newFields(): Promise<string[]> {
+    const root: protobuf.Root = (await load('model/encoding/codec.js')).protobufRoot();
+    const types = (root.lookup('shoal') as protobuf.Namespace).nestedArray as protobuf.Type[];
+    return types.flatMap(({ name, fieldsArray = [] }) =>
+      fieldsArray
+        .filter(({ options }) => Number(options?.['(since)']) === release.featureLevel)
+        .map((field) => `${name}.${field.name}`),
+    );
+  }
+
+  /** `store`: the release's own. */
+  async function saveRareFields(store: Store): Promise<void> {
+    const before = new Set(dumpObjects(store, release));
+    const entry = (await load('store/transaction-codec.js')).encodeTransaction(rareFieldsOf(store));
+    const result = store.apply(store.index + 1, entry);
+    assert.ok(result.ok, JSON.stringify(result));
+    const changed = dumpObjects(store, release, await allKinds()).filter((line) => !before.has(line));
+    writeFileSync(rareEntryFile, entry);
+    writeFileSync(rareObjectsFile, `${changed.join('\n')}\n`);
+  }
+
+  it('is recorded with every kind of object, and a value in each new field', async () => {
     await loadImage(lab().hosts, 'restic/restic:0.18.1');
-    await (release.featureLevel >= 5 ? formRestoredCluster() : formCluster(lab(), 1));
+    const recording = { lab: lab(), manager: manager(), installation, registry, shoal, file };
+    if (release.featureLevel === 6) await recordOldDefaults(recording, () => backUp('old-defaults.backup'));
+    await formRestoredCluster();
     await nodesReady(manager(), 2);
     webhooks = startClient(lab(), [process.execPath, '-e', webhookServer]);
-    await useFeatures(release.featureLevel, { lab: lab(), manager: manager(), installation, registry, shoal, file });
+    await useFeatures(release.featureLevel, recording);
     await awaitAllKinds('log');
-    if (release.featureLevel >= 5)
-      await shoal(`swarm backup --passphrase-file ${directory}/passphrase ${directory}/swarm.backup`);
+    await backUp('swarm.backup');
     await shoal('swarm update --snapshot-interval 20');
     await awaitAllKinds('snapshot');
     await shoal('service update -d --label-add n=6 web'); // an entry after the snapshot
     await manager().signalDaemon('SIGTERM');
-    assert.deepEqual(missingKinds(await loadStore(stateDirectory(), 'snapshot and log'), release), []);
+    await awaitAllKinds('snapshot and log');
     await saveFixture();
+    assert.deepEqual(await fieldsWithoutValue(release), []);
   });
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { createReadStream, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { StateDirectory } from '../../../src/daemon/state/state-directory.js';
-import { messageType } from '../../../src/model/encoding/codec.js';
-import { requiredLevelOf } from '../../../src/model/encoding/protobuf-encoder.js';
+import { readBackup } from '../../../src/manager/backup/backup-file.js';
 import { packageRoot } from '../../../src/model/package-root.js';
 import type { Entry } from '../../../src/raft/core/types.js';
 import { inspectLog } from '../../../src/raft/log/inspect-log.js';
@@ -19,8 +19,8 @@ import { Store } from '../../../src/store/store.js';
 import { type Release, releases } from './releases.js';
 
 export type RecordedVersion = Omit<Release, 'commit'>;
-/** The version that is being released comes last. Its commit is not known yet, so this build records it. */
-export const recordedVersions: readonly RecordedVersion[] = [...releases, { version: '0.5.0', featureLevel: 6 }];
+/** A version that is being released is added at the end. Its commit is not known yet, so this build records it. */
+export const recordedVersions: readonly RecordedVersion[] = [...releases];
 
 export const fixturesDirectory = join(packageRoot(), 'test/data/stored-state');
 export const fixtureOf = ({ featureLevel }: RecordedVersion) => join(fixturesDirectory, `level-${featureLevel}`);
@@ -29,18 +29,41 @@ export const objectsFileOf = (release: RecordedVersion) => join(fixtureOf(releas
 /** From 0.4.0 on: the event history as the release reads it, and a file from `swarm backup`. */
 export const eventsFileOf = (release: RecordedVersion) => join(fixtureOf(release), 'events.jsonl');
 export const backupFileOf = (release: RecordedVersion) => join(fixtureOf(release), 'swarm.backup');
+/** From 0.5.0 on: the fields that came with the release's feature level. */
+export const newFieldsFileOf = (release: RecordedVersion) => join(fixtureOf(release), 'new-fields.txt');
+/** Of 0.5.0: see level-6.ts. */
+export const oldDefaultsBackupFile = join(fixturesDirectory, 'level-6/old-defaults.backup');
+export const rareEntryFile = join(fixturesDirectory, 'level-6/rare-fields.entry');
+export const rareObjectsFile = join(fixturesDirectory, 'level-6/rare-fields.jsonl');
 export const backupPassphrase = 'a passphrase of a cluster that is gone';
 /** The log of a restored cluster continues a snapshot, which its manager deletes later. A fixture keeps it here. */
 export const logBaseOf = (directory: string) => join(directory, 'log-base');
 
-function kindsOf({ featureLevel }: RecordedVersion): ObjectKind[] {
-  const { fields } = messageType('SnapshotRecord');
-  return objectKinds.filter((kind) => requiredLevelOf(fields[kind]!) <= featureLevel);
+/** The recorder has checked that these are all that the release can store. */
+function kindsOf(release: RecordedVersion): ObjectKind[] {
+  const objects = `\n${readFileSync(objectsFileOf(release), 'utf8')}`;
+  return objectKinds.filter((kind) => objects.includes(`\n{"${kind}":`));
 }
 
 /** The kinds that the release can store, and of which the store has no object. */
 export function missingKinds(store: Store, release: RecordedVersion): ObjectKind[] {
   return kindsOf(release).filter((kind) => store.count(kind) === 0);
+}
+
+const sealerOf = async (directory: string) =>
+  new KeyRing((await loadNodeKeyFile(new StateDirectory(directory).certificates)).dataKeys);
+
+/** The entries with transactions in the log of a state directory. */
+export async function readEntries(directory: string): Promise<Entry[]> {
+  const entries: Entry[] = [];
+  const { damage } = await inspectLog(readOnlyDisk(new StateDirectory(directory).raft), {
+    sealer: await sealerOf(directory),
+    seen({ type, payload }) {
+      if (type === recordTypes.entry) entries.push(decodeEntry(payload));
+    },
+  });
+  assert.equal(damage, undefined);
+  return entries.filter(({ type }) => type === 'normal');
 }
 
 /** Reads the state directory of a cluster's only manager into `store`, without a daemon, whose controllers would change it. */
@@ -49,17 +72,9 @@ export async function loadStore(
   source: 'snapshot' | 'log' | 'snapshot and log',
   store = new Store(),
 ): Promise<Store> {
-  const { raft, certificates } = new StateDirectory(directory);
-  const sealer = new KeyRing((await loadNodeKeyFile(certificates)).dataKeys);
-  const entries: Entry[] = [];
-  const { damage } = await inspectLog(readOnlyDisk(raft), {
-    sealer,
-    seen({ type, payload }) {
-      if (type === recordTypes.entry) entries.push(decodeEntry(payload));
-    },
-  });
-  assert.equal(damage, undefined);
-
+  const { raft } = new StateDirectory(directory);
+  const sealer = await sealerOf(directory);
+  const entries = await readEntries(directory);
   let restoredIndex = 0;
   const snapshots = source === 'log' ? logBaseOf(directory) : raft;
   if (existsSync(snapshots)) {
@@ -71,15 +86,25 @@ export async function loadStore(
     restoredIndex = snapshot.index;
   }
   if (source === 'snapshot') return store;
-  for (const { index, type, data } of entries) {
-    if (type === 'normal' && index > restoredIndex) store.apply(index, data);
+  for (const { index, data } of entries) {
+    if (index > restoredIndex) store.apply(index, data);
   }
   return store;
 }
 
+/** The state in a backup file of a fixture, before any migration. */
+export async function loadBackup(file: string): Promise<Store> {
+  const { header, snapshot } = await readBackup(createReadStream(file), backupPassphrase);
+  const frames = await Array.fromAsync(snapshot);
+  const uploadsAt = frames.findIndex(({ length }) => length === 0);
+  const store = new Store();
+  await store.restore(header.index, Readable.from(uploadsAt < 0 ? frames : frames.slice(0, uploadsAt)));
+  return store;
+}
+
 /** One line of JSON for each object, `{"KIND": …}`, by kind and ID. Unlike the API's JSON, it has the internal fields too. */
-export function dumpObjects(store: Store, release: RecordedVersion): string[] {
-  return kindsOf(release).flatMap((kind) =>
+export function dumpObjects(store: Store, release: RecordedVersion, kinds = kindsOf(release)): string[] {
+  return kinds.flatMap((kind) =>
     [...store.list(kind)]
       .sort((left, right) => (left.ID < right.ID ? -1 : 1))
       .map((object) => JSON.stringify({ [kind]: object }, bytesAsBase64)),

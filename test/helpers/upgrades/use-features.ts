@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Host } from '../../../src/lab/hosts/host.js';
+import { daemonVersion } from '../../../src/lab/http.js';
 import type { Lab } from '../../../src/lab/lab.js';
 import { composeLabels } from '../../../src/model/service/compose-labels.js';
-import type { Service } from '../../../src/model/types.js';
-import { shoalVersion } from '../../../src/model/version.js';
+import type { Cluster, Service } from '../../../src/model/types.js';
+import { eventually } from '../eventually.js';
 import { api, docker, dockerOutput } from '../lab.js';
 import { tokenClient } from '../real-programs/remote-clients.js';
 import type { useRegistry } from '../registry.js';
@@ -13,7 +14,7 @@ import { changeNode } from './change-node.js';
 
 // The commands that fill the fixture of a release: see record-stored-state.ts.
 
-interface Recording {
+export interface Recording {
   lab: Lab;
   manager: Host;
   installation: string;
@@ -69,11 +70,15 @@ x-shoal: { data: [./diary.db] }
 
 export async function useFeatures(level: number, recording: Recording): Promise<void> {
   await useLevel2(recording);
-  if (level >= 3) await useLevel3(recording);
-  if (level >= 4) await useLevel4(recording);
-  if (level >= 5) await useLevel5(recording);
-  if (level >= 6) await useLevel6(recording);
-  if (level >= 6) await useLevel6Data(recording);
+  await useLevel3(recording);
+  await useLevel4(recording);
+  await useLevel5(recording);
+  // Flags that later releases do not have.
+  if (level === 6) await recording.shoal('swarm update --rollback-target previous --task-ports closed');
+  await useLevel6(recording);
+  await useLevel6Data(recording);
+  await useLevel6Backups(recording);
+  await useLevel6Releases(recording);
 }
 
 async function post(manager: Host, path: string, request: object): Promise<void> {
@@ -119,7 +124,7 @@ async function useLevel4({ manager, registry, shoal, file }: Recording): Promise
   // What `shoal upgrade --all` sends after a failure. The command itself needs packages and systemd.
   const { ID: NodeID } = (await nodesOf(manager)).find(({ ManagerStatus }) => ManagerStatus)!;
   const failure = { State: 'failed', Cause: 'no space left on device', NodeID, NodesDone: 0, Nodes: 2 };
-  await post(manager, '/shoal/upgrade/runs/first', { ToVersion: shoalVersion(), ...failure });
+  await post(manager, '/shoal/upgrade/runs/first', { ToVersion: await daemonVersion(manager.apiSocket), ...failure });
 
   await registry.publish('site', '1.0.0');
   await registry.publish('site', '1.0.1', 'ENV PATCH=1');
@@ -134,8 +139,8 @@ async function useLevel4({ manager, registry, shoal, file }: Recording): Promise
 
 async function useLevel5({ manager, shoal, file }: Recording): Promise<void> {
   // Some settings differ from the defaults, some repeat them, and the rest stay unset.
-  await shoal('swarm update --connection-hold 45s --rollback-target previous --log-rotation off --volume-on-loss wait');
-  await shoal('swarm update --mass-silence-period 5m --http-orders-per-token 7 --task-ports closed');
+  await shoal('swarm update --connection-hold 45s --log-rotation off --volume-on-loss wait');
+  await shoal('swarm update --mass-silence-period 5m --http-orders-per-token 7');
   await shoal(
     'swarm update --backup-keep daily=7 --backup-check @monthly --backup-verify @weekly --volume-backup-timeout 2h',
   );
@@ -213,4 +218,56 @@ async function useLevel6Data({ lab, installation, shoal, file }: Recording): Pro
   await shoal('service create --name draft --mount target=/drafts shoal/web:1');
   await shoal('exec -T draft touch /drafts/first');
   await shoal('service rm --accept-data-loss draft');
+}
+
+/** Listings of snapshots and files, restores in place and under another name, changed secrets, and a backup with images. */
+async function useLevel6Backups({ manager, shoal, file }: Recording): Promise<void> {
+  await shoal('exec -T notes sh -c', 'echo changed >> /etc/passwd');
+  await shoal('volume restore --force --path /passwd notes');
+  await shoal('volume backups notes');
+  await shoal('volume backups /srv/shoal/diary/project/photos');
+  await shoal('volume files notes');
+  await post(manager, '/shoal/volumes/notes/snapshot-files', { Path: '/', Offset: 1 });
+  await shoal('volume restore --as notes-restored notes');
+  await shoal('swarm backup');
+  await shoal('secret create same-password', file('same-password', 'hunter2'));
+  await shoal('service update -d --volume-backup-password same-password shop_db');
+}
+
+const ledger = (version: number) => `services:
+  migrate:
+    image: shoal/web:${version}
+    command: ["true"]
+    networks: [back]
+    deploy: { mode: replicated-job }
+  app:
+    image: shoal/web:${version}
+    networks: [back]
+    depends_on: { migrate: { condition: service_completed_successfully } }
+networks: { back: { external: true } }
+`;
+
+const mail = (version: number) => `services:
+  web: { image: "shoal/web:${version}", networks: [back] }
+  relay:
+    image: shoal/web:1
+    networks: [back]
+    deploy: { placement: { constraints: [node.labels.relay==true] } }
+networks: { back: { external: true } }
+`;
+
+/** An outdated job, a service that was broken before a deployment, a paused update, and encryption between nodes. */
+async function useLevel6Releases({ manager, shoal, file }: Recording): Promise<void> {
+  for (const version of [1, 2, 1]) await shoal('stack deploy -c', file('ledger.yaml', ledger(version)), 'ledger');
+  await shoal('stack deploy -d -c', file('mail.yaml', mail(1)), 'mail');
+  await converged(manager, 'mail_web', 1);
+  await shoal('service create --name deaf -p 8090:80 --listen-timeout 5s --mount source=deaf,target=/data shoal/web:1');
+  await assert.rejects(shoal('service update --image shoal/web:2 --args', 'sleep 999', 'deaf'));
+  await shoal('stack deploy -c', file('mail.yaml', mail(2)), 'mail');
+
+  await shoal('swarm update --node-encryption on');
+  await eventually(async () =>
+    (await api<Cluster>(manager, 'GET', '/swarm')).body.NodeEncryption ? undefined : 'no encryption',
+  );
+  await shoal('swarm update --node-encryption auto');
 }
