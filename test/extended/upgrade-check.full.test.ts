@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Host } from '../../src/lab/hosts/host.js';
 import { daemonVersion } from '../../src/lab/http.js';
+import type { Lab } from '../../src/lab/lab.js';
 import { listUserRules } from '../../src/migrations/check/inspect-nodes.js';
 import { packageRoot } from '../../src/model/package-root.js';
 import { eventually } from '../helpers/eventually.js';
@@ -11,7 +12,6 @@ import { upgrade } from '../helpers/upgrades/upgrade-node.js';
 describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults of 0.3', function () {
   this.timeout(240_000);
   const installation = useRelease(releases.find(({ version }) => version === '0.5.0')!);
-  const lab = useTestLab(2, { installation });
   let manager: Host;
   let worker: Host;
 
@@ -48,77 +48,107 @@ describe('the check before an upgrade, in a cluster of 0.5.0 with the defaults o
   const state = () =>
     Promise.all(['/shoal/settings', '/services'].map(async (path) => (await api(manager, 'GET', path)).body));
 
-  before(async () => {
-    [manager, worker] = lab().hosts as [Host, Host];
-    await shell(manager, `shoal swarm init --defaults 0.3 ${relaxedHeartbeat}`);
-    const token = await shell(manager, 'shoal swarm join-token -q worker');
-    await shell(worker, `shoal swarm join --token ${token} ${manager.address}:2377`);
-    const route = '--label shoal.http.host=web.test --label shoal.http.certificate=off';
-    await shell(manager, `shoal service create --name web --mode global -p 8080:80 ${route} shoal/web:1`);
-    await shell(manager, `echo http://${manager.address}:8080/ | shoal notify add --format webhook --url-file - hook`);
-  });
-
-  it('passes with a route, a port and a receiver, and names the settings that change', async () => {
-    assert.match(await assertPasses(), /^The upgrade changes these settings .*volume-on-loss.*firewall-match/m);
-  });
-
-  it('stops for a drained node, whose rules and environment it cannot read, with commands that show them', async () => {
-    await shell(manager, `shoal node update --availability drain ${worker.name}`);
-    const refusal = await refusalOf(manager, '--check');
-    await shell(manager, `shoal node update --availability active ${worker.name}`);
-    assert.match(refusal, new RegExp(`The rules of ${worker.name} could not be read`));
-    assert.match(refusal, new RegExp(`The environment of ${worker.name} could not be read`));
-    assert.equal(commandsIn(refusal)[0], listUserRules);
-    assert.match(await shell(worker, listUserRules), /^-A DOCKER-USER /);
-  });
-
-  it("stops for a proxy of the worker's daemon, a chosen old value and a wide allow list, until its advice is followed", async () => {
-    await worker.signalDaemon('SIGTERM');
-    process.env.https_proxy = `http://user:secret@${manager.address}:3128`;
-    await worker.startDaemon().finally(() => delete process.env.https_proxy);
-    await shell(manager, 'shoal swarm update --http-default-port fixed');
-    await shell(manager, 'shoal service update -d --label-add shoal.http.allow=10.0.0.0/8 web');
-    await eventually(async () =>
-      (await shell(manager, 'shoal node ls')).includes('Down') ? 'a node is down' : undefined,
-    );
-
-    const refusal = await refusalOf(manager);
-    assert.match(refusal, new RegExp(`A proxy is set on ${worker.name}\\.`));
-    assert.doesNotMatch(refusal, /secret/);
-    assert.match(refusal, /You have chosen --http-default-port fixed/);
-    assert.match(refusal, /An IP allow list/);
-    await followAdvice(refusal);
-    await assertPasses();
-  });
-
-  describe("with a rule for a container's port in DOCKER-USER on the worker", () => {
-    const rule = (port: number) => `DOCKER-USER -p tcp -m tcp --dport ${port} -j DROP`;
-    const isServed = async (host: Host) => (await getFromClient(lab(), host.address, 8080)) !== undefined;
-    let refusal: string;
-    before(() => shell(worker, `iptables -I ${rule(80)}`));
-
-    it('refuses to upgrade that worker first', async () => {
-      assert.match(await refusalOf(worker), /This node's own firewall rules .*Upgrade the managers first/s);
+  function useCluster(): () => Lab {
+    const lab = useTestLab(2, { installation });
+    before(async () => {
+      [manager, worker] = lab().hosts as [Host, Host];
+      await shell(manager, `shoal swarm init --defaults 0.3 ${relaxedHeartbeat}`);
+      const token = await shell(manager, 'shoal swarm join-token -q worker');
+      await shell(worker, `shoal swarm join --token ${token} ${manager.address}:2377`);
+      const route = '--label shoal.http.host=web.test --label shoal.http.certificate=off';
+      await shell(manager, `shoal service create --name web --mode global -p 8080:80 ${route} shoal/web:1`);
+      await shell(
+        manager,
+        `echo http://${manager.address}:8080/ | shoal notify add --format webhook --url-file - hook`,
+      );
     });
 
-    it('refuses at the first manager, also with --all --force, and changes nothing', async () => {
-      const before = await state();
-      refusal = await refusalOf(manager);
-      assert.ok(refusal.includes(`${worker.name}: -A ${rule(80)}`), refusal);
-      assert.match(refusal, /Install 0\.5\.0 on this node again before anything restarts its daemon/);
-      assert.match(await refusalOf(manager, '--all', '--force', '--yes'), /--force does not ignore this/);
-      const args = ['lab', 'install', '--name', lab().layout.name, '--restart', packageRoot()];
-      assert.match((await shoal(manager, ...args)).stderr, /--dport 80 /);
-      assert.deepEqual(await state(), before);
+    return lab;
+  }
+
+  describe('that keeps those defaults until the upgrade', () => {
+    const lab = useCluster();
+
+    it('passes with a route, a port and a receiver, and names the settings that change', async () => {
+      assert.match(await assertPasses(), /^The upgrade changes these settings .*volume-on-loss.*firewall-match/m);
     });
 
-    it('upgrades both nodes once its advice is followed, and the port stays closed', async () => {
-      await shell(worker, `iptables -I ${rule(8080)}`);
+    it('stops for a drained node, whose rules and environment it cannot read, with commands that show them', async () => {
+      await shell(manager, `shoal node update --availability drain ${worker.name}`);
+      const refusal = await refusalOf(manager, '--check');
+      await shell(manager, `shoal node update --availability active ${worker.name}`);
+      assert.match(refusal, new RegExp(`The rules of ${worker.name} could not be read`));
+      assert.match(refusal, new RegExp(`The environment of ${worker.name} could not be read`));
+      assert.equal(commandsIn(refusal)[0], listUserRules);
+      assert.match(await shell(worker, listUserRules), /^-A DOCKER-USER /);
+    });
+
+    it("stops for a proxy of the worker's daemon and a chosen old value, until its advice is followed", async () => {
+      await worker.signalDaemon('SIGTERM');
+      process.env.https_proxy = `http://user:secret@${manager.address}:3128`;
+      await worker.startDaemon().finally(() => delete process.env.https_proxy);
+      await shell(manager, 'shoal swarm update --http-default-port fixed');
+      await eventually(async () =>
+        (await shell(manager, 'shoal node ls')).includes('Down') ? 'a node is down' : undefined,
+      );
+
+      const refusal = await refusalOf(manager);
+      assert.match(refusal, new RegExp(`A proxy is set on ${worker.name}\\.`));
+      assert.doesNotMatch(refusal, /secret/);
+      assert.match(refusal, /You have chosen --http-default-port fixed/);
       await followAdvice(refusal);
-      await upgrade(manager);
-      await upgrade(worker);
-      await eventually(async () => ((await isServed(manager)) ? undefined : 'the manager does not serve'));
-      assert.equal(await isServed(worker), false);
+      await assertPasses();
+    });
+
+    describe("with a rule for a container's port in DOCKER-USER on the worker", () => {
+      const rule = (port: number) => `DOCKER-USER -p tcp -m tcp --dport ${port} -j DROP`;
+      const isServed = async (host: Host) => (await getFromClient(lab(), host.address, 8080)) !== undefined;
+      let refusal: string;
+      before(() => shell(worker, `iptables -I ${rule(80)}`));
+
+      it('refuses to upgrade that worker first', async () => {
+        assert.match(await refusalOf(worker), /This node's own firewall rules .*Upgrade the managers first/s);
+      });
+
+      it('refuses at the first manager, also with --all --force, and changes nothing', async () => {
+        const before = await state();
+        refusal = await refusalOf(manager);
+        assert.ok(refusal.includes(`${worker.name}: -A ${rule(80)}`), refusal);
+        assert.match(refusal, /Install 0\.5\.0 on this node again before anything restarts its daemon/);
+        assert.match(await refusalOf(manager, '--all', '--force', '--yes'), /--force does not ignore this/);
+        const args = ['lab', 'install', '--name', lab().layout.name, '--restart', packageRoot()];
+        assert.match((await shoal(manager, ...args)).stderr, /--dport 80 /);
+        assert.deepEqual(await state(), before);
+      });
+
+      it('upgrades both nodes once its advice is followed, and the port stays closed', async () => {
+        await shell(worker, `iptables -I ${rule(8080)}`);
+        await followAdvice(refusal);
+        await upgrade(manager);
+        await upgrade(worker);
+        await eventually(async () => ((await isServed(manager)) ? undefined : 'the manager does not serve'));
+        assert.equal(await isServed(worker), false);
+      });
+    });
+  });
+
+  describe('where the advice adopts the defaults of 0.5', () => {
+    useCluster();
+
+    it('stops for a NAT that replaces the source of tunnel packets, on both nodes', async () => {
+      const chain = 'type filter hook postrouting priority 300; udp dport 4789 ip saddr set 10.99.0.77;';
+      await shell(worker, `nft 'table ip own { chain rules { ${chain} }; }'`);
+      for (const host of [manager, worker])
+        assert.match(await refusalOf(host, '--check'), new RegExp(`^${worker.name} would be cut off`, 'm'));
+      await shell(worker, 'nft delete table ip own');
+    });
+
+    it('stops for a wide allow list, until its advice is followed', async () => {
+      await shell(manager, 'shoal service update -d --label-add shoal.http.allow=10.0.0.0/8 web');
+      const refusal = await refusalOf(manager);
+      assert.match(refusal, /An IP allow list/);
+      await followAdvice(refusal);
+      await assertPasses();
     });
   });
 });

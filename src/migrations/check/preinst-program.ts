@@ -9,16 +9,16 @@ import { checkUpgrade, describeCheck, upgradeRefusal } from './check-upgrade.js'
 
 const [host = '', ...flags] = process.argv.slice(2);
 const isForced = flags.includes('--force');
-const override = 'To upgrade anyway, set SHOAL_UPGRADE_FLAGS=--force for apt-get or dpkg.';
+const override = 'To upgrade anyway, set SHOAL_UPGRADE_FLAGS=--force for apt-get or dpkg.\n';
 const client = createClient(host);
 
 checkUpgrade({ client, clock: systemClock, sleep: (delay_ms) => setTimeout(delay_ms), runOnNode: tryRun })
   .then((check) => {
-    if (check.obstacles.length > 0 && !isForced) throw upgradeRefusal(check, false, override);
+    if (check.obstacles.length > 0 && !isForced) throw upgradeRefusal(check, false, '');
     process.stdout.write(describeCheck(check));
   })
   .catch((thrown) => {
-    process.stderr.write(`shoal: ${messageOf(thrown)}\n`);
+    process.stderr.write(`shoal: ${messageOf(thrown).trim()}\n${isForced ? '' : override}`);
     if (!isForced) process.exitCode = 1;
   })
   .finally(() => client.close());

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { run } from '../../src/lab/run.js';
+import { shoalVersion } from '../../src/model/version.js';
+import { commandIn } from '../helpers/suggested-commands.js';
+import { releases, useRelease } from '../helpers/upgrades/releases.js';
+import type { Machine } from './machines/machine.js';
+import { allEnded, copyTo, installCommand, MachineCluster } from './machines/machine-cluster.js';
+import { architecture, buildPackage } from './machines/package-files.js';
+
+describe("the Debian package over that of 0.5.0, with a rule for a container's port in DOCKER-USER on the worker", function () {
+  this.timeout(900_000); // Debian is downloaded the first time
+  const release = useRelease(releases.find(({ version }) => version === '0.5.0')!);
+  let cluster: MachineCluster;
+  let manager: Machine;
+  let worker: Machine;
+  let file: string;
+  let refusal: string;
+
+  const install = (machine: Machine) => machine.tryRun('sh', '-c', installCommand(copyTo(machine, file), 'upgrade'));
+  const dpkgStatus = (machine: Machine) => machine.run('dpkg-query', '-W', '-f', `\${Status} \${Version}`, 'shoal');
+
+  async function buildReleasedPackage(): Promise<string> {
+    const options = ['--arch', architecture, '--format=deb', '--compression=none', '--output', cluster.folder];
+    const env = { SOURCE_DATE_EPOCH: '1700000000' };
+    return (await run(process.execPath, [join(release, 'scripts/package/build.js'), ...options], { env })).trim();
+  }
+
+  before(async () => {
+    cluster = new MachineCluster();
+    const [old, current] = await allEnded([
+      buildReleasedPackage(),
+      buildPackage('deb', cluster.folder),
+      cluster.start(2),
+    ]);
+    file = current;
+    await cluster.form(old, 1);
+    [manager, worker] = cluster.machines as [Machine, Machine];
+    await manager.shell('shoal swarm update --defaults 0.3 --confirm firewall-match --yes');
+    await worker.shell('iptables -I DOCKER-USER -p tcp --dport 80 -s 192.0.2.1 -j DROP');
+  });
+  after(() => cluster?.remove());
+
+  it('is refused on both nodes before it is unpacked', async () => {
+    for (const machine of [worker, manager]) {
+      const { code, stdout, stderr } = await install(machine);
+      refusal = stdout + stderr;
+      assert.notEqual(code, 0, refusal);
+      assert.match(refusal, /-A DOCKER-USER -s 192\.0\.2\.1/);
+      assert.equal(await dpkgStatus(machine), 'install ok installed 0.5.0');
+      assert.match(await machine.run('shoal', '--version'), /0\.5\.0/);
+    }
+    assert.deepEqual(await cluster.versions(), ['0.5.0', '0.5.0']);
+  });
+
+  it('is installed once the advice is followed, and reaches the worker with its preinst', async () => {
+    const containers = await cluster.containers();
+    await manager.shell(commandIn(refusal, 'swarm update').trim());
+    const { code, stdout, stderr } = await install(manager);
+    assert.equal(code, 0, stdout + stderr);
+    assert.match(stdout, /The upgrade changes these settings/);
+    await manager.run('shoal', 'upgrade', '--all', '--yes');
+    assert.deepEqual(await cluster.versions(), [shoalVersion(), shoalVersion()]);
+    assert.deepEqual(await cluster.containers(), containers);
+    const preinst = (machine: Machine) => machine.run('sha256sum', '/var/lib/dpkg/info/shoal.preinst');
+    assert.equal(await preinst(worker), await preinst(manager));
+  });
+});
