@@ -21,7 +21,7 @@ export class ImageIndex implements DispatcherFeature {
 
   recordCommit(): void {
     const { store } = this.context;
-    if (this.#wantsReports || !usesImageReports(store.count('Node'), store.cluster())) return;
+    if (this.#wantsReports || !usesImageReports(store.count('Node'))) return;
     this.#wantsReports = true;
     for (const session of this.#sessions()) this.sessionOpened(session);
   }

@@ -130,7 +130,7 @@ export class ImageOffers implements NodeImageNames {
   private async nodesToAsk(Image: string): Promise<Node[]> {
     const ready = () => [...this.options.view.list('Node')].filter(({ Status }) => Status?.State === 'ready');
     const nodes = ready();
-    if (!usesImageReports(nodes.length, this.options.view.cluster())) return nodes;
+    if (!usesImageReports(nodes.length)) return nodes;
     const managerIDs = new Set(nodes.map(({ Status }) => Status!.SessionManager));
     const skippable = new Map<string, ReadonlySet<string>>();
     const askManager = async (id: string) => {

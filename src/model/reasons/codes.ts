@@ -62,8 +62,6 @@ export interface ReasonFacts {
   'volume-external': 'volume';
   /** The volume mounts external storage, such as NFS, on some nodes but not on these nodes. */
   'volume-unshared': 'volume';
-  /** The volume mounts external storage, and the nodes run a version of Shoal that is too old to report what they mount. */
-  'volume-unreported': 'volume';
   /** The volume on the nodes has different options than the service specifies. */
   'volume-different': 'volume';
   /** The volume on these nodes is being moved, or is an old copy that a move left behind. */

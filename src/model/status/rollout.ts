@@ -9,7 +9,7 @@ import type { TaskState, UpdateState } from '../types.js';
 import { shortTime } from '../wording.js';
 import type { Problem } from './report.js';
 
-// As the managers have them, or as the API of a daemon shows them that is too old to measure a rollout.
+// As the managers have them, or as the API shows them.
 type Service = model.Service | ApiType<model.Service>;
 type Task = model.Task | ApiType<model.Task>;
 

@@ -120,7 +120,6 @@ export class ExpectedPorts {
   }
 }
 
-export const ignoresUnusedPorts = (_cluster: Cluster | undefined): boolean => true;
 export const mustListen = (_service: Service, _cluster: Cluster | undefined): boolean => true;
 
 /** Clients of the tasks before it count: they may come only once a day. */

@@ -231,13 +231,11 @@ describe('the image that a service is pinned to', () => {
     });
   }
 
-  it('is chosen with a warning about nodes that do not answer, or cannot follow it', async () => {
+  it('is chosen with a warning about nodes that do not answer', async () => {
     build('a');
-    found.push({ ...found[0]!, nodeID: 'n3', key: '', namedAt_ms: 0 });
     silent = ['n2'];
     assert.deepEqual((await create()).Warnings, [
       'node n2 did not respond: if it has a newer image app:latest, that image is not used',
-      'node n3 runs its own image app:latest until Shoal is upgraded there',
     ]);
   });
 

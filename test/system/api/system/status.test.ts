@@ -370,7 +370,7 @@ describe('what is up, and what needs attention', () => {
       assert.match(out, /^Last known state.*1 of 1 are up.*error: The managers have no leader.*may be outdated/s);
     });
 
-    it('fails with the reason on a worker, and with a daemon that is locked, older or gone', async () => {
+    it('fails with the reason on a worker, and with a daemon that is locked, not Shoal, or gone', async () => {
       const said = async (host = `unix://${fixture.socket}`) => {
         const { code, out, err } = await cli({ host }, ['status']);
         assert.deepEqual([code, out], [1, '']);
@@ -380,9 +380,9 @@ describe('what is up, and what needs attention', () => {
       assert.match(await said(), /run this command on a manager/);
       fixture.backend.state = 'locked';
       assert.match(await said(), /needs to be unlocked/);
-      const older = await startFakeDaemon();
-      assert.match(await said(older.host).finally(() => older.close()), /needs Shoal 0\.3\.0 or newer/);
-      assert.match(await said(older.host), /Cannot connect/);
+      const other = await startFakeDaemon();
+      assert.match(await said(other.host).finally(() => other.close()), /does not support this command/);
+      assert.match(await said(other.host), /Cannot connect/);
     });
   });
 });

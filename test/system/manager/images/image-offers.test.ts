@@ -60,7 +60,7 @@ describe('a manager that asks nodes for an image', () => {
     clock = new ManualClock();
     isGone = false;
     const get = (_kind: string, ID: string) => (ID === 'manager' ? { ...node, ID, Spec: { Role: 'manager' } } : node);
-    const view = { list, get, cluster: () => undefined } as unknown as View;
+    const view = { list, get } as unknown as View;
     offers = new ImageOffers({
       view,
       isGone: () => isGone,

@@ -14,7 +14,6 @@ describe('the index of the images of nodes', () => {
     const sessions = ids.map((nodeID): FeatureSession => ({ nodeID, send: () => requested.push(nodeID) }));
     const get = () => ({ Status: { State: 'ready' } });
     const store = {
-      cluster: () => undefined,
       count: () => count,
       list: () => ids.map((ID) => ({ ID })),
       get,
