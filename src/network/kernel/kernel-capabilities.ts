@@ -1,5 +1,6 @@
 import { messageOf } from '../../model/errors.js';
 import type { LimitationCode } from '../../model/node/limitations.js';
+import { lastResortSubnet } from '../../model/network/tunnel-subnet.js';
 import type { Route } from '../../model/types.js';
 import { type KernelTools, UnfinishedCommand } from '../tools/kernel-tools.js';
 import { renderRuleset } from '../tools/nft-ruleset.js';
@@ -19,7 +20,7 @@ const peer = (at: number) => ({
   DataPathPort: 4789,
   EncryptionEpoch: 0,
   OtherAddresses: [],
-  TunnelSubnets: [],
+  TunnelSubnets: [lastResortSubnet],
 });
 const route: Route = {
   ID: 'tcp/80',
