@@ -16,7 +16,7 @@ export async function buildDashboard(folder) {
     minify: true,
     format: 'esm',
     platform: 'browser',
-    target: ['chrome111', 'firefox113', 'safari16.4'],
+    target: ['chrome117', 'firefox135', 'safari18.4'],
     tsconfig: join(source, 'tsconfig.json'),
     legalComments: 'none', // the bundle has the licences in a file
     metafile: true,

@@ -1,5 +1,4 @@
 import type { Clock } from '../model/async/clock.js';
-import { getOrAdd } from '../model/collections.js';
 import type { NetworkService, Route } from '../model/types.js';
 import { startupGrace_ms } from './ingress/transitions/startup-grace.js';
 import { isInRotation } from './routes/rotation.js';
@@ -41,7 +40,7 @@ export class ClientHolds<Item extends Route | NetworkService> {
       this.histories.set(item.ID, history);
       if (history.heldUntil_ms <= now_ms) return item;
       expiry_ms = Math.min(expiry_ms, history.heldUntil_ms);
-      return getOrAdd(this.marked, item, () => ({ ...item, HoldsClients: true }));
+      return this.marked.getOrInsertComputed(item, () => ({ ...item, HoldsClients: true }));
     });
     this.close();
     if (Number.isFinite(expiry_ms)) this.cancelExpiry = this.clock.after(Math.ceil(expiry_ms - now_ms), this.onExpiry);

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../model/collections.js';
 import { isLowOnDisk } from '../model/node/disks.js';
 import { nodeDisplayName } from '../model/node/node-names.js';
 import { type Explanation, explained, reason } from '../model/reasons/reasons.js';
@@ -291,7 +290,7 @@ export class GroupPlacement implements GroupState {
     const only = this.#onlyNodes(request);
     if (only !== undefined) return this.#willFitOnSome(only, awaitsDownNodes);
     // Nodes only fill up during a batch.
-    return getOrAdd(this.#expectsRoom, awaitsDownNodes, () =>
+    return this.#expectsRoom.getOrInsertComputed(awaitsDownNodes, () =>
       this.#willFitOnSome(this.#nodePool.candidates, awaitsDownNodes),
     );
   }

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../model/collections.js';
 import { requiredLevelOfSpec } from '../model/encoding/field-levels.js';
 import { requirementsOfOptions } from '../model/service/container-options/node-requirements.js';
 import { requiredEngineMajor } from '../model/service/engine-requirements.js';
@@ -47,7 +46,7 @@ export class NodeClass {
 
   /** The class's nodes as a tree for this spread; shared like `byTasks`. */
   spreadOver({ key, descriptors }: Spread): SpreadTree {
-    return getOrAdd(this.#trees, key, () => new SpreadTree(this.candidates, descriptors));
+    return this.#trees.getOrInsertComputed(key, () => new SpreadTree(this.candidates, descriptors));
   }
 }
 

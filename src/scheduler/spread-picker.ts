@@ -1,4 +1,3 @@
-import { getOrAdd } from '../model/collections.js';
 import { GrowingHeap } from './heap.js';
 import type { Candidate } from './nodes.js';
 import {
@@ -62,7 +61,7 @@ export class SpreadPicker implements NodePicker {
 
   #pick(branch: Branch, preferred: Candidate | undefined, preferredPath: readonly Branch[]): Candidate | undefined {
     if (branch.nodes !== undefined && this.#binpackers !== undefined) {
-      return getOrAdd(this.#binpackers, branch, () => new BinpackPicker(branch.members, this.#state)).next();
+      return this.#binpackers.getOrInsertComputed(branch, () => new BinpackPicker(branch.members, this.#state)).next();
     }
     if (branch.nodes !== undefined) {
       const best = this.#bestNode(branch, branch.nodes);
@@ -87,7 +86,7 @@ export class SpreadPicker implements NodePicker {
   #bestChild(branch: Branch): Branch | undefined {
     const keyOf = (child: Branch) =>
       this.#runningIn(child) * serviceTaskWeight + Math.min(loadOf(child), serviceTaskWeight - 1);
-    const ours = getOrAdd(this.#branches, branch, () => new GrowingHeap<Branch>([], keyOf));
+    const ours = this.#branches.getOrInsertComputed(branch, () => new GrowingHeap<Branch>([], keyOf));
     for (;;) {
       const known = ours.top();
       if (known !== undefined && this.#full.has(known)) {
@@ -103,7 +102,7 @@ export class SpreadPicker implements NodePicker {
 
   #bestNode(branch: Branch, shared: GrowingHeap<Candidate>): Candidate | undefined {
     const keyOf = (candidate: Candidate) => scoreOf(this.#state, candidate);
-    const ours = getOrAdd(this.#nodes, branch, () => new GrowingHeap<Candidate>([], keyOf));
+    const ours = this.#nodes.getOrInsertComputed(branch, () => new GrowingHeap<Candidate>([], keyOf));
     for (;;) {
       const known = ours.top();
       if (known !== undefined && !this.#state.fits(known)) {

@@ -1,4 +1,3 @@
-import { groupBy } from '../model/collections.js';
 import { labelValue } from '../model/node/constraints.js';
 import type { Node, TaskSpec } from '../model/types.js';
 import { GrowingHeap } from './heap.js';
@@ -94,7 +93,7 @@ export class SpreadTree {
       tasks: members.reduce((sum, member) => sum + member.tasks, 0),
     };
     if (isInnermost) return branch;
-    for (const [value, alike] of groupBy(members, ({ node }) => descriptor(node))) {
+    for (const [value, alike] of Map.groupBy(members, ({ node }) => descriptor(node))) {
       const child = this.#grow(alike, depth + 1, branch);
       byValue.set(value, child);
       branch.children.push(child);

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../model/collections.js';
 import { nodeDisplayName } from '../model/node/node-names.js';
 import { type Explanation, explained, hasReason, reason } from '../model/reasons/reasons.js';
 import { joinedNames } from '../model/text.js';
@@ -140,7 +139,7 @@ export class VolumeLocations {
     if (requirements.sharesVolumes) return [...nodes];
     // Each copy is for one replica: the others do not wait with it for a node that is down.
     const { serviceName } = requirements;
-    const claims = getOrAdd(this.#claims, `${volume}/${serviceName}`, () => new Set<number>());
+    const claims = this.#claims.getOrInsertComputed(`${volume}/${serviceName}`, () => new Set<number>());
     for (const other of claims) if (this.#homeOf({ serviceName, slot: other }, volume, nodePool)) claims.delete(other);
     if (claims.size < nodes.size) claims.add(slot);
     return claims.has(slot) ? [...nodes] : [];
@@ -152,9 +151,9 @@ export class VolumeLocations {
   }
 
   #copyOf({ serviceName, slot }: Replica, volume: string): VolumeCopy {
-    const services = getOrAdd(this.#copies, volume, () => new Map<string, Map<number, VolumeCopy>>());
-    const replicas = getOrAdd(services, serviceName, () => new Map<number, VolumeCopy>());
-    return getOrAdd(replicas, slot, () => ({ data: undefined, placedOn: '' }));
+    const services = this.#copies.getOrInsertComputed(volume, () => new Map<string, Map<number, VolumeCopy>>());
+    const replicas = services.getOrInsertComputed(serviceName, () => new Map<number, VolumeCopy>());
+    return replicas.getOrInsertComputed(slot, () => ({ data: undefined, placedOn: '' }));
   }
 }
 

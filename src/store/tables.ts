@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { getOrAdd } from '../model/collections.js';
 import { ingressPortKeys } from '../model/service/published-ports.js';
 import type { Service, Task, TaskSpec, Volume } from '../model/types.js';
 import { nameOfVolume } from '../model/volume/storage.js';
@@ -112,8 +111,8 @@ export class ObjectTables implements View {
     if (kind === 'Service') for (const port of ingressPortKeys(object as Service)) this.ports.set(port, object.ID);
     if (kind === 'Volume') {
       const volume = object as Volume;
-      getOrAdd(this.volumesByNode, volume.NodeID, () => new Map()).set(volume.ID, volume);
-      getOrAdd(this.volumesByName, nameOfVolume(volume), () => new Map()).set(volume.ID, volume);
+      this.volumesByNode.getOrInsertComputed(volume.NodeID, () => new Map()).set(volume.ID, volume);
+      this.volumesByName.getOrInsertComputed(nameOfVolume(volume), () => new Map()).set(volume.ID, volume);
     }
     return object;
   }
@@ -135,8 +134,8 @@ export class ObjectTables implements View {
       this.removeFromNode(before);
     }
     this.objects.Task.set(kept.ID, kept);
-    getOrAdd(this.byService, kept.ServiceID, () => new Map()).set(kept.ID, kept);
-    if (kept.NodeID !== '') getOrAdd(this.byNode, kept.NodeID, () => new NodeTasks()).add(kept);
+    this.byService.getOrInsertComputed(kept.ServiceID, () => new Map()).set(kept.ID, kept);
+    if (kept.NodeID !== '') this.byNode.getOrInsertComputed(kept.NodeID, () => new NodeTasks()).add(kept);
     return kept;
   }
 

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../model/collections.js';
 import { decode, encode } from '../model/encoding/codec.js';
 import { newestLevel } from '../model/feature-level.js';
 import type { OperationInit, TaskSpecInit, Transaction, TransactionInit } from '../model/types.js';
@@ -12,7 +11,7 @@ export function encodeTransaction({ Operations = [], ...rest }: TransactionInit,
   const operations = Operations.map((operation): OperationInit => {
     const spec = operation.Task?.Spec;
     if (spec == null) return operation;
-    const SpecNumber = getOrAdd(numbers, spec, () => numbers.size + 1);
+    const SpecNumber = numbers.getOrInsertComputed(spec, () => numbers.size + 1);
     return { ...operation, SpecNumber, Task: { ...operation.Task, Spec: null } };
   });
   const newLevel = Operations.find(({ Cluster }) => Cluster?.FeatureLevel)?.Cluster?.FeatureLevel;

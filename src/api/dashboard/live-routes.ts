@@ -1,6 +1,5 @@
 import type { UsageRound } from '../../manager/usage/usage-monitor.js';
 import { waitForDrain } from '../../model/async/wait-for-drain.js';
-import { getOrAdd } from '../../model/collections.js';
 import type { Task } from '../../model/types.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
@@ -21,9 +20,9 @@ const backlogMax_bytes = 8 * 1024 * 1024;
 const feedsByServer = new WeakMap<EventLog, Map<string, ClusterFeed>>();
 
 function feedOf(api: Api, { caller }: RequestContext, manager: ManagerBackend): ClusterFeed {
-  const feeds = getOrAdd(feedsByServer, api.events, () => new Map<string, ClusterFeed>());
+  const feeds = feedsByServer.getOrInsertComputed(api.events, () => new Map<string, ClusterFeed>());
   for (const [key, feed] of feeds) if (!feed.isUsed) feeds.delete(key);
-  return getOrAdd(feeds, `${caller.role} ${caller.stack}`, () => new ClusterFeed(api, manager, caller));
+  return feeds.getOrInsertComputed(`${caller.role} ${caller.stack}`, () => new ClusterFeed(api, manager, caller));
 }
 
 function startStream({ response }: RequestContext): void {

@@ -1,5 +1,4 @@
 import { Counter, Gauge, Registry } from 'prom-client';
-import { getOrAdd } from '../../model/collections.js';
 import type { MetricLabels } from '../../model/metrics/metrics.js';
 import { type ScrapedMetricName, scrapedMetrics } from './scraped-metrics.js';
 import { SeriesLimit } from './series-limit.js';
@@ -15,7 +14,10 @@ export class Scrape {
 
   add(name: ScrapedMetricName, value: number, given: MetricLabels = {}): void {
     const description = scrapedMetrics[name]!;
-    const metric = getOrAdd(this.metrics, name, () => ({ limit: new SeriesLimit(description), series: new Map() }));
+    const metric = this.metrics.getOrInsertComputed(name, () => ({
+      limit: new SeriesLimit(description),
+      series: new Map(),
+    }));
     const labels = metric.limit.admit(given);
     const key = Object.values(labels).join('\0');
     const same = metric.series.get(key);

@@ -1,6 +1,5 @@
 import { findLocalImages, type ImageQuestion } from '../../manager/images/choose-image.js';
 import type { NodeImageNames } from '../../manager/images/image-offers.js';
-import { getOrAdd } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { isMovableName, normaliseImageName, repositoryOf } from '../../model/service/image-name.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -35,7 +34,7 @@ export async function askAboutImage(
     const left_ms = registryWait_ms.long - Math.floor((clock.monotonic() - began_ms) / 1000) * 1000;
     const wait_ms =
       (registries.responds(image) ?? isOfRegistry) ? Math.max(left_ms, registryWait_ms.short) : wait_ms_min;
-    return getOrAdd(lookups, `${name} ${auth}`, () => registries.lookUp(name, auth, wait_ms));
+    return lookups.getOrInsertComputed(`${name} ${auth}`, () => registries.lookUp(name, auth, wait_ms));
   };
   const askRegistry = async (digest?: string) => {
     if (digest === undefined) return (await lookUp(image)).result;

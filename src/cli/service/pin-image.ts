@@ -1,5 +1,4 @@
 import type { ServiceSpec } from '../../model/api-types.js';
-import { getOrAdd } from '../../model/collections.js';
 import { requiredPlatform } from '../../model/node/platforms.js';
 import { optionLabel } from '../../model/service/container-options/container-options.js';
 import { registryOf } from '../../model/service/image-name.js';
@@ -33,7 +32,7 @@ export async function pinImage(
   const alwaysPulls = spec.Labels?.[optionLabel('pull_policy')] === 'always';
   if (origin === 'built') return 'local';
   const lookUp = () => findInRegistry(context, image, auth, alwaysPulls);
-  const found = await (shared ? getOrAdd(shared.results, `${image} ${alwaysPulls}`, lookUp) : lookUp());
+  const found = await (shared ? shared.results.getOrInsertComputed(`${image} ${alwaysPulls}`, lookUp) : lookUp());
   if (found === 'local') return found;
   if (found === undefined || found.failure !== undefined) {
     const kept = image.includes('@') ? undefined : await shared?.keptDigest();

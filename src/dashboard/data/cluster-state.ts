@@ -1,5 +1,4 @@
 import type { ClusterStatus, LiveRows, LiveTable, LiveUpdate, TaskRow } from '../../api/dashboard/live-data.js';
-import { groupBy } from '../../model/collections.js';
 import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import type { ClusterSummary } from '../../model/status/report.js';
 
@@ -132,7 +131,7 @@ function groupTasks(
   keyOf: (task: TaskRow) => string | undefined,
   compare: (a: TaskRow, b: TaskRow) => number,
 ): Map<string | undefined, TaskRow[]> {
-  const groups = groupBy(tasks, keyOf);
+  const groups = Map.groupBy(tasks, keyOf);
   for (const group of groups.values()) group.sort(compare);
   return groups;
 }

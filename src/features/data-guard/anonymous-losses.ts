@@ -1,7 +1,6 @@
 import { replacesTasks } from '../../manager/reconcile/updates/replaces-tasks.js';
 import { anonymousLocationOf, hasOtherMountAt, tracksData } from '../../manager/volumes/implicit-mounts.js';
 import { hasNamedSuccessor } from '../../manager/volumes/named-successors.js';
-import { groupBy } from '../../model/collections.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
 import { isStopped } from '../../model/service/downtime.js';
 import { imageNameOf } from '../../model/service/image-pin.js';
@@ -83,7 +82,7 @@ export function anonymousOfUpdate({ before, after }: DataChange, old: Service, n
 /** `moving`: the volumes that go along. */
 export function anonymousOfDrain(view: View, nodeID: string, moving: readonly string[]): DataLoss[] {
   const tasks = [...view.tasksOfNode(nodeID)].filter(isServing);
-  return [...groupBy(tasks, ({ ServiceID }) => view.get('Service', ServiceID))].flatMap(([service, own]) => {
+  return [...Map.groupBy(tasks, ({ ServiceID }) => view.get('Service', ServiceID))].flatMap(([service, own]) => {
     if (!service) return [];
     const lost = own.flatMap((task) =>
       lostAnonymousVolumes(view, service, task).filter(
@@ -159,7 +158,7 @@ function describeLost(service: Service, all: readonly LostVolume[]): DataLoss[] 
     const isGrave = !isJob(Mode) && lost.some(({ contents }) => contents !== 'unknown');
     return [{ services, message, remedy: isGrave ? copyAdvice(Name, lost) : undefined }];
   }
-  return [...groupBy(lost, ({ target }) => target)].map(([Target, volumes]) => {
+  return [...Map.groupBy(lost, ({ target }) => target)].map(([Target, volumes]) => {
     const loss = (why: string, remedy: string) => ({
       services,
       message: `${start} ${Target}: ${why}`,

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
 import type { OperationInit, RecordedLoss } from '../../model/types.js';
 import type { ObjectKind, ObjectTypes } from '../../store/kinds.js';
@@ -32,7 +31,7 @@ export function viewAfter(view: View, operations: readonly OperationInit[]): Vie
     const kind = changedKinds.find((one) => operation[one] || operation.Kind === one);
     if (kind === undefined || operation.Action === 'check') continue;
     const object = operation[kind] ? complete(kind, operation[kind]) : undefined;
-    getOrAdd(written, kind, () => new Map()).set(object?.ID || operation.ID || '', object);
+    written.getOrInsertComputed(kind, () => new Map()).set(object?.ID || operation.ID || '', object);
   }
   const own = <K extends ObjectKind>(kind: K) =>
     written.get(kind) as Map<string, ObjectTypes[K] | undefined> | undefined;

@@ -1,5 +1,4 @@
 import { newProblem } from '../../manager/status/judgement.js';
-import { getOrAdd } from '../../model/collections.js';
 import { abbreviatedList, nodeDisplayName, nodeNameByID, nodeReferenceByID } from '../../model/node/node-names.js';
 import { quoteShellWord } from '../../model/shell-words.js';
 import type { Problem } from '../../model/status/report.js';
@@ -27,7 +26,7 @@ function uncheckedProblem(view: View, node: Node): Problem | undefined {
   const places = [...view.volumesOfNode(node.ID)].flatMap(({ Description, Owner }) => {
     const service = view.byName('Service', Owner?.ServiceName ?? '');
     if (!service || !Description?.IsUnsettled || !wouldKeep(service, targetOf(Description))) return [];
-    const task = getOrAdd(latest, service, () => latestTasksOf(view, service)).get(Owner!.Slot);
+    const task = latest.getOrInsertComputed(service, () => latestTasksOf(view, service)).get(Owner!.Slot);
     const hasLeft = task?.JobIteration === null && task.NodeID !== node.ID;
     return hasLeft ? `${targetOf(Description)} of ${task.ServiceName}` : [];
   });

@@ -1,5 +1,4 @@
 import { pause } from '../../model/async/pause.js';
-import { getOrAdd } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
 import { type DiskReserve, type DiskUsage, isReserveOff } from '../../model/node/disks.js';
 import { findMount, parseMounts } from '../../model/node/mount-table.js';
@@ -84,7 +83,7 @@ export class DataDiskWatch {
       for (const path of dataPathsOf(task, engineDirectory)) {
         const mount = findMount(mounts, followLinks(path, unchecked));
         if (!mount || mount.device === engineDevice || !localTypes.test(mount.type)) continue;
-        getOrAdd(services, mount.target, () => []).push(task.ServiceID);
+        services.getOrInsert(mount.target, []).push(task.ServiceID);
       }
     }
     return services;

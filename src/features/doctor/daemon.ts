@@ -3,7 +3,6 @@ import { managerFacts } from '../../api/system/status.js';
 import type { DaemonFeature, FeatureMembership } from '../../daemon/daemon-feature.js';
 import { inspectMachine } from '../../daemon/host/inspect-machine.js';
 import { findFirewallRule } from '../../daemon/host/inspect-network.js';
-import { getOrAdd } from '../../model/collections.js';
 import { serviceDefinition } from '../../model/encoding/rpc.js';
 import { ShoalError } from '../../model/errors.js';
 import type { Diagnosis, Node } from '../../model/types.js';
@@ -43,7 +42,9 @@ export const doctorDaemon: DaemonFeature = {
       const connect = (node: Node) =>
         node.ID === managerID ? self : connectDoctorNode(manager.nodes.endpointOf(node));
       const cluster = { view, managerID, connect, clock, random, facts: managerFacts(backend(), manager, clock.now()) };
-      return getOrAdd(runs, focus?.ID, () => diagnoseCluster(cluster, focus).finally(() => runs.delete(focus?.ID)));
+      return runs.getOrInsertComputed(focus?.ID, () =>
+        diagnoseCluster(cluster, focus).finally(() => runs.delete(focus?.ID)),
+      );
     };
 
     const askManager = (address: string) => {

@@ -2,7 +2,6 @@ import type { Controller, FeatureController } from '../../manager/controllers/co
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { downtimeStateOf } from '../../manager/status/downtime-state.js';
 import { judgeService } from '../../manager/status/judge-service.js';
-import { groupBy } from '../../model/collections.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { namespaceService } from '../../model/service/container-options/shared-namespaces.js';
 import { dependenciesOf, type ServiceDependency } from '../../model/service/depends-on.js';
@@ -27,7 +26,7 @@ const downtimeController: Controller = {
   },
   plan(view, now) {
     const Time = new Date(now).toISOString();
-    const stacks = groupBy(
+    const stacks = Map.groupBy(
       [...view.list('Service')].filter(({ Stop }) => Stop),
       stackOf,
     );

@@ -1,7 +1,6 @@
 import { claimsVersionID, reservation_days } from '../../manager/access/claims.js';
 import type { FeatureController } from '../../manager/controllers/controller.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
-import { groupBy } from '../../model/collections.js';
 import type { OperationInit, Reservation } from '../../model/types.js';
 
 /** For each stack, so that none can push out those of another. */
@@ -19,7 +18,7 @@ export const createReservationController: FeatureController = () => ({
     const all = [...view.list('Reservation')].filter(({ ID }) => ID !== claimsVersionID);
     const valid = all.filter((one) => expiryOf(one) > now);
     const kept = new Set(
-      [...groupBy(valid, ({ Stack }) => Stack).values()].flatMap((own) => own.slice(-reservations_max)),
+      [...Map.groupBy(valid, ({ Stack }) => Stack).values()].flatMap((own) => own.slice(-reservations_max)),
     );
     const Operations = all
       .filter((one) => !kept.has(one))

@@ -1,7 +1,6 @@
 import type Docker from 'dockerode';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
-import { getOrAdd } from '../../model/collections.js';
 import { errorStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { codeOf, messageOf } from '../../model/errors.js';
@@ -84,7 +83,7 @@ export class TaskArchiver {
 
   #copyOnce(taskID: string, serviceID: string, containerID: string): Promise<boolean> {
     const start = () => ({ serviceID, done: this.#limiter.run(() => this.#copy(containerID)) });
-    return getOrAdd(this.#copies, taskID, start).done;
+    return this.#copies.getOrInsertComputed(taskID, start).done;
   }
 
   async #copy(ID: string): Promise<boolean> {

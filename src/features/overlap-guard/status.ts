@@ -1,7 +1,6 @@
 import { type FeatureStatus, newProblem, serviceProblem } from '../../manager/status/judgement.js';
 import { hostPathOn } from '../../manager/volumes/host-directories.js';
 import { awaitsUnmanagedContainer, secondWritersOn } from '../../manager/volumes/overlap.js';
-import { groupBy } from '../../model/collections.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import { factsOf } from '../../model/reasons/reasons.js';
 import { stackOf } from '../../model/service/stack-label.js';
@@ -60,7 +59,7 @@ export const overlapStatus: FeatureStatus = {
 };
 
 function secondWriterProblems(view: View, node: Node): Problem[] {
-  const byService = groupBy(secondWritersOn(view, node), ({ task }) => task.ServiceID);
+  const byService = Map.groupBy(secondWritersOn(view, node), ({ task }) => task.ServiceID);
   return Array.from(byService, ([serviceID, writers]) => {
     const { task, container, volume } = writers[0]!;
     return newProblem('second-writer', `${serviceID}:${node.ID}`, {

@@ -3,7 +3,6 @@ import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-upd
 import { updatedService } from '../../manager/services/write-service.js';
 import { awaitedJobsOf, verdictByOthers } from '../../manager/status/release-verdicts.js';
 import { ServiceSlots } from '../../manager/status/service-slots.js';
-import { groupBy } from '../../model/collections.js';
 import { type Explanation, explained, reason } from '../../model/reasons/reasons.js';
 import { isReleaseTask, openReleaseOf, withFailedRelease } from '../../model/service/release.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
@@ -36,7 +35,7 @@ class ReleaseController implements Controller {
     const services = [...view.list('Service')].filter(({ Release }) => Release);
     const known = this.#unplacedSince;
     this.#unplacedSince = new Map();
-    const deployments = groupBy(services, ({ Release }) => Release!.DeploymentID);
+    const deployments = Map.groupBy(services, ({ Release }) => Release!.DeploymentID);
     const changed = services.flatMap((service) => {
       const cause =
         verdictByOthers({ view, service, now_ms: now }, deployments.get(service.Release!.DeploymentID)!) ??

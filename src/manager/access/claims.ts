@@ -1,6 +1,6 @@
 import * as features from '../../features/claims.js';
 import { matchesStack } from '../../model/access/roles.js';
-import { getOrAdd, groupBy, memoized } from '../../model/collections.js';
+import { memoized } from '../../model/collections.js';
 import { formatBlock, parseBlocks } from '../../model/network/ip.js';
 import { isPerNode } from '../../model/network/per-node-networks.js';
 import { repositoryOf } from '../../model/service/image-name.js';
@@ -160,7 +160,7 @@ export class ClaimOwners {
   }
 
   #heldClaims() {
-    this.#held ??= groupBy(
+    this.#held ??= Map.groupBy(
       claimingKinds.flatMap((kind) =>
         [...this.#view.list(kind)].flatMap((one) =>
           claimsOf(kind, one).map((claim) => ({ stack: stackOf(one), claim })),
@@ -181,7 +181,7 @@ export class ClaimOwners {
 
   /** Oldest first. */
   #reservedClaims() {
-    this.#reserved ??= groupBy(
+    this.#reserved ??= Map.groupBy(
       [...this.#view.list('Reservation')].flatMap(({ Stack: stack, Claims }) =>
         Claims.map((claim) => ({ stack, claim })),
       ),
@@ -234,7 +234,7 @@ export function reserveReleasedClaims(
     for (const claim of claimsOf(kind, before)) {
       if (kept.has(keyOf(claim) + claim.use) || !owners.isContested(claim)) continue;
       const ID = `${before.ID}.${view.index}.${time}`;
-      const { claims } = getOrAdd(byStack, stackOf(before), () => ({ ID, claims: new Map() }));
+      const { claims } = byStack.getOrInsertComputed(stackOf(before), () => ({ ID, claims: new Map() }));
       const Use = isAdmin && operation.Action !== 'remove' ? '' : (claim.use ?? 'other');
       const holders = new Set(claim.use ? owners.holdersOf(claim).map(({ stack }) => stack) : []);
       holders.delete(stackOf(before));

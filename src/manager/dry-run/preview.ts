@@ -1,4 +1,3 @@
-import { groupBy } from '../../model/collections.js';
 import type { Random } from '../../model/random.js';
 import { slotKey } from '../../model/task/task-names.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
@@ -94,7 +93,7 @@ function rowsOfService(
   const created = [...changedTasks.values()].filter(
     (task) => task.ServiceID === id && before.get('Task', task.ID) === undefined,
   );
-  const slots = groupBy([...[...before.tasksOfService(id)].filter(isDesiredUp), ...created], slotKey);
+  const slots = Map.groupBy([...[...before.tasksOfService(id)].filter(isDesiredUp), ...created], slotKey);
   const sorted = [...slots].sort(([a, [x]], [b, [y]]) => x!.Slot - y!.Slot || (a < b ? -1 : 1));
   return sorted.flatMap(([key, tasks]) =>
     successions(before, tasks, simulation).map(([from, to]) =>

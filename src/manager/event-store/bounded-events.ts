@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import type { ClusterEvent } from '../../model/events/cluster-event.js';
 import { storedEvents_max } from './event-store.js';
 
@@ -26,7 +25,7 @@ export class BoundedEvents {
 
   add(indexed: IndexedEvent): void {
     const [key, weight] = [sourceKeyOf(indexed[2]), weightOf(indexed[2])];
-    const source = getOrAdd(this.#sources, key, () => ({ key, weight: 0 }));
+    const source = this.#sources.getOrInsertComputed(key, () => ({ key, weight: 0 }));
     this.#entries.push({ indexed, source, weight });
     if (indexed[2].activityID) this.#activityIDs.add(indexed[2].activityID);
     this.#weight += weight;

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import { reportedImages_max, usesImageReports } from '../../model/node/image-reports.js';
 import { copyName, normaliseImageName } from '../../model/service/image-name.js';
 import type { FromNode, ReportedImage } from '../../model/types.js';
@@ -33,7 +32,7 @@ export class ImageIndex implements DispatcherFeature {
     const offset_ms = report.Now - this.context.clock.now();
     const images = new Map<string, ReportedImage[]>();
     for (const image of report.Images)
-      getOrAdd(images, image.Reference, () => []).push({ ...image, TaggedAt: image.TaggedAt - offset_ms });
+      images.getOrInsert(image.Reference, []).push({ ...image, TaggedAt: image.TaggedAt - offset_ms });
     this.#reports.set(session, images);
   }
 
@@ -48,7 +47,7 @@ export class ImageIndex implements DispatcherFeature {
       if (images === undefined) continue;
       skippable.add(nodeID);
       for (const { Reference, Variant, TaggedAt } of references.flatMap((one) => images.get(one) ?? []))
-        getOrAdd(variants, `${Reference} ${Variant}`, () => []).push({ nodeID, TaggedAt });
+        variants.getOrInsert(`${Reference} ${Variant}`, []).push({ nodeID, TaggedAt });
     }
     for (const holders of variants.values()) {
       const isReady = ({ nodeID }: { nodeID: string }) =>

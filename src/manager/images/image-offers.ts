@@ -2,7 +2,6 @@ import type * as grpc from '@grpc/grpc-js';
 import type { Logger } from 'winston';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
-import { getOrAdd } from '../../model/collections.js';
 import { serviceClient } from '../../model/encoding/rpc.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { usesImageReports } from '../../model/node/image-reports.js';
@@ -185,7 +184,7 @@ export class ImageOffers implements NodeImageNames {
     const { dialer, dialAddress, clock } = this.options;
     const address = dialAddress(offerAddressOf(node));
     const key = `${node.ID} ${address} ${node.Status?.SessionEpoch}`; // a machine that has restarted has not closed its connections
-    const connection = getOrAdd(this.connections, key, () => ({
+    const connection = this.connections.getOrInsertComputed(key, () => ({
       client: serviceClient('ImageSource', address, dialer.credentials({ nodeID: node.ID }), ownPool),
       openCalls: 0,
     }));

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
 import { newID } from '../../model/ids.js';
 import { constraintMatcher } from '../../model/node/constraints.js';
@@ -142,7 +141,7 @@ export class ServiceReconciler {
   }
 
   getOrCreateSlot(key: string, number: number, nodeID: string): Slot {
-    return getOrAdd(this.slots, key, () => new Slot(key, number, nodeID));
+    return this.slots.getOrInsertComputed(key, () => new Slot(key, number, nodeID));
   }
 
   /** Stops a live task of the slot. Tasks that this plan creates in the slot start only after it has stopped. */

@@ -1,4 +1,4 @@
-import { getOrAdd, groupBy, isOneOf } from '../../model/collections.js';
+import { isOneOf } from '../../model/collections.js';
 import { acceptLabelOf } from '../../model/node/accepted-limitations.js';
 import { limitationRow } from '../../model/node/limitations.js';
 import { abbreviatedList, nodeDisplayName } from '../../model/node/node-names.js';
@@ -22,13 +22,13 @@ export function limitationProblems(view: View, nodes: readonly Node[], services:
     const among = (some: readonly Service[]) => some.filter((service) => affects?.(service, Subjects));
     return isLocal
       ? among(servicesOn(view, node))
-      : getOrAdd(affectedAnywhere, `${Code} ${Subjects}`, () => among(services));
+      : affectedAnywhere.getOrInsertComputed(`${Code} ${Subjects}`, () => among(services));
   };
   const limited = nodes
     .flatMap((node) => unacceptedLimitations(node).map((one) => ({ ...one, node, services: affected(node, one) })))
     .filter((one) => one.services.length > 0 || limitationRow(one.Code).affects === undefined)
     .sort((a, b) => compareCodeUnits(nodeDisplayName(a.node), nodeDisplayName(b.node)));
-  return Array.from(groupBy(limited, ({ Code }) => Code).values(), (alike) => limitationProblem(view, alike));
+  return Array.from(Map.groupBy(limited, ({ Code }) => Code).values(), (alike) => limitationProblem(view, alike));
 }
 
 export function unacceptedLimitations({ Description, Spec, Status }: Node): NodeLimitation[] {

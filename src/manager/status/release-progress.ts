@@ -1,4 +1,3 @@
-import { groupBy } from '../../model/collections.js';
 import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { hasFailedRelease } from '../../model/service/release.js';
 import { scheduleOf } from '../../model/service/schedule.js';
@@ -34,7 +33,7 @@ function describeRunning(slots: ServiceSlots): string {
   const versionOf = (task: Task) =>
     `the ${slots.hasPresentSpec(task) === isBack ? 'previous' : 'new'} version (${shortImage(task.Spec?.ContainerSpec?.Image ?? '')})`;
   const ready = tasks.filter((task) => isTaskWanted(task) && isTaskReady(task) && runsOnLiveNode(view, task));
-  const parts = [...groupBy(ready, versionOf)].map(
+  const parts = [...Map.groupBy(ready, versionOf)].map(
     ([version, { length }]) => `${countOf(length, 'task')} of ${version}`,
   );
   return `${service.Spec!.Name} ${parts.length > 0 ? `now runs ${parts.join(' and ')}` : 'has no ready task'}.`;

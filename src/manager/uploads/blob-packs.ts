@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { framed } from '../../model/async/stream-reader.js';
-import { groupBy } from '../../model/collections.js';
 import { blobDigest } from '../../model/volume/upload-format.js';
 import { writeFileAtomically } from '../../security/storage/atomic-file.js';
 import type { KeyRing } from '../../security/storage/key-ring.js';
@@ -57,7 +56,7 @@ export class BlobPacks {
   readonly read = async (digests: readonly string[]): Promise<Map<string, Buffer>> => {
     const found = new Map<string, Buffer>();
     const wanted = digests.flatMap((digest) => (this.has(digest) ? { digest, ...this.#places.get(digest)! } : []));
-    for (const [pack, places] of groupBy(wanted, (one) => one.pack)) {
+    for (const [pack, places] of Map.groupBy(wanted, (one) => one.pack)) {
       const start = Math.min(...places.map(({ offset }) => offset));
       const bytes = await readRange(pack, start, Math.max(...places.map(({ offset, length }) => offset + length)));
       for (const { digest, offset, length } of places) {
@@ -84,7 +83,7 @@ export class BlobPacks {
 
   async keepOnly(digests: ReadonlySet<string>): Promise<void> {
     for (const digest of this.#places.keys()) if (!digests.has(digest)) this.#places.delete(digest);
-    const byPack = groupBy(this.#places.keys(), (digest) => this.#places.get(digest)!.pack);
+    const byPack = Map.groupBy(this.#places.keys(), (digest) => this.#places.get(digest)!.pack);
     const keptIn = (pack: string) => byPack.get(pack) ?? [];
     // Unused packs first: on a full disk, they make room for rewriting the others.
     for (const [pack, count] of [...this.#counts].sort(([a], [b]) => keptIn(a).length - keptIn(b).length)) {

@@ -1,6 +1,5 @@
 import { DeadlineTimer } from '../../model/async/deadline-timer.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
-import { getOrAdd } from '../../model/collections.js';
 import type { NodeEndpoint } from '../../model/encoding/rpc.js';
 import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
@@ -68,7 +67,7 @@ export class ClusterUploads {
 
   /** Keeps the uploads for a deployment that is to come. */
   lease(stack: string, uploads: readonly string[]): void {
-    const leases = getOrAdd(this.#leases, stack, () => new Map());
+    const leases = this.#leases.getOrInsertComputed(stack, () => new Map());
     for (const digest of uploads) leases.set(digest, this.runtime.clock.monotonic() + lease_ms);
   }
 
@@ -154,20 +153,22 @@ export class ClusterUploads {
   /** Completes the uploads from other managers, beginning with `holder`. Throws `not-found` if they cannot. */
   #fetch(Stack: string, uploads: readonly string[], holder = ''): Promise<void> {
     const asSet = ({ Lists, Chunks }: MissingBlobs) => new Set([...Lists, ...Chunks]);
-    return getOrAdd(this.#fetches, Stack, () => new SerialQueue()).run(async () => {
-      const peers = this.#managers().filter(({ ID }) => ID !== this.runtime.nodeID);
-      peers.sort((a, b) => Number(b.ID === holder) - Number(a.ID === holder));
-      for (let missing = new Set<string>(); ;) {
-        if (missing.size === 0) missing = asSet(await this.store.findMissing(Stack, uploads));
-        if (missing.size === 0) return;
-        if (peers[0] === undefined) throw lostUploads(Stack);
-        const Digests = [...missing].slice(0, blobBatch_count);
-        const batch = await this.#call(peers[0], 'Read', { Stack, Digests }).catch(() => undefined);
-        const Blobs = batch?.Blobs.filter((blob) => missing.delete(blobDigest(blob))) ?? [];
-        if (Blobs.length === 0) peers.shift();
-        else await this.store.add({ Stack, Blobs });
-      }
-    });
+    return this.#fetches
+      .getOrInsertComputed(Stack, () => new SerialQueue())
+      .run(async () => {
+        const peers = this.#managers().filter(({ ID }) => ID !== this.runtime.nodeID);
+        peers.sort((a, b) => Number(b.ID === holder) - Number(a.ID === holder));
+        for (let missing = new Set<string>(); ;) {
+          if (missing.size === 0) missing = asSet(await this.store.findMissing(Stack, uploads));
+          if (missing.size === 0) return;
+          if (peers[0] === undefined) throw lostUploads(Stack);
+          const Digests = [...missing].slice(0, blobBatch_count);
+          const batch = await this.#call(peers[0], 'Read', { Stack, Digests }).catch(() => undefined);
+          const Blobs = batch?.Blobs.filter((blob) => missing.delete(blobDigest(blob))) ?? [];
+          if (Blobs.length === 0) peers.shift();
+          else await this.store.add({ Stack, Blobs });
+        }
+      });
   }
 
   #reviewAgain(stack: string): void {

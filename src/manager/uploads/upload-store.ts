@@ -1,7 +1,6 @@
 import { mkdir, readdir, readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../model/async/serial-queue.js';
-import { getOrAdd } from '../../model/collections.js';
 import { codeOf, ShoalError } from '../../model/errors.js';
 import { type DiskReserve, defaultDiskReserve, spaceShortage } from '../../model/node/disks.js';
 import type { BlobBatch, MissingBlobs } from '../../model/types.js';
@@ -120,7 +119,7 @@ export class UploadStore {
 
   #packsOf(stack: string): Promise<BlobPacks> {
     if (!hasOwnPlace(stack)) throw new ShoalError('invalid-argument', `invalid stack name: ${JSON.stringify(stack)}`);
-    return getOrAdd(this.#stacks, stack, () =>
+    return this.#stacks.getOrInsertComputed(stack, () =>
       BlobPacks.open(join(this.directory, stack), new KeyRing([this.#key])).catch((error) => {
         this.#stacks.delete(stack);
         throw error;

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { ServiceSpec } from '../../model/types.js';
@@ -11,7 +10,7 @@ export function usedUploads(view: View, which: 'current' | 'all'): Map<string, S
   const add = (spec: Pick<ServiceSpec, 'Labels' | 'TaskTemplate'> | null | undefined) => {
     const stack = spec?.Labels[stackLabel] ?? '';
     for (const digest of uploadDigestsOf(spec?.TaskTemplate))
-      if (hasOwnPlace(stack)) getOrAdd(used, stack, () => new Set()).add(digest);
+      if (hasOwnPlace(stack)) used.getOrInsertComputed(stack, () => new Set()).add(digest);
   };
   if (view.count('StackProject') === 0) return used;
   for (const { Spec } of view.list('Service')) add(Spec);

@@ -1,4 +1,3 @@
-import { groupBy } from '../../model/collections.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { LoadReport, LoadRequest, Node, Task } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -85,7 +84,7 @@ export class LoadMonitor implements LoadSource {
       .flatMap((id) => [...view.tasksOfService(id)])
       .filter(({ Status }) => Status?.State === 'running');
     const nodes = [...view.list('Node')].filter(({ Status }) => Status?.State !== 'down');
-    const tasksByNode = groupBy(tasks, ({ NodeID }) => NodeID);
+    const tasksByNode = Map.groupBy(tasks, ({ NodeID }) => NodeID);
     const pollsAll = wanting('traffic').length > 0;
     const watches = serverWatchesByNode(view, wanting('servers'), wanting('outages'));
     const polled = nodes.filter(({ ID }) => pollsAll || tasksByNode.has(ID) || watches.has(ID));
@@ -126,8 +125,8 @@ export class LoadMonitor implements LoadSource {
   ): void {
     if (!Number.isFinite(report.Time)) return;
     const usage = usageByTask(tasks, report.Containers);
-    const traffic = groupBy(report.Tasks, ({ ServiceID }) => ServiceID);
-    const latest = groupBy(report.Latest?.Tasks ?? [], ({ ServiceID }) => ServiceID);
+    const traffic = Map.groupBy(report.Tasks, ({ ServiceID }) => ServiceID);
+    const latest = Map.groupBy(report.Latest?.Tasks ?? [], ({ ServiceID }) => ServiceID);
     for (const id of request.ServiceIDs) {
       const measured = tasks.filter((task) => task.ServiceID === id && usage.has(task.ID));
       this.services.get(id)?.measurement.add(nodeID, {

@@ -1,4 +1,3 @@
-import { getOrAdd, groupBy } from '../../model/collections.js';
 import { isAttachedToHost } from '../../model/service/service-networks.js';
 import type { ServerWatch } from '../../model/types.js';
 import type { View } from '../../store/view.js';
@@ -14,11 +13,11 @@ export function serverWatchesByNode(
   for (const { ID, Spec, Endpoint } of serviceIDs.flatMap((id) => view.get('Service', id) ?? [])) {
     // Its sockets are those of the whole machine.
     if (isAttachedToHost(Spec)) continue;
-    for (const [nodeID, tasks] of groupBy(view.tasksOfService(ID), ({ NodeID }) => NodeID)) {
+    for (const [nodeID, tasks] of Map.groupBy(view.tasksOfService(ID), ({ NodeID }) => NodeID)) {
       const running = tasks.filter(({ Status }) => Status?.State === 'running');
       // The replicas of one release use the same servers.
       const read = [...new Map(running.map((task) => [task.SpecVersion, task])).values()];
-      getOrAdd(byNode, nodeID, () => []).push({
+      byNode.getOrInsert(nodeID, []).push({
         ServiceID: ID,
         Containers: read.map(containerOf),
         Subnets: read.flatMap((task) => task.NetworksAttachments.flatMap(({ Addresses }) => Addresses)),

@@ -1,4 +1,3 @@
-import { groupBy } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
 import type { Node, OperationInit, Volume, VolumeGeneration, VolumeReport } from '../../model/types.js';
 import { isDirectoryName } from '../../model/volume/aliases.js';
@@ -113,7 +112,7 @@ function adopt(view: View, own: Volume, generation: VolumeGeneration): Operation
 /** Only upon the report of their own node, which may have had a still later generation. */
 function setSupersededAside(view: View, NodeID: string, newID: () => string): OperationInit[] {
   const superseded = [...view.volumesOfNode(NodeID)].filter(({ SupersededBy }) => SupersededBy);
-  return [...groupBy(superseded, ({ SupersededBy }) => SupersededBy)].flatMap(([generation, volumes]) => {
+  return [...Map.groupBy(superseded, ({ SupersededBy }) => SupersededBy)].flatMap(([generation, volumes]) => {
     const heir = [...view.volumesNamed(nameOfVolume(volumes[0]!))].find(
       (one) => one.Generation === generation && one.NodeID !== NodeID,
     );
@@ -139,7 +138,7 @@ function setSupersededAside(view: View, NodeID: string, newID: () => string): Op
 /** Records the copies that the node has got since the backup, and forgets those that it has used up or removed. */
 function recordCopies(view: View, NodeID: string, { Volumes: all, IsIncomplete }: VolumeReport): OperationInit[] {
   if (IsIncomplete || all.length === 0) return []; // its disk may not be mounted
-  const parts = groupBy(all, ({ Labels }) => Labels[copyLabel] ?? '');
+  const parts = Map.groupBy(all, ({ Labels }) => Labels[copyLabel] ?? '');
   const operations: OperationInit[] = [...view.list('VolumeCopy')]
     .filter((copy) => copy.NodeID === NodeID && (isPromotable(copy) || copy.MissingStateAt) && !parts.has(copy.ID))
     .map((copy) => updateIfUnchanged('VolumeCopy', { ...copy, IsDiscarded: true }));

@@ -1,4 +1,4 @@
-import { getOrAdd, groupBy, memoized } from '../../model/collections.js';
+import { memoized } from '../../model/collections.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
 import { stackLabel } from '../../model/service/stack-label.js';
@@ -47,7 +47,7 @@ function derivedFrom(view: View): Derived {
 
 export function kindsOf(view: View, path: string) {
   const read = () => new Set(Array.from(wholeView(view).list('NodePaths'), (one) => byPath(one).get(path)?.Kind));
-  return getOrAdd(derivedFrom(view).kinds, path, read);
+  return derivedFrom(view).kinds.getOrInsertComputed(path, read);
 }
 
 /** Whether tasks may write data there that only their node has. That is assumed until nodes report otherwise. */
@@ -77,7 +77,7 @@ const pinningMountsOf = memoized((spec: ServiceSpec) =>
 /** The other services of the stack that have host mounts. Services without a stack count as one. */
 function neighboursOf(view: View, { Name, Labels }: ServiceSpec): ServiceSpec[] {
   const derived = derivedFrom(view);
-  derived.stacks ??= groupBy(
+  derived.stacks ??= Map.groupBy(
     [...view.list('Service')].flatMap(({ Spec }) => (hostMountsOf(Spec?.TaskTemplate)[0] ? Spec! : [])),
     (one) => one.Labels[stackLabel],
   );
@@ -147,8 +147,8 @@ export function specsByPath(view: View) {
   if (derived.specsByPath) return derived.specsByPath;
   const [mounting, managing] = [new Map<string, ServiceSpec[]>(), new Map<string, ServiceSpec[]>()];
   for (const { Spec } of view.list('Service')) {
-    for (const { path } of hostMountsOf(Spec?.TaskTemplate)) getOrAdd(mounting, path, () => []).push(Spec!);
-    for (const path of managedDirectoriesOf(view, Spec)) getOrAdd(managing, path, () => []).push(Spec!);
+    for (const { path } of hostMountsOf(Spec?.TaskTemplate)) mounting.getOrInsert(path, []).push(Spec!);
+    for (const path of managedDirectoriesOf(view, Spec)) managing.getOrInsert(path, []).push(Spec!);
   }
   derived.specsByPath = { mounting, managing };
   return derived.specsByPath;

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
 import { volumePlacementOf } from '../../model/service/local-volumes.js';
 import { isGlobal } from '../../model/service/service-mode.js';
@@ -40,7 +39,7 @@ export function hasOtherMountAt(spec: TaskSpec | null | undefined, target: strin
 export function implicitMounts(view: View): ReadonlyMap<string, readonly Mount[]> {
   const mounts = new Map<string, Mount[]>();
   const add = (serviceName: string, Source: string, Target = '') => {
-    const own = getOrAdd(mounts, serviceName, () => []);
+    const own = mounts.getOrInsert(serviceName, []);
     if (!own.some((one) => one.Source === Source)) own.push(complete('Mount', { Type: 'volume', Source, Target }));
   };
   const formerNamesOf = formerNamesFinder(view, specsByPath(view).managing);

@@ -1,4 +1,3 @@
-import { groupBy } from '../../model/collections.js';
 import { nodesSatisfying } from '../../model/node/constraints.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
 import type { HostPath, Node, Service, ServiceSpec } from '../../model/types.js';
@@ -40,7 +39,7 @@ export function findSplitData(view: View): Map<Service, SplitData[]> {
     const spec = service.Spec!;
     if (!spec.Mode?.Replicated || !spec.TaskTemplate?.ContainerSpec?.Mounts.length || !tracksData(service)) continue;
     const split = [...directoriesOf(all, spec), ...volumesOf(all, spec)].flatMap((candidate) => {
-      bySource ??= groupBy([...currentData(all).values()], ({ source }) => source);
+      bySource ??= Map.groupBy([...currentData(all).values()], ({ source }) => source);
       return splitOf(all, service, candidate, bySource.get(candidate.source) ?? []) ?? [];
     });
     if (split.length > 0) found.set(service, split);

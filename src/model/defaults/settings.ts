@@ -1,4 +1,4 @@
-import { getOrAdd, memoized } from '../collections.js';
+import { memoized } from '../collections.js';
 import type { LabelMap } from '../labels/label-row.js';
 import type { Cluster, KeptSetting } from '../types.js';
 import { defaultOf, type FlaglessSetting, type SettingName, type SettingValue, settingTable } from './table.js';
@@ -13,7 +13,7 @@ export function overrideOf(name: SettingName, labels: LabelMap | undefined): str
 
 const keptIn = memoized(({ Defaults }: Cluster) => {
   const kept = new Map<string, Map<string, KeptSetting>>();
-  for (const one of Defaults?.Kept ?? []) getOrAdd(kept, one.Name, () => new Map()).set(one.Service, one);
+  for (const one of Defaults?.Kept ?? []) kept.getOrInsertComputed(one.Name, () => new Map()).set(one.Service, one);
   return kept;
 });
 

@@ -1,6 +1,5 @@
 import * as grpc from '@grpc/grpc-js';
 import type protobuf from 'protobufjs';
-import { getOrAdd } from '../collections.js';
 import type * as model from '../generated/index.js';
 import { protobufRoot } from './codec.js';
 import { decodeMessage } from './protobuf-decoder.js';
@@ -175,7 +174,9 @@ export function serviceClient<N extends ServiceName>(
   credentials: grpc.ChannelCredentials,
   options: grpc.ClientOptions = {},
 ): RPCServices[N]['client'] {
-  const Constructor = getOrAdd(constructors, name, () => grpc.makeClientConstructor(serviceDefinition(name), name));
+  const Constructor = constructors.getOrInsertComputed(name, () =>
+    grpc.makeClientConstructor(serviceDefinition(name), name),
+  );
   const limits = { 'grpc.max_receive_message_length': message_bytes_max };
   return new Constructor(address, credentials, {
     ...noProxy,

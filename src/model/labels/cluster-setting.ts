@@ -1,4 +1,4 @@
-import { getOrAdd, memoized } from '../collections.js';
+import { memoized } from '../collections.js';
 import { settingText } from '../defaults/settings.js';
 import { defaultOf } from '../defaults/table.js';
 import { defaultsVersionOf, defaultsVersions } from '../defaults/versions.js';
@@ -16,7 +16,7 @@ export function clusterSetting<T>(row: LabelRow<T, never>, cluster: Cluster | un
     const text = settingText(name, cluster, serviceName);
     return row.parse(valueProblem(row, text) === undefined ? text : defaultOf(name, defaultsVersionOf(cluster)));
   };
-  return cluster && serviceName === '' ? (getOrAdd(parsedIn(cluster), name, read) as T) : read();
+  return cluster && serviceName === '' ? (parsedIn(cluster).getOrInsertComputed(name, read) as T) : read();
 }
 
 /** A label's help, with a hint if its default depends on the defaults version. */

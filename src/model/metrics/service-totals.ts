@@ -1,4 +1,3 @@
-import { getOrAdd } from '../collections.js';
 import type { ServiceTraffic } from '../types.js';
 
 export type TrafficCounts = Omit<ServiceTraffic, 'ServiceID' | 'Since'>;
@@ -28,7 +27,7 @@ export class ServiceTotals {
 
   add(ServiceID: string, counts: Partial<TrafficCounts>, now_ms: number): void {
     if (!counterNames.some((name) => counts[name])) return;
-    const entry = getOrAdd(this.services, ServiceID, () => ({
+    const entry = this.services.getOrInsertComputed(ServiceID, () => ({
       total: { ServiceID, Since: now_ms, ...noTraffic() },
       changedAt_ms: now_ms,
     }));

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../collections.js';
 import { abbreviatedList, nodeDisplayName } from '../node/node-names.js';
 import type { Network, NetworkSpec, Node } from '../types.js';
 
@@ -36,7 +35,7 @@ export function encryptionUnsupportedReason(nodes: Iterable<Node>): string | und
     const reported =
       node.Description?.Encryption?.UnsupportedReason || 'it has not reported whether its kernel supports encryption';
     const reason = reported.slice(0, reasonLength_max); // nodes are not trusted to be brief
-    getOrAdd(nodesByReason, reason, () => []).push(nodeDisplayName(node));
+    nodesByReason.getOrInsert(reason, []).push(nodeDisplayName(node));
   }
   return [...nodesByReason].map(([reason, hosts]) => `${abbreviatedList(hosts)}: ${reason}`).join('; ');
 }

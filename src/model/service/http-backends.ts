@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { getOrAdd, memoized } from '../collections.js';
+import { memoized } from '../collections.js';
 import type { Cluster, HttpUpstreams, Service, Task, TaskHttpPort } from '../types.js';
 
 const prefix = 'http/';
@@ -32,7 +32,7 @@ const urlPortsIn = memoized(({ Names }: HttpUpstreams) => {
   const ports = new Map<string, number[]>();
   for (const id of new Set(Names.flatMap(({ RouteIDs }) => RouteIDs).sort())) {
     const { serviceID, port } = parseBackendID(id)!;
-    getOrAdd(ports, serviceID, () => []).push(port);
+    ports.getOrInsert(serviceID, []).push(port);
   }
   return ports;
 });

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import { contains, parseIP } from '../../model/network/ip.js';
 import { subnetsOf } from '../../model/network/subnets.js';
 import type { NetworkService } from '../../model/types.js';
@@ -132,9 +131,9 @@ export class DnsRecords {
 
   private add(service: NetworkService): void {
     const { NetworkID } = service;
-    const names = getOrAdd(this.namesByNetwork, NetworkID, () => new NetworkNames());
+    const names = this.namesByNetwork.getOrInsertComputed(NetworkID, () => new NetworkNames());
     for (const holder of names.add(service)) {
-      getOrAdd(this.networksOfContainer, holder, () => new Set()).add(NetworkID);
+      this.networksOfContainer.getOrInsertComputed(holder, () => new Set()).add(NetworkID);
     }
   }
 

@@ -4,7 +4,6 @@ import packet from 'dns-packet';
 import type { Clock } from '../../model/async/clock.js';
 import { Limiter } from '../../model/async/limiter.js';
 import { waitAtMost } from '../../model/async/pause.js';
-import { groupBy } from '../../model/collections.js';
 import type { InternalHost } from '../../model/types.js';
 import type { Forwarder } from './forwarder.js';
 
@@ -62,7 +61,7 @@ export class InternalHosts {
   update(hosts: readonly InternalHost[] | undefined): void {
     if (hosts === this.#hosts) return;
     this.#hosts = hosts;
-    this.#byName = groupBy(hosts ?? [], ({ Name }) => Name);
+    this.#byName = Map.groupBy(hosts ?? [], ({ Name }) => Name);
     const names = new Set(this.#ofRoutes.map(({ Name }) => Name));
     for (const name of this.#records.keys()) if (!names.has(name)) this.#records.delete(name);
     for (const name of names) {

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
 import { containerKey } from '../routes/network-table.js';
 import { type DnsAddresses, type NameRecord, namesForItself, namesOf } from './service-names.js';
@@ -90,7 +89,7 @@ class NameTable {
   }
 
   add(name: string, record: NameRecord): void {
-    getOrAdd(this.holders, name, () => new Map()).set(record.service.ID, record);
+    this.holders.getOrInsertComputed(name, () => new Map()).set(record.service.ID, record);
   }
 
   remove(name: string, id: string): void {

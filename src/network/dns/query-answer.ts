@@ -1,5 +1,4 @@
 import packet, { type DecodedPacket, type Question } from 'dns-packet';
-import { getOrAdd } from '../../model/collections.js';
 import { formatIP, parseIP, parseIPv4 } from '../../model/network/ip.js';
 import { type DnsClient, type DnsRecords, isInClusterDomain } from './dns-records.js';
 
@@ -240,7 +239,7 @@ function recordsFitting({ bytes }: AddressKind, before_bytes: number): number {
 
 /** `count` records, starting at another one each time. They are encoded once, since a service may have many tasks. */
 function addressRecords(addresses: readonly string[], shift: number, kind: AddressKind, count: number): Buffer[] {
-  const records = getOrAdd(encoded, addresses, () => encodedAddresses(addresses, kind));
+  const records = encoded.getOrInsertComputed(addresses, () => encodedAddresses(addresses, kind));
   const first = (shift % addresses.length) * kind.bytes;
   const size = count * kind.bytes;
   const tail = records.subarray(first, first + size);

@@ -1,6 +1,5 @@
 // The names of one service on one network, and what each means to whom. Pure functions.
 
-import { getOrAdd } from '../../model/collections.js';
 import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
 import { preferReachable } from '../reachability/peer-filter.js';
 
@@ -88,7 +87,7 @@ function endpointsByName(endpoints: readonly NetworkEndpoint[]): Map<string, Net
   for (const endpoint of endpoints.filter(isStarted)) {
     const { Name, ContainerID, Hostname } = endpoint;
     for (const name of new Set([Name, ContainerID.slice(0, 12), Hostname].map((one) => one.toLowerCase()))) {
-      if (name !== '') getOrAdd(byName, name, () => []).push(endpoint);
+      if (name !== '') byName.getOrInsert(name, []).push(endpoint);
     }
   }
   return byName;

@@ -1,4 +1,3 @@
-import { groupBy } from '../../model/collections.js';
 import { familyOf, parseIP } from '../../model/network/ip.js';
 import { acceptMark, probePort, tunnelDevice } from '../kernel/identifiers.js';
 import { dockerUserChain } from '../tools/iptables.js';
@@ -73,7 +72,7 @@ function listensAt({ addresses }: ServedPort, address: string): boolean {
 function portRanges(chains: readonly Chain[], ports: readonly ServedPort[]): PortRange[] {
   const conditions = chains.flatMap(({ rules }) => rules.flatMap((rule) => rule.conditions));
   const named = new Set(conditions.flatMap(({ text }) => (/port/.test(text) && text.match(/\d+/g)) || []).map(Number));
-  const alike = groupBy(
+  const alike = Map.groupBy(
     ports,
     ({ owner, protocol, addresses, forwarding }) => `${owner} ${protocol} ${addresses} ${!forwarding}`,
   );

@@ -1,5 +1,4 @@
 import { isIPv4 } from 'node:net';
-import { getOrAdd } from '../../model/collections.js';
 import { sendsEncrypted } from '../../model/network/node-encryption.js';
 import type { Network, NetworkPeer, Route, RouteEndpoint, TaskAddress } from '../../model/types.js';
 import { peerPairAddresses, tunnelAddresses } from '../kernel/identifiers.js';
@@ -54,8 +53,8 @@ type PeerPaths = Record<'best' | 'tunnelled', Pick<DnatTarget, 'address' | 'prev
 const knownPaths = new WeakMap<PeerView, Map<string, PeerPaths>>();
 
 function pathsTo(peer: NetworkPeer, view: PeerView): PeerPaths {
-  const known = getOrAdd(knownPaths, view, () => new Map());
-  return getOrAdd(known, peer.ID, () => {
+  const known = knownPaths.getOrInsertComputed(view, () => new Map());
+  return known.getOrInsertComputed(peer.ID, () => {
     const { nodeID, peers, direct } = view;
     const pairs = direct?.link.peers.has(peer.ID) ? peerPairAddresses(peers.get(nodeID)!, peer) : [];
     const tunnelled = tunnelAddresses(peer);

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import { isEncrypted } from '../../model/network/encrypted-networks.js';
 import { blockWithPrefix, formatBlock, formatIP, parseCIDR, parseIP } from '../../model/network/ip.js';
 import { portsNetwork } from '../../model/network/per-node-networks.js';
@@ -124,7 +123,7 @@ const bases = new Map<string, bigint>();
 
 /** The first address of a subnet. Cached: there are few subnets, and many addresses in them. */
 function baseOf(subnet: string): bigint {
-  return getOrAdd(bases, subnet, () => parseCIDR(subnet)!.block.first);
+  return bases.getOrInsertComputed(subnet, () => parseCIDR(subnet)!.block.first);
 }
 
 /** The tunnel address to which other nodes send. It contains the node's number, which has 16 bits. */

@@ -1,6 +1,5 @@
 // Rules that choose the task for a connection to a service's name.
 
-import { getOrAdd } from '../../model/collections.js';
 import type { AddressFamily } from '../../model/network/ip.js';
 import type { NetworkEndpoint, NetworkService } from '../../model/types.js';
 import { aliasesOf } from '../dns/service-names.js';
@@ -26,7 +25,7 @@ const balancing = { 4: new WeakMap<NetworkService, string[]>(), 6: new WeakMap<N
 
 /** Balances over the serving tasks. A packet to a virtual IP that no rule takes continues to `forward`, which rejects it. */
 export function balancingRules(service: NetworkService, family: AddressFamily): string[] {
-  return getOrAdd(balancing[family], service, () => {
+  return balancing[family].getOrInsertComputed(service, () => {
     const serving = inRotation(service).filter((one) => addressOf(one, family) !== '');
     return serving.length > 0 ? toServing(service, serving, family) : toStarting(service, family);
   });

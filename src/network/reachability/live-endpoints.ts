@@ -1,7 +1,6 @@
 // Corrects the managers' last routes by what nodes report of their own tasks. A report can withdraw an endpoint or change its port, but never adds one or
 // leads to another host.
 
-import { getOrAdd } from '../../model/collections.js';
 import type {
   LiveTasks,
   NetworkEndpoint,
@@ -24,7 +23,7 @@ export class SentEndpoints {
   private readonly byNode = new Map<string, ([RouteEndpoint, Route] | [NetworkEndpoint, undefined])[]>();
 
   constructor(routes: Iterable<Route>, services: Iterable<NetworkService>) {
-    const listOf = (nodeID: string) => getOrAdd(this.byNode, nodeID, () => []);
+    const listOf = (nodeID: string) => this.byNode.getOrInsert(nodeID, []);
     for (const route of routes) for (const one of route.Endpoints) listOf(one.NodeID).push([one, route]);
     for (const { ServiceName, Endpoints } of services) {
       if (ServiceName === '') continue; // an unmanaged container
@@ -79,13 +78,13 @@ export class LiveEndpoints {
       addresses: Addresses | 'ended',
     ) => Item['Endpoints'][number] | undefined,
   ): Item {
-    return getOrAdd(this.corrected, item, () => {
+    return this.corrected.getOrInsertComputed(item, () => {
       if (!item.Endpoints.some(({ TaskID }) => this.corrections.has(TaskID))) return item;
       const Endpoints = item.Endpoints.flatMap((one) => {
         const addresses = this.corrections.get(one.TaskID);
         return addresses ? (change(one, addresses) ?? []) : one;
       });
-      return { ...item, Endpoints };
+      return { ...item, Endpoints } as Item;
     }) as Item;
   }
 }

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
 import type { NetworkEndpoint, NetworkService, Route } from '../../model/types.js';
 import type { NetworkTopology } from '../routes/network-table.js';
 import { isUsable, type SendingNode } from './watched-peers.js';
@@ -29,14 +28,14 @@ export class PeerFilter {
 
   routes(routes: readonly Route[]): readonly Route[] {
     if (this.unreachable.size === 0) return routes;
-    return routes.map((route) => getOrAdd(this.filteredRoutes, route, () => this.route(route)));
+    return routes.map((route) => this.filteredRoutes.getOrInsertComputed(route, () => this.route(route)));
   }
 
   topology(topology: NetworkTopology): NetworkTopology {
     if (this.unreachable.size === 0) return topology;
     const services = new Map<string, NetworkService>();
     for (const [id, service] of topology.services) {
-      const filtered = getOrAdd(this.filteredServices, service, () => this.service(service));
+      const filtered = this.filteredServices.getOrInsertComputed(service, () => this.service(service));
       services.set(id, filtered);
     }
     return { ...topology, services };

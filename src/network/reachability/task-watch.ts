@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { exponentialDelay } from '../../model/async/backoff.js';
 import type { Clock } from '../../model/async/clock.js';
-import { getOrAdd } from '../../model/collections.js';
 import { restartWindow_ms } from '../../model/node/restart-window.js';
 import type { PeerStatus } from '../../model/status/local-status.js';
 import type { LiveTasks, PeerTasksClient } from '../../model/types.js';
@@ -123,7 +122,11 @@ export class TaskWatch {
     const rank = (id: string) => `${id > this.options.nodeID ? 0 : 1}${id}`;
     const due = [...this.options.peers()]
       .filter(([id]) => this.lastRound === undefined || this.corrections.has(id) || this.unobserved.has(id))
-      .map(([id, address]) => ({ id, address, peer: getOrAdd(this.asked, id, () => ({ dueRound: 0, failures: 0 })) }))
+      .map(([id, address]) => ({
+        id,
+        address,
+        peer: this.asked.getOrInsertComputed(id, () => ({ dueRound: 0, failures: 0 })),
+      }))
       .filter(({ id, peer }) => !this.streams.has(id) && peer.dueRound <= this.round)
       .sort((a, b) => a.peer.dueRound - b.peer.dueRound || (rank(a.id) < rank(b.id) ? -1 : 1));
     for (const { id, address, peer } of due.slice(0, opensPerRound_max)) this.open(id, address, peer);

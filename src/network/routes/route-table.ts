@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { getOrAdd } from '../../model/collections.js';
 import { type LabelledPorts, routeSettingsOf, servicesWithOtherUrlPorts } from '../../model/service/http-backends.js';
 import { compareCodeUnits } from '../../model/text.js';
 import type { Cluster, Route, RouteChange, Service, Task } from '../../model/types.js';
@@ -112,7 +111,7 @@ export class RouteTable {
       this.markTaskChanged(before);
     }
     if (!serves) return;
-    const tasks = getOrAdd(this.serving, after.ServiceID, () => new Map());
+    const tasks = this.serving.getOrInsertComputed(after.ServiceID, () => new Map());
     const known = tasks.get(after.ID);
     tasks.set(after.ID, after);
     const same = known?.NodeID === after.NodeID && isDeepStrictEqual(known.Status?.Addresses, after.Status.Addresses);

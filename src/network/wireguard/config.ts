@@ -1,5 +1,4 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { groupBy } from '../../model/collections.js';
 import { wireGuardPort } from '../../model/network/data-path.js';
 import type { NetworkPeer } from '../../model/types.js';
 import { wireGuardAddress } from '../kernel/identifiers.js';
@@ -62,7 +61,7 @@ export function diffConfig(
   const sections = isNew ? [`[Interface]\nPrivateKey = ${privateKey}\nListenPort = ${port}\n`] : [];
   const added: NetworkPeer[] = [];
   // A machine that has joined again may share the key of its former entry.
-  const byKey = groupBy(others, ({ WireGuardKey }) => WireGuardKey ?? '');
+  const byKey = Map.groupBy(others, ({ WireGuardKey }) => WireGuardKey ?? '');
   for (const key of ['', publicKey]) byKey.delete(key);
   for (const [key, entries] of byKey) {
     // WireGuard follows a peer that sends from another of its addresses.

@@ -3,7 +3,6 @@ import { withExpectedPaths } from './mounts.js';
 // the container from. Pure functions.
 
 import { posix } from 'node:path';
-import { getOrAdd } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { engineNetworks } from '../../model/network/engine-networks.js';
 import { type EngineOptions, mergeOptions } from '../../model/service/container-options/engine-options.js';
@@ -206,7 +205,7 @@ function resourceEnv(resources: readonly GenericResource[]): string[] {
   for (const { NamedResourceSpec: named, DiscreteResourceSpec: discrete } of resources) {
     const kind = named?.Kind ?? discrete?.Kind;
     if (kind === undefined) continue;
-    getOrAdd(values, kind, () => []).push(String(named?.Value ?? discrete?.Value));
+    values.getOrInsert(kind, []).push(String(named?.Value ?? discrete?.Value));
   }
   return [...values].map(([kind, list]) => `DOCKER_RESOURCE_${kind.toUpperCase()}=${list.join(',')}`);
 }

@@ -1,5 +1,4 @@
 import { isIPv4 } from 'node:net';
-import { groupBy } from '../../model/collections.js';
 import { complete } from '../../model/encoding/codec.js';
 import { ShoalError } from '../../model/errors.js';
 import { isLoopback } from '../../model/network/ip.js';
@@ -89,7 +88,7 @@ const publishedTargets = (task: Task) => new Set(task.Spec?.EndpointPorts.filter
 
 /** The task's ingress ports by target; a target may be published several times. */
 export function ingressTargets(task: Task): Map<string, PortConfig[]> {
-  return groupBy(portsOf(task).filter(isIngressPort), targetOf);
+  return Map.groupBy(portsOf(task).filter(isIngressPort), targetOf);
 }
 
 const kernelForwards = ({ acceptsTunnelTraffic = false, address }: NodeReachability) =>
@@ -120,7 +119,7 @@ const hostAddresses = ({ HostIPs }: PortConfig, { publishAddress = '' }: NodeRea
 export function portBindings(task: Task, node: NodeReachability): NonNullable<HostConfig['PortBindings']> {
   const bindings: NonNullable<HostConfig['PortBindings']> = {};
   const all = portsOf(task);
-  const targets = groupBy(all.filter(isIngressPort), targetOf);
+  const targets = Map.groupBy(all.filter(isIngressPort), targetOf);
   const isForwarded = targets.size > boundTargetsLimit(task, node) && kernelForwards(node);
   if (!isForwarded && targets.size > engineBindings_max) {
     throw new ShoalError(
@@ -187,7 +186,8 @@ type Binding = Container['bindings'][number];
 const isLoopbackBinding = ({ hostAddress, hostPort }: Binding) =>
   hostAddress === loopback && hostPort >= loopbackPortRange.first;
 
-const bindingsByTarget = ({ bindings }: Container) => groupBy(bindings, (one) => `${one.targetPort}/${one.protocol}`);
+const bindingsByTarget = ({ bindings }: Container) =>
+  Map.groupBy(bindings, (one) => `${one.targetPort}/${one.protocol}`);
 
 /** What the engine has bound for load balancers, by target. */
 export function ingressBindings(task: Task, container: Container, node: NodeReachability): Map<string, Binding> {

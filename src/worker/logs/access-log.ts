@@ -1,7 +1,6 @@
 import { addAbortSignal, Readable } from 'node:stream';
 import type { Clock } from '../../model/async/clock.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
-import { getOrAdd } from '../../model/collections.js';
 import { stdoutStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { ShoalError } from '../../model/errors.js';
@@ -40,7 +39,7 @@ export class AccessLog {
   add(lines: readonly string[]): void {
     const messages = lines.flatMap((line) => this.#parse(line) ?? []);
     if (messages.length === 0) return;
-    for (const message of messages) getOrAdd(this.#unwritten, message.serviceID, () => []).push(message);
+    for (const message of messages) this.#unwritten.getOrInsert(message.serviceID, []).push(message);
     for (const follower of this.#followers) follower(messages);
     this.#cancelFlush ??= this.clock.after(flushDelay_ms, () => void this.flush());
   }
@@ -55,7 +54,11 @@ export class AccessLog {
       for (const [serviceID, { bytes, keptSince_ms }] of this.#openSegments)
         if (bytes >= logSegment_bytes || now_ms - keptSince_ms > segmentSpan_ms) this.#openSegments.delete(serviceID);
       for (const [serviceID, messages] of unwritten) {
-        const open = getOrAdd(this.#openSegments, serviceID, () => ({ name: '', bytes: 0, keptSince_ms: now_ms }));
+        const open = this.#openSegments.getOrInsertComputed(serviceID, () => ({
+          name: '',
+          bytes: 0,
+          keptSince_ms: now_ms,
+        }));
         const origin = { pool: 'access', serviceID, taskID: '', slot: '', keptSince_ms: open.keptSince_ms } as const;
         open.name = await this.archive.write(origin, messages, open.name);
         for (const message of messages) open.bytes += archivedSizeOf(message);

@@ -1,5 +1,3 @@
-import { getOrAdd } from '../../model/collections.js';
-
 /** Each pool has its own share of the archive, so neither a crash loop nor a flood of requests displaces the log of a release that worked. */
 const poolShares = { tasks: 0.5, crashes: 0.25, access: 0.25 };
 export type LogPool = keyof typeof poolShares;
@@ -50,7 +48,7 @@ function surplusOfPool(segments: LogSegment[], pool_bytes: number): LogSegment[]
   if (excess <= 0) return [];
   const services = new Map<string, { cost: number; oldestFirst: LogSegment[] }>();
   for (const segment of segments.sort((a, b) => a.last_ms - b.last_ms)) {
-    const service = getOrAdd(services, segment.serviceID, () => ({ cost: 0, oldestFirst: [] }));
+    const service = services.getOrInsertComputed(segment.serviceID, () => ({ cost: 0, oldestFirst: [] }));
     service.cost += costOf(segment);
     service.oldestFirst.push(segment);
   }

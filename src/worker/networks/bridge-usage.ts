@@ -1,5 +1,4 @@
 import { Backoff } from '../../model/async/backoff.js';
-import { getOrAdd } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { KernelNetworks } from '../../network/kernel/kernel-networks.js';
@@ -62,7 +61,7 @@ export class BridgeUsage {
 
   /** Tasks that start together share one creation. */
   createOnce(id: string, create: () => Promise<EngineNetwork[]>): Promise<EngineNetwork[]> {
-    return getOrAdd(this.creating, id, () => {
+    return this.creating.getOrInsertComputed(id, () => {
       const removed = this.removing.get(id) ?? Promise.resolve();
       return removed.then(create).finally(() => this.creating.delete(id));
     });

@@ -1,5 +1,4 @@
 import { isIPv4 } from 'node:net';
-import { groupBy } from '../../model/collections.js';
 import { ShoalError } from '../../model/errors.js';
 import { isLoopback } from '../../model/network/ip.js';
 import { reason } from '../../model/reasons/reasons.js';
@@ -185,7 +184,7 @@ export class NodePorts {
     const all = ingressTargets(task);
     const kindOf = (target: string) =>
       `${target.split('/')[1]} ${isPublic(all.get(target)!, this.options.node) ? 'public' : 'local'}`;
-    for (const [kind, needy] of groupBy(targets, kindOf)) {
+    for (const [kind, needy] of Map.groupBy(targets, kindOf)) {
       const [protocol, scope] = kind.split(' ');
       const ports = this.numbers.take((port) => !taken.has(`${protocol}/${port}`), needy.length, scope === 'local');
       if (ports === undefined) {

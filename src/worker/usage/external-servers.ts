@@ -1,5 +1,4 @@
 import type { Clock } from '../../model/async/clock.js';
-import { getOrAdd } from '../../model/collections.js';
 import { isInRange } from '../../model/network/proxy-settings.js';
 import type { ServerWatch } from '../../model/types.js';
 import type { ServerProbe, SocketEnd } from '../readiness/port-probe.js';
@@ -64,14 +63,17 @@ export class ExternalServers {
   }
 
   #takeReadTurn(containerID: string, now_ms: number): boolean {
-    const read = getOrAdd(this.#reads, containerID, () => ({ first_ms: now_ms, next_ms: now_ms }));
+    const read = this.#reads.getOrInsertComputed(containerID, () => ({ first_ms: now_ms, next_ms: now_ms }));
     if (now_ms < read.next_ms) return false;
     read.next_ms = now_ms + Math.min(readInterval_ms_max, (now_ms - read.first_ms) / 4);
     return true;
   }
 
   #add({ ServiceID, Subnets, PublishedPorts }: ServerWatch, found: readonly SocketEnd[]): void {
-    const [uses, now_ms] = [getOrAdd(this.#uses, ServiceID, () => new Map<string, Use>()), this.#clock.monotonic()];
+    const [uses, now_ms] = [
+      this.#uses.getOrInsertComputed(ServiceID, () => new Map<string, Use>()),
+      this.#clock.monotonic(),
+    ];
     const isExternal = ({ address, port }: SocketEnd) =>
       !PublishedPorts.includes(port) &&
       ![...localRanges, ...Subnets].some((range) => isInRange(address.replace(/[[\]]/g, ''), range));

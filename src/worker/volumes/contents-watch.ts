@@ -1,6 +1,5 @@
 import { DeadlineTimer } from '../../model/async/deadline-timer.js';
 import { SerialQueue } from '../../model/async/serial-queue.js';
-import { groupBy } from '../../model/collections.js';
 import { messageOf } from '../../model/errors.js';
 import type { Runtime } from '../../model/runtime.js';
 import type { VolumeContents, VolumeDescription } from '../../model/types.js';
@@ -66,7 +65,7 @@ export class ContentsWatch {
       ({ name, container, isReadOnly }) =>
         container && !isReadOnly && (isGeneratedName(name) || parseAnonymousName(name)),
     );
-    const users = groupBy(anonymous, ({ name }) => name);
+    const users = Map.groupBy(anonymous, ({ name }) => name);
     for (const [name, { cancel }] of this.#watched) {
       if (users.has(name)) continue;
       cancel();

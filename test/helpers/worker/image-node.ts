@@ -6,7 +6,6 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import winston from 'winston';
 import { systemClock } from '../../../src/model/async/clock.js';
-import { groupBy } from '../../../src/model/collections.js';
 import { readTar } from '../../../src/model/encoding/read-tar.js';
 import { serviceDefinition } from '../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../src/model/errors.js';
@@ -138,7 +137,7 @@ export class MemoryImageStore implements ImageStore {
 
   async list(): Promise<ListedImage[]> {
     return Array.from(
-      groupBy(this.images, ([, { config }]) => sha256(config)),
+      Map.groupBy(this.images, ([, { config }]) => sha256(config)),
       ([id, entries]) => ({
         id,
         names: entries.flatMap(([name]) => (name.includes('@') ? [] : name)),

@@ -1,6 +1,5 @@
 import fs from 'node:fs';
 import { basename, dirname, join, posix, resolve, sep } from 'node:path';
-import { getOrAdd } from '../../../model/collections.js';
 import type { GitFiles, IndexEntry } from './git-files.js';
 
 export interface LinuxFile {
@@ -51,7 +50,7 @@ export class LinuxView {
   }
 
   #indexAt(directory: string): Map<string, IndexEntry> {
-    return getOrAdd(this.#indexes, directory, () => {
+    return this.#indexes.getOrInsertComputed(directory, () => {
       const path = join(this.root, directory);
       if (directory !== '.' && !fs.existsSync(join(path, '.git'))) return this.#indexAt(posix.dirname(directory));
       const entries = this.git.readIndex(path, '.', this.isWindows);

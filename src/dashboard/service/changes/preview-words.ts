@@ -1,4 +1,3 @@
-import { groupBy } from '../../../model/collections.js';
 import { countOf } from '../../data/format.js';
 import type { PreviewObject } from '../api-objects.js';
 
@@ -9,7 +8,7 @@ type PreviewedTask = NonNullable<PreviewObject['Tasks']>[number];
  * wait for.
  */
 export function describePreview({ Tasks: tasks = [], Unfinished: isTruncated }: PreviewObject, service = ''): string[] {
-  const affected = groupBy(tasks, (task) => (service === '' ? '' : (task.Service ?? '')));
+  const affected = Map.groupBy(tasks, (task) => (service === '' ? '' : (task.Service ?? '')));
   const names = [...affected.keys()].sort((a, b) => Number(b === service) - Number(a === service));
   const sentences = names.flatMap((name) => {
     const found = describeTasks(affected.get(name)!);
@@ -28,7 +27,7 @@ function describeTasks(tasks: readonly PreviewedTask[]): string[] {
   if (started.length > 0) sentences.push(`${countOf(started.length, 'task')} will start${onNodes(started, 'ToNode')}.`);
   if (stopped.length > 0)
     sentences.push(`${countOf(stopped.length, 'task')} will stop${onNodes(stopped, 'FromNode')}.`);
-  for (const [reason, group] of groupBy(by('wait'), ({ Reason }) => Reason ?? '')) {
+  for (const [reason, group] of Map.groupBy(by('wait'), ({ Reason }) => Reason ?? '')) {
     const names = group.length > 3 ? countOf(group.length, 'task') : group.map(({ Name }) => Name).join(', ');
     sentences.push(`${names} will have to wait${reason === '' ? '' : `: ${reason}`}.`);
   }
@@ -39,7 +38,7 @@ function describeReplaced(tasks: readonly PreviewedTask[]): string {
   const startsFirst = tasks.every(({ Order }) => Order === 'start-first');
   const order = startsFirst ? 'stops once its successor runs' : 'stops before its successor starts';
   if (tasks.length === 1) return `1 task will be replaced: it ${order}.`;
-  const steps = groupBy(tasks, ({ Step }) => String(Step ?? 0));
+  const steps = Map.groupBy(tasks, ({ Step }) => String(Step ?? 0));
   const together = Math.max(...[...steps.values()].map(({ length }) => length));
   const pace =
     together === tasks.length ? 'all at the same time' : together === 1 ? 'one at a time' : `${together} at a time`;

@@ -1,6 +1,5 @@
 import { useState } from 'preact/hooks';
 import type { ServiceRow, TaskRow } from '../../../api/dashboard/live-data.js';
-import { groupBy } from '../../../model/collections.js';
 import { isFinal } from '../../../model/task/task-states.js';
 import { Section } from '../../components/page.js';
 import { Status, TaskStatus } from '../../components/status.js';
@@ -19,7 +18,7 @@ const slotsShown = 50;
 export function Slots({ service }: { service: ServiceRow }) {
   const cluster = useCluster();
   const [shown, setShown] = useState(slotsShown);
-  const slots = groupBy(cluster.tasksOfService(service.id), (task) => String(task.slot ?? task.node ?? task.id));
+  const slots = Map.groupBy(cluster.tasksOfService(service.id), (task) => String(task.slot ?? task.node ?? task.id));
   return (
     <Section title="Tasks">
       {slots.size === 0 && <p class="empty">This service has no tasks.</p>}

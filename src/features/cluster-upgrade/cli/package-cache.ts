@@ -3,7 +3,6 @@ import { homedir, tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import type { ServerArchitecture } from '../../../cli/packaging/runtime.js';
 import { type Build, installedBuild } from '../../../model/build.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { measureFile, type PackedInstallation } from '../package/pack.js';
 
 /** Debian packages for other machines. Each is made once, when the first machine of its architecture needs it. */
@@ -11,7 +10,7 @@ export class PackageCache {
   readonly #packages = new Map<string, Promise<PackedInstallation>>();
 
   get(architecture: string, make = packClient): Promise<PackedInstallation> {
-    return getOrAdd(this.#packages, architecture, make);
+    return this.#packages.getOrInsertComputed(architecture, make);
   }
 
   async remove(): Promise<void> {

@@ -1,5 +1,4 @@
 import { alignTable, oneLine } from '../../../cli/base/output/table.js';
-import { groupBy } from '../../../model/collections.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import type { Diagnosis, DoctorCheck, DoctorFinding } from '../../../model/types.js';
 import { countOf } from '../../../model/wording.js';
@@ -9,7 +8,7 @@ import { clusterChecks, machineChecks } from '../results.js';
 export function formatDiagnosis({ Checks, Findings, Notes }: Diagnosis): string {
   const names = new Set([...machineChecks, ...clusterChecks, ...Checks.map(({ Name }) => Name)]);
   const rows = [...names].flatMap((name) => {
-    const alike = groupBy(
+    const alike = Map.groupBy(
       Checks.filter(({ Name }) => Name === name),
       ({ State }) => State,
     );
@@ -20,7 +19,7 @@ export function formatDiagnosis({ Checks, Findings, Notes }: Diagnosis): string 
     .trimEnd();
   const isClean = Findings.length === 0 && Checks.every(({ State }) => State !== 'unknown');
   // Nodes are mostly alike, so a note is shown once.
-  const notes = Array.from(groupBy(Notes, ({ Code, Cause }) => Code + Cause).values(), ([first, ...others]) => {
+  const notes = Array.from(Map.groupBy(Notes, ({ Code, Cause }) => Code + Cause).values(), ([first, ...others]) => {
     const also = others.length === 0 ? '' : ` (also: ${abbreviatedList(others.map(({ Node }) => Node))})`;
     return { ...first!, Message: first!.Message + also };
   });

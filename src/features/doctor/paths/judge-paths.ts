@@ -1,4 +1,3 @@
-import { groupBy } from '../../../model/collections.js';
 import { hostPart } from '../../../model/network/ip.js';
 import { sendsEncrypted } from '../../../model/network/node-encryption.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
@@ -45,7 +44,7 @@ export function judgePaths(results: DoctorResults, pairs: readonly NodePair[], u
     const count = (end: 'from' | 'to', node: ProbedNode) => faults.filter((one) => one[end] === node).length;
     const endOf = ({ from, to, fault }: (typeof faults)[number]) =>
       fault.at ?? (count('from', from) > count('to', to) ? from : to);
-    const groups = groupBy(faults, (one) =>
+    const groups = Map.groupBy(faults, (one) =>
       [endOf(one).name, endOf(one) === one.to, one.fault.traffic, one.fault.Cause].join(),
     );
     for (const group of groups.values()) {

@@ -1,5 +1,4 @@
 import { exponentialDelay } from '../../../model/async/backoff.js';
-import { getOrAdd, groupBy } from '../../../model/collections.js';
 import { messageOf } from '../../../model/errors.js';
 import type { GitSource } from '../../../model/types.js';
 import { isCommitID, usesSSH } from '../location.js';
@@ -50,11 +49,11 @@ export class Poller {
         !isCommitID(source.Settings!.Ref) && (run === undefined || (run.Commit !== '' && run.State !== 'retrying'))
       );
     };
-    const byURL = groupBy(watched, ({ Settings }) => Settings!.URL);
+    const byURL = Map.groupBy(watched, ({ Settings }) => Settings!.URL);
     for (const [url, { isBusy }] of this.#repositories) if (!byURL.has(url) && !isBusy) this.#repositories.delete(url);
     for (const [url, all] of byURL) {
       const sources = all.filter(isPolled);
-      const state = getOrAdd(this.#repositories, url, () => newState(sources, now_ms));
+      const state = this.#repositories.getOrInsertComputed(url, () => newState(sources, now_ms));
       const isRequested = sources.some(({ ID, PollRequestedAt }) => (state.requests.get(ID) ?? '') !== PollRequestedAt);
       const wait_ms = isRequested
         ? interval_ms_min
@@ -84,7 +83,7 @@ export class Poller {
     const failures = new Map<GitSource, ProgramResult>();
     let heads: Map<string, string> | undefined;
     const healthyFirst = sources.toSorted((a, b) => a.PollFailure.length - b.PollFailure.length);
-    for (const group of groupBy(healthyFirst, credentialsOf).values()) {
+    for (const group of Map.groupBy(healthyFirst, credentialsOf).values()) {
       const refs = [...new Set(sources.map(({ Settings }) => Settings!.Ref))];
       const result = await this.#programs.poll(accessOf(group[0]!), refs);
       if (this.signal.aborted) return;

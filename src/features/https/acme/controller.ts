@@ -3,7 +3,6 @@ import type { Controller, ControllerInputs, ControllerPlan } from '../../../mana
 import { RunningSteps } from '../../../manager/controllers/running-steps.js';
 import type { AcmeOutcome, AcmeSettings, AcmeSteps } from '../../../model/certificates/acme-steps.js';
 import { twoThirdsOf } from '../../../model/certificates/pem.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import type {
   AcmeOrder,
@@ -154,7 +153,7 @@ class AcmeController implements Controller {
     const known = new Map<string, AcmeSettings | string>();
     const settingsOf = (wanted: WantedCertificate) => {
       const choice = chooseResolver(source.labels, wanted);
-      const settings = getOrAdd(known, JSON.stringify(choice), () =>
+      const settings = known.getOrInsertComputed(JSON.stringify(choice), () =>
         acmeSettings(source, choice, this.acme.defaultDirectory),
       );
       const needsCommand = typeof settings !== 'string' && settings.challenge === 'dns-01' && !settings.provider;

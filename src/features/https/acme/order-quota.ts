@@ -1,4 +1,3 @@
-import { groupBy } from '../../../model/collections.js';
 import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import type { HttpCertificate } from '../../../model/types.js';
 import { countOf, shortTime } from '../../../model/wording.js';
@@ -26,7 +25,7 @@ export class OrderQuota {
     private readonly now: number,
   ) {
     const counted = certificates.filter((one) => countsUntil_ms(one) > now);
-    for (const [token, own] of groupBy(counted, ({ Quota }) => Quota!.Token))
+    for (const [token, own] of Map.groupBy(counted, ({ Quota }) => Quota!.Token))
       this.#used.set(token, own.map(countsUntil_ms));
   }
 

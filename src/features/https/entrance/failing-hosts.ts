@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import type { FailingHost } from '../../../model/types.js';
 import type { HostTraffic } from '../proxy/configuration.js';
 
@@ -29,7 +28,7 @@ export class FailingHosts {
     for (const { serviceID: ServiceID, host: Host, answers } of traffic) {
       if (ServiceID === '') continue;
       const fresh = () => ({ ServiceID, Host, total: 0, failed: 0, streak: { windows: 0, failed: 0 }, idleWindows: 0 });
-      const counts = getOrAdd(this.#counts, `${ServiceID} ${Host}`, fresh);
+      const counts = this.#counts.getOrInsertComputed(`${ServiceID} ${Host}`, fresh);
       counts.total += answers.reduce((sum, count) => sum + count, 0);
       counts.failed += answers[4] ?? 0;
     }

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { addTraffic, noTraffic, type TrafficCounts } from '../../../model/metrics/service-totals.js';
 import type { HttpRoute, TaskTraffic } from '../../../model/types.js';
 import type { RecentTraffic } from '../../../network/traffic/node-traffic.js';
@@ -36,7 +35,7 @@ export class UnreadTraffic {
       if (!routed.has(serviceID)) continue;
       const Requests = answers.reduce((sum, count) => sum + count, 0);
       const counts = { Requests, Errors: answers[4] ?? 0, TimedRequests: Requests, LatencySeconds: duration_s };
-      addTraffic(getOrAdd(this.#responses, serviceID, noTraffic), counts);
+      addTraffic(this.#responses.getOrInsertComputed(serviceID, noTraffic), counts);
     }
   }
 

@@ -1,5 +1,4 @@
 import type { Clock } from '../../../model/async/clock.js';
-import { getOrAdd } from '../../../model/collections.js';
 import type { HttpBackend, TaskTraffic } from '../../../model/types.js';
 import { type HeldClient, ReleaseQueue } from '../../../network/traffic/release-queue.js';
 import type { ProxyBackend, ProxyConfiguration } from './configuration.js';
@@ -48,7 +47,8 @@ export class ProxyBackends {
 
   retryInTurn(id: string, request: HeldClient): void {
     const balancer = this.balancers.get(id);
-    if (balancer?.endpoints.length) getOrAdd(this.released, balancer, () => new ReleaseQueue(this.clock)).add(request);
+    if (balancer?.endpoints.length)
+      this.released.getOrInsertComputed(balancer, () => new ReleaseQueue(this.clock)).add(request);
     else request.retry();
   }
 

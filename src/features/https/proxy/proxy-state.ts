@@ -1,5 +1,4 @@
 import type { Clock } from '../../../model/async/clock.js';
-import { getOrAdd } from '../../../model/collections.js';
 import type { AddressBlock } from '../../../model/network/ip.js';
 import { ProxyBackends } from './backends.js';
 import { ProxyShare } from './clients/shares.js';
@@ -56,8 +55,13 @@ export class ProxyState {
   }
 
   countAnswer(serviceID: string, host: string, status: number, duration_ms: number): void {
-    const ofService = getOrAdd(this.hosts, serviceID, () => new Map<string, HostTraffic>());
-    const traffic = getOrAdd(ofService, host, () => ({ host, serviceID, answers: [0, 0, 0, 0, 0], duration_s: 0 }));
+    const ofService = this.hosts.getOrInsertComputed(serviceID, () => new Map<string, HostTraffic>());
+    const traffic = ofService.getOrInsertComputed(host, () => ({
+      host,
+      serviceID,
+      answers: [0, 0, 0, 0, 0],
+      duration_s: 0,
+    }));
     traffic.answers[Math.min(Math.floor(status / 100), 5) - 1]! += 1;
     traffic.duration_s += duration_ms / 1000;
   }

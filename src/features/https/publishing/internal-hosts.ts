@@ -1,4 +1,3 @@
-import { groupBy } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { addressCount, formatIP, parseCIDR, parseIP } from '../../../model/network/ip.js';
 import { sha256Hex } from '../../../model/sha256.js';
@@ -44,7 +43,7 @@ const wantedHosts = (view: View, routes: Iterable<HttpRoute>) => [...traefikAlia
 
 /** Those of limited tokens go first, from the stack with the most: one stack must not displace the names of others. */
 function beyondLimit(hosts: readonly InternalHost[]): InternalHost[] {
-  return [...groupBy(hosts, ({ Stack }) => Stack).values()]
+  return [...Map.groupBy(hosts, ({ Stack }) => Stack).values()]
     .flatMap((ofStack) =>
       ofStack.map((host, at) => ({ host, rank: host.IsShared || host.NetworkID ? at : hosts.length + at })),
     )

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../model/collections.js';
 import type { HttpRoute } from '../../../model/types.js';
 
 const guards: Record<string, (route: HttpRoute) => boolean> = {
@@ -19,7 +18,7 @@ export function guardMissingFrom(route: HttpRoute, router: HttpRoute): string | 
 
 /** The routes of Shoal's labels that take the requests of a Traefik router, of the same service or of a file, and lack its access control. */
 export function bypassedGuards(routes: readonly HttpRoute[]): { route: HttpRoute; text: string }[] {
-  const routers = groupBy(
+  const routers = Map.groupBy(
     routes.filter(({ Source }) => Source === 'traefik'),
     ({ ID, ServiceID }) => (ID.includes('@file') ? 'files' : ServiceID),
   );

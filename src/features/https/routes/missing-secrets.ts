@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import type { LabelRow } from '../../../model/labels/label-row.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import { secretNamesFor } from '../../../model/service/stack-label.js';
@@ -21,7 +20,9 @@ export function missingSecretWarnings(spec: ServiceSpec, view: View): string[] {
   for (const route of declaredRoutes(spec.Labels)) {
     for (const { row, name, effect } of secretsOfRoute(route)) {
       if (name === undefined || secretFor(spec.Labels, name, byName)) continue;
-      getOrAdd(missing, writtenLabel(spec, route, row), () => ({ name, effect, routes: [] })).routes.push(route);
+      missing
+        .getOrInsertComputed(writtenLabel(spec, route, row), () => ({ name, effect, routes: [] }))
+        .routes.push(route);
     }
   }
   return Array.from(missing, ([label, { name, effect, routes }]) => {

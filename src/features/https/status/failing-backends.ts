@@ -1,5 +1,4 @@
 import { newProblem } from '../../../manager/status/judgement.js';
-import { groupBy } from '../../../model/collections.js';
 import { trafficOptions } from '../../../model/labels/label-table.js';
 import { abbreviatedList, nodeDisplayName } from '../../../model/node/node-names.js';
 import { showsMaintenancePage } from '../../../model/service/downtime.js';
@@ -53,7 +52,7 @@ export class BackendFailures {
   problems(routes: readonly HttpRoute[]): Problem[] {
     const failing = routes.map((route) => ({ ...route, why: this.describe(route) })).filter(({ why }) => why);
     return Array.from(
-      groupBy(failing, ({ ServiceID }) => ServiceID),
+      Map.groupBy(failing, ({ ServiceID }) => ServiceID),
       ([serviceID, own]) => {
         const service = own[0]!.ServiceName;
         const hosts = [...new Set(own.flatMap(({ Hosts }) => Hosts))];

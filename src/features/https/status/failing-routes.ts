@@ -1,7 +1,6 @@
 import { failingHostsIn, hasFailingHost } from '../../../manager/status/failing-hosts.js';
 import { newProblem } from '../../../manager/status/judgement.js';
 import { isTaskWanted } from '../../../manager/status/service-slots.js';
-import { groupBy } from '../../../model/collections.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
 import { showsMaintenancePage } from '../../../model/service/downtime.js';
@@ -50,7 +49,7 @@ export class RouteFailures {
         this.#hasListener(route),
     );
     return Array.from(
-      groupBy(failing, ({ ServiceID }) => ServiceID),
+      Map.groupBy(failing, ({ ServiceID }) => ServiceID),
       ([serviceID, own]) => {
         const service = own[0]!.ServiceName;
         const hosts = [...new Set(own.flatMap((route) => this.#failingHosts(route)))].filter(Boolean);

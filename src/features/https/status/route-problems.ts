@@ -1,5 +1,4 @@
 import { newProblem } from '../../../manager/status/judgement.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { abbreviatedList, abbreviatedNodeList } from '../../../model/node/node-names.js';
 import { httpTargetsOf } from '../../../model/service/http-backends.js';
 import type { Problem } from '../../../model/status/report.js';
@@ -14,7 +13,7 @@ import { targetServicesOf } from './backend-targets.js';
 /** One for each service. */
 export function refusedRouteProblems(routes: readonly HttpRoute[]): Problem[] {
   const byService = new Map<string, HttpRoute[]>();
-  for (const route of routes) if (route.Refusal !== '') getOrAdd(byService, route.ServiceID, () => []).push(route);
+  for (const route of routes) if (route.Refusal !== '') byService.getOrInsert(route.ServiceID, []).push(route);
   return Array.from(byService, ([serviceID, refused]) => {
     const service = refused[0]!.ServiceName;
     const hosts = [...new Set(refused.flatMap(({ Hosts }) => Hosts))];

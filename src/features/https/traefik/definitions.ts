@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import type { ServiceSpec, TraefikRecord } from '../../../model/types.js';
 import { below, grouped, type Options } from './options.js';
 
@@ -53,7 +52,9 @@ const ofFiles = new WeakMap<Labels, Definitions>();
 
 /** What the file provider defines; the same object for the same record. */
 export const fileDefinitionsOf = ({ Dynamic }: TraefikRecord): Definitions =>
-  getOrAdd(ofFiles, Dynamic, () => definitionsFrom(new Map(Object.entries(Dynamic).filter((one) => !isNullTls(one)))));
+  ofFiles.getOrInsertComputed(Dynamic, () =>
+    definitionsFrom(new Map(Object.entries(Dynamic).filter((one) => !isNullTls(one)))),
+  );
 
 /** Unlike `tls: {}`, a bare `tls:` does not switch TLS on. */
 const isNullTls = ([name, value]: [string, string]) => value === '' && /^http\.routers\.[^.]+\.tls$/.test(name);

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { getOrAdd } from '../../../model/collections.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import type { Service, ServiceSpec, TraefikRecord } from '../../../model/types.js';
 import { traefikNamesOf } from './default-rule.js';
@@ -37,7 +36,7 @@ export function directoryOf(sources: readonly Source[], record: TraefikRecord): 
     const balancers = balancersOf(source.spec, source.definitions);
     for (const [kind, defined] of Object.entries({ middlewares, balancers, transports })) {
       for (const [name, options] of defined)
-        getOrAdd(index, `${source.provider === 'file'}/${kind}/${name}`, () => []).push({ source, options });
+        index.getOrInsert(`${source.provider === 'file'}/${kind}/${name}`, []).push({ source, options });
     }
   }
   return (kind, reference, from, readers = from.stack) => {
@@ -85,7 +84,7 @@ export function sharedDefinitionsOf(services: readonly Service[]) {
     for (const service of services) {
       const definitions = definitionsOf(service.Spec!);
       for (const name of definitions ? defined(service.Spec!, definitions).keys() : [])
-        getOrAdd(stacks, name, () => new Set()).add(stackOf(service));
+        stacks.getOrInsertComputed(name, () => new Set()).add(stackOf(service));
     }
     return Object.fromEntries(
       [...stacks].flatMap(([name, all]) => (all.size <= stacks_max ? [[name, [...all].join('\n')]] : [])),

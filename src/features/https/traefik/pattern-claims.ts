@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import type { HttpMatch } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { linearPattern } from '../proxy/routing/linear-pattern.js';
@@ -73,7 +72,7 @@ function forAnyFirstLabel({ source, flags }: RegExp): RegExp {
     const isCharacter = !/^(?:[()|*+?$]|\{\d|\\[bB])/.test(token);
     return isCharacter && linearPattern(token)?.test(labelCharacters) ? `(?:${token}|${anyCharacter})` : token;
   };
-  const tokens = patternTokensOf(source).map((token) => getOrAdd(known, token, () => widen(token)));
+  const tokens = patternTokensOf(source).map((token) => known.getOrInsertComputed(token, () => widen(token)));
   try {
     return new RegExp(tokens.join(''), flags);
   } catch {

@@ -1,5 +1,4 @@
 import { matchesStack } from '../../../model/access/roles.js';
-import { getOrAdd } from '../../../model/collections.js';
 import type { HttpUpstreamName } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { mayName, tokenLimitsOver } from './authors.js';
@@ -39,7 +38,7 @@ export class NameBindings {
   of({ name, stack, author }: UrlOrigin, host: string): HttpUpstreamName {
     const Key = JSON.stringify([stack, name, author, host]);
     const unbound = { Key, OriginStack: stack, Author: author, ExcludedStacks: [] };
-    return getOrAdd(this.used, Key, () => ({ ...(this.#stored.get(Key) ?? unbound), RouteIDs: [] }));
+    return this.used.getOrInsertComputed(Key, () => ({ ...(this.#stored.get(Key) ?? unbound), RouteIDs: [] }));
   }
 
   isNew({ Key }: HttpUpstreamName): boolean {

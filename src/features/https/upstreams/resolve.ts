@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { contentID } from '../../../model/encoding/content-id.js';
 import { urlBackendID } from '../../../model/service/http-backends.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
@@ -148,7 +147,9 @@ export class UpstreamResolver {
     const { host } = url;
     if (!hasDefaultPort(url) || isShortName(host)) return [];
     if (purpose === 'server' && route.Hosts.includes(host)) return [];
-    const routes = getOrAdd(this.#routesByHost, host, () => this.routes.filter(({ Hosts }) => Hosts.includes(host)));
+    const routes = this.#routesByHost.getOrInsertComputed(host, () =>
+      this.routes.filter(({ Hosts }) => Hosts.includes(host)),
+    );
     const holders = routes.map((one) => ({ route: one, stack: one.Stack, isInReach: true }));
     return this.bindings.choose(origin, binding, holders).map((holder) => holder.route);
   }

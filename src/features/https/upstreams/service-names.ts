@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { parseIP } from '../../../model/network/ip.js';
 import { isJob } from '../../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
@@ -38,7 +37,7 @@ export function servicesByNetworkName(services: Iterable<Service>) {
   const byName = new Map<string, { service: Service; networks: string[] }[]>();
   for (const service of services) {
     for (const [name, networks] of networkNamesOf(service.Spec))
-      getOrAdd(byName, name, () => []).push({ service, networks });
+      byName.getOrInsert(name, []).push({ service, networks });
   }
   return byName;
 }

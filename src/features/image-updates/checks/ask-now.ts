@@ -1,6 +1,5 @@
 import type { OutsideAccess } from '../../../manager/controllers/controller.js';
 import { Limiter } from '../../../model/async/limiter.js';
-import { groupBy } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
 import type { ImageCheck, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -39,7 +38,7 @@ export async function askRegistriesNow(
   const checks = new Map<string, ImageCheck>();
   const limiter = new Limiter(registriesAtATime);
   const end_ms = now() + patience_ms;
-  const byRegistry = groupBy(checkNeedsOf(services).values(), ({ registry }) => registry);
+  const byRegistry = Map.groupBy(checkNeedsOf(services).values(), ({ registry }) => registry);
   await Promise.all(
     Array.from(byRegistry, ([registry, needs]) =>
       limiter.run(async () => {

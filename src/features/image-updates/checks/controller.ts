@@ -1,7 +1,6 @@
 import type { Controller, ControllerInputs, ControllerPlan } from '../../../manager/controllers/controller.js';
 import { RunningSteps } from '../../../manager/controllers/running-steps.js';
 import { earliestOf } from '../../../manager/reconcile/plan/plan.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { followsImage } from '../../../model/service/image-following.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import type { ImageCheck, OperationInit, Service } from '../../../model/types.js';
@@ -109,7 +108,7 @@ class ImageCheckController implements Controller {
   }
 
   #start({ ID, Version, Images }: ImageCheck, need: CheckNeed): void {
-    const inputs = { reach: this.reach, memory: getOrAdd(this.#memories, ID, () => ({})), now: this.#now };
+    const inputs = { reach: this.reach, memory: this.#memories.getOrInsertComputed(ID, () => ({})), now: this.#now };
     this.#steps.start(ID, Version?.Index, this.#now, async () => ({
       outcome: await attemptCheck(need, Images, inputs),
     }));

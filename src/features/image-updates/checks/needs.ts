@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import type { Service } from '../../../model/types.js';
 import { followPolicyOf } from '../labels.js';
@@ -25,7 +24,7 @@ export function checkNeedsOf(services: Iterable<Service>): Map<string, CheckNeed
     const question = policy && questionOf(service, policy.follow);
     if (policy === undefined || question === undefined) continue;
     const { present, ...shared } = question;
-    const need = getOrAdd(needs, question.id, () => ({
+    const need = needs.getOrInsertComputed(question.id, () => ({
       ...shared,
       registry: registryOf(question.repository),
       presents: new Map(),

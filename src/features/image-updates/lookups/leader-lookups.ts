@@ -3,7 +3,6 @@ import { RunningSteps } from '../../../manager/controllers/running-steps.js';
 import type { RegistryResult } from '../../../manager/images/choose-image.js';
 import { decidePin, type PinDecision } from '../../../manager/images/decide-pin.js';
 import type { NodeImageNames } from '../../../manager/images/image-offers.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { codeOf, messageOf } from '../../../model/errors.js';
 import { registryOf } from '../../../model/service/image-name.js';
 import { imageNameOf, keyReference } from '../../../model/service/image-pin.js';
@@ -54,7 +53,7 @@ export class LeaderLookups {
     const [spec, image] = [service.Spec!, imageNameOf(service.Spec)];
     const results = new Map<string | undefined, Promise<RegistryResult>>();
     const askRegistry = (digest?: string) =>
-      getOrAdd(results, digest, () => this.#askRegistry(view, service, now_ms, digest));
+      results.getOrInsertComputed(digest, () => this.#askRegistry(view, service, now_ms, digest));
     const { found } = await this.nodes.lookUp(image);
     const decision = await decidePin(spec, { found, previous: spec.TaskTemplate!.ImagePin, askRegistry, now_ms });
     for (const { NodeID, Key } of decision.pin?.Images ?? []) await this.nodes.keep(NodeID, keyReference(image, Key));

@@ -1,6 +1,5 @@
 import { newProblem, serviceProblem } from '../../../manager/status/judgement.js';
 import { rollbackShown_ms } from '../../../manager/status/update-report.js';
-import { groupBy } from '../../../model/collections.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import type { Problem } from '../../../model/status/report.js';
 import type { Service } from '../../../model/types.js';
@@ -39,10 +38,10 @@ export function imageProblems(view: View, now_ms: number): Problem[] {
   );
   return [
     ...Array.from(
-      groupBy(failing, ({ findings }) => findings.registry),
+      Map.groupBy(failing, ({ findings }) => findings.registry),
       failingProblem,
     ),
-    ...Array.from(groupBy(having('reported'), presentNameOf), outdatedProblem),
+    ...Array.from(Map.groupBy(having('reported'), presentNameOf), outdatedProblem),
     ...having('rolled-back')
       .filter(({ verdict }) => now_ms - (verdict?.since_ms ?? now_ms) < rollbackShown_ms)
       .map(rollbackProblem),

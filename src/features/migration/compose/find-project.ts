@@ -1,6 +1,5 @@
 import type Docker from 'dockerode';
 import type { ManagerBackend } from '../../../api/backend.js';
-import { groupBy } from '../../../model/collections.js';
 import { ShoalError } from '../../../model/errors.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
@@ -67,7 +66,7 @@ const preferring = <T>(all: T[], isPreferred: (one: T) => boolean) =>
 export function projectsOn(host: NodeInventory): ComposeProject<ListedContainer>[] {
   // An image that Compose has built gives its labels to the tasks of a Docker Swarm too.
   const ofCompose = host.containers.filter(({ labels }) => labels[composeLabels.project] && !labels[labelNames.taskID]);
-  const byProject = groupBy(
+  const byProject = Map.groupBy(
     ofCompose.filter((one) => isRunning(one) || !isOneOff(one)),
     ({ labels }) => labels[composeLabels.project]!,
   );

@@ -1,5 +1,4 @@
 import { pause } from '../../../model/async/pause.js';
-import { groupBy } from '../../../model/collections.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { ComposeContainer, ComposeTakeover, ToNode } from '../../../model/types.js';
 import { labelNames } from '../../../worker/container/labels.js';
@@ -36,7 +35,7 @@ class ComposeContainers implements NodeFeature {
   }
 
   async #carryOut({ ID, Version, Phase, Containers, ServiceIDs }: ComposeTakeover): Promise<void> {
-    const stages = [...groupBy(Containers, ({ Stage }) => Stage)].sort(([a], [b]) =>
+    const stages = [...Map.groupBy(Containers, ({ Stage }) => Stage)].sort(([a], [b]) =>
       Phase === 'stopping' ? b - a : a - b,
     );
     const errors: string[] = [];

@@ -1,5 +1,4 @@
 import { ownDiskProblem } from '../../../manager/status/cluster-problems.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { Delivery, Receiver } from '../../../model/types.js';
@@ -48,7 +47,7 @@ export class FullDiskAlert {
 
   #deliver(stored: Receiver, round: DeliveryRound): void {
     const receiver = { ...stored, Spec: { ...stored.Spec!, IncludesDeployments: false, IncludesImageUpdates: false } };
-    const kept = getOrAdd(this.#deliveries, stored.ID, () => ({
+    const kept = this.#deliveries.getOrInsertComputed(stored.ID, () => ({
       courier: new Courier(this.options.askWeb),
       delivery: complete('Delivery', {}),
     }));

@@ -1,7 +1,6 @@
 import fs from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
-import { getOrAdd } from '../../../model/collections.js';
 import { decodeLossy } from '../../../model/text-files.js';
 
 /** What git would ignore, for where it is not installed, finds no repository, or refuses one of another user. All paths are real and absolute. */
@@ -25,7 +24,7 @@ export class IgnoreRules {
 
   /** Later rules override earlier ones. */
   #rulesIn(directory: string): Ignore {
-    return getOrAdd(this.#rules, directory, () => {
+    return this.#rules.getOrInsertComputed(directory, () => {
       const outer = directory === this.top ? linesOf(this.globalFile) : this.#rulesIn(dirname(directory));
       const own = ['.git/info/exclude', '.gitignore'].flatMap((name) => linesOf(join(directory, name)));
       return ignore({ ignorecase: process.platform !== 'linux', allowRelativePaths: true })

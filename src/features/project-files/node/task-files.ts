@@ -1,6 +1,5 @@
 import { pause } from '../../../model/async/pause.js';
 import { SerialQueue } from '../../../model/async/serial-queue.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { messageOf } from '../../../model/errors.js';
 import { abbreviatedList } from '../../../model/node/node-names.js';
 import { TaskLimitation } from '../../../model/node/task-limitation.js';
@@ -156,6 +155,8 @@ export class TaskProjectFiles implements NodeFeature {
   }
 
   #inTurn(stack: string, work: () => Promise<void>): Promise<void> {
-    return getOrAdd(this.#queues, stack, () => new SerialQueue()).run(() => (this.#isStopped ? undefined : work()));
+    return this.#queues
+      .getOrInsertComputed(stack, () => new SerialQueue())
+      .run(() => (this.#isStopped ? undefined : work()));
   }
 }

@@ -1,7 +1,6 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import type { LoadSource } from '../../../manager/usage/service-load.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { asBackgroundWrite } from '../../../model/service/background-writes.js';
 import { openReleaseOf } from '../../../model/service/release.js';
 import type { Service, Task } from '../../../model/types.js';
@@ -46,7 +45,7 @@ class WatchController implements Controller {
       const [of, last] = [{ view, service, now_ms: now }, known.get(service.ID)];
       const observation = last?.isOf(service) ? last : new ReleaseObservation(of, this.#load);
       this.#observations.set(service.ID, observation);
-      for (const id of observation.frontendIDs) getOrAdd(backends, id, () => []).push(service);
+      for (const id of observation.frontendIDs) backends.getOrInsert(id, []).push(service);
       const next = isDue || observation !== last ? observation.advance(of) : undefined;
       if (next?.Release?.State === 'failing') changed.unshift(next);
       else if (next) changed.push(next);

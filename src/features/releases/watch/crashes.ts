@@ -1,7 +1,6 @@
 import { isRouted } from '../../../manager/reconcile/routed-ports.js';
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { ServiceSlots, stateTimeOf } from '../../../manager/status/service-slots.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { slotKey } from '../../../model/task/task-names.js';
 import { isFinal } from '../../../model/task/task-states.js';
@@ -52,7 +51,8 @@ export class CrashRecord {
 
   /** Why the release has failed, if it has. `tasks`: those of the release. */
   judge(of: JudgedService, tasks: readonly Task[], baseline: ReleaseBaseline): Explanation | undefined {
-    for (const crash of exitsOf(of, tasks)) getOrAdd(this.#crashes, `${crash.slot} ${crash.at_ms}`, () => crash);
+    for (const crash of exitsOf(of, tasks))
+      this.#crashes.getOrInsertComputed(`${crash.slot} ${crash.at_ms}`, () => crash);
     const all = [...this.#crashes.values()].sort((a, b) => a.at_ms - b.at_ms);
     const due = all.filter(({ blame, at_ms }) => blame === undefined && of.now_ms - at_ms >= evidence_ms);
     const outages = due.length > 0 ? this.#outages.find(of) : [];

@@ -6,7 +6,6 @@ import { failedFrontendProbeOf } from '../../../manager/reconcile/updates/fronte
 import type { JudgedService } from '../../../manager/status/judgement.js';
 import { isTaskWanted } from '../../../manager/status/service-slots.js';
 import type { LoadSource, ServiceLoad } from '../../../manager/usage/service-load.js';
-import { groupBy } from '../../../model/collections.js';
 import type { Explanation } from '../../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../../model/service/background-writes.js';
 import { canaryPolicyOf } from '../../../model/service/canary-policy.js';
@@ -214,7 +213,7 @@ function formerTasksOf({ view, service }: JudgedService): Task[] {
 
 /** The last requests to a task that crashed or lost its node have failed, and say nothing about how its release did afterwards. */
 function withoutLongReplaced(tasks: readonly Task[], now_ms: number): Task[] {
-  return [...groupBy(tasks, slotKey).values()].flatMap((slot) => {
+  return [...Map.groupBy(tasks, slotKey).values()].flatMap((slot) => {
     const measured = slot.filter(({ Status }) => now_ms - Date.parse(Status?.RunningAt ?? '') > ownFigures_ms);
     return slot.filter((task) => !measured.some(({ CreatedAt }) => CreatedAt > task.CreatedAt));
   });

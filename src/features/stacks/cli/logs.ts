@@ -5,7 +5,6 @@ import { CliError } from '../../../cli/base/errors.js';
 import { followFlag } from '../../../cli/service/log-filters.js';
 import { printLogs, serviceLogs } from '../../../cli/service/logs.js';
 import { checkStackName } from '../../../compose/names.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { getStackServices } from './apply/stack-objects.js';
 
 /** Takes the flags of `service logs`. */
@@ -30,7 +29,7 @@ export async function printLogsOfServices(
   const print = (name: string) =>
     printLogs(context, values, name).catch((thrown: unknown) => {
       if (!(thrown instanceof CliError)) throw thrown;
-      getOrAdd(failures, thrown.message, () => []).push(name); // the logs of the others are still of use
+      failures.getOrInsert(thrown.message, []).push(name); // the logs of the others are still of use
     });
   if (values.get(followFlag)) await Promise.all(names.map(print));
   else for (const name of names) await print(name);

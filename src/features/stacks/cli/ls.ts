@@ -4,7 +4,6 @@ import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/o
 import { compareNames } from '../../../cli/base/output/name-order.js';
 import { warnOfFailingRequests } from '../../../cli/service/ls.js';
 import type { Service } from '../../../model/api-types.js';
-import { groupBy } from '../../../model/collections.js';
 import { stackLabel } from '../../../model/service/stack-label.js';
 
 interface Stack {
@@ -38,7 +37,7 @@ export const stackLs: CommandSpec = {
   async run(context, values) {
     const query = { status: true, filters: encodeFilters([['label', stackLabel]]) };
     const services = await context.client.get<Service[]>('/services', { query });
-    const stacks = [...groupBy(services, ({ Spec }) => Spec?.Labels?.[stackLabel] ?? '')].map(([name, own]) => ({
+    const stacks = [...Map.groupBy(services, ({ Spec }) => Spec?.Labels?.[stackLabel] ?? '')].map(([name, own]) => ({
       name,
       services: own.length,
       downtime: downtimeStates.find((state) => own.some(({ ServiceStatus }) => ServiceStatus?.Downtime === state)),

@@ -1,6 +1,5 @@
 import { isOlder } from '../../../manager/reconcile/slots/task-state.js';
 import { usesResources } from '../../../manager/usage/node-reading.js';
-import { groupBy } from '../../../model/collections.js';
 import { nodeNameByID } from '../../../model/node/node-names.js';
 import { lacksRestartTotal, restartTotalOf } from '../../../model/task/restart-total.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -20,8 +19,8 @@ export function topServiceRows(summary: RoundSummary): TopRow[] {
 export function topNodeRows(summary: RoundSummary): TopRow[] {
   const { view, round, services } = summary;
   const ofServices = [...services.keys()].map((id) => [...view.tasksOfService(id)]);
-  const tasks = groupBy(ofServices.flat(), ({ NodeID }) => NodeID);
-  const current = groupBy(ofServices.flatMap(currentTasks), ({ NodeID }) => NodeID);
+  const tasks = Map.groupBy(ofServices.flat(), ({ NodeID }) => NodeID);
+  const current = Map.groupBy(ofServices.flatMap(currentTasks), ({ NodeID }) => NodeID);
   return [...view.list('Node')].map((node) => {
     const { ID, Status } = node;
     const about = { ID, Name: nodeNameByID(view, ID), State: Status?.State ?? '', Tasks: countRunning(tasks.get(ID)) };
@@ -54,7 +53,7 @@ const replicaOf = ({ TargetNodeID, Slot, JobIteration, NodeID }: Task) =>
 /** For each replica of a service the newest task that is to run, or else the newest. */
 function currentTasks(tasks: readonly Task[]): Task[] {
   const kept = tasks.filter(({ DesiredState }) => DesiredState !== 'remove');
-  return [...groupBy(kept, replicaOf).values()].map((ofReplica) => {
+  return [...Map.groupBy(kept, replicaOf).values()].map((ofReplica) => {
     const wanted = ofReplica.filter(isDesiredUp);
     return (wanted.length > 0 ? wanted : ofReplica).reduce((a, b) => (isOlder(a, b) ? b : a));
   });

@@ -1,6 +1,5 @@
 import { hasRun } from '../../../manager/volumes/replica-data.js';
 import { namedVolumesOf } from '../../../manager/volumes/task-volumes.js';
-import { groupBy } from '../../../model/collections.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Service, VolumeBackup, VolumeChange } from '../../../model/types.js';
@@ -19,7 +18,7 @@ export function globalVolumes(view: View, service: Service): Map<string, string[
   const tasks = [...view.tasksOfService(service.ID)].sort((a, b) => a.CreatedIndex - b.CreatedIndex);
   const stack = stackOf(service);
   const found = new Map<string, string[]>();
-  for (const [nodeID, ofNode] of groupBy(tasks, ({ TargetNodeID, NodeID }) => TargetNodeID || NodeID)) {
+  for (const [nodeID, ofNode] of Map.groupBy(tasks, ({ TargetNodeID, NodeID }) => TargetNodeID || NodeID)) {
     const task = ofNode.findLast(hasRun) ?? ofNode.at(-1)!;
     if (!ofNode.some((one) => isDesiredUp(one) || one.IsSuspended)) continue;
     const names = writableMountsOf(view, { ...task, NodeID: nodeID })

@@ -1,6 +1,5 @@
 import { replicaOf } from '../../../manager/volumes/changes.js';
 import { mountsByNode } from '../../../manager/volumes/task-volumes.js';
-import { groupBy } from '../../../model/collections.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { quotePath } from '../../../model/shell-words.js';
 import { joinedNames } from '../../../model/text.js';
@@ -91,7 +90,7 @@ function isInMount(path: string, { spec, target }: VolumeMount, all: readonly Vo
 
 function mountsOf(view: View, { ServiceName, Slot, Stack, NodeID, Volumes }: BackupSubject): VolumeMount[] {
   const uses = [{ ServiceName, Slot }, ...groupOfVolumes(view, NodeID, Volumes).uses];
-  return [...groupBy(uses, (use) => use.ServiceName)].flatMap(([name, [use]]) => {
+  return [...Map.groupBy(uses, (use) => use.ServiceName)].flatMap(([name, [use]]) => {
     const service = view.byName('Service', name);
     if (!service?.Spec || stackOf(service) !== Stack) return [];
     const spec = service.Spec;

@@ -1,6 +1,5 @@
 import { currentData, type ReplicaData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf, volumeNamesByNode } from '../../../manager/volumes/task-volumes.js';
-import { getOrAdd, groupBy } from '../../../model/collections.js';
 import { complete } from '../../../model/encoding/codec.js';
 import { stackOf } from '../../../model/service/stack-label.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
@@ -128,7 +127,7 @@ export class Subjects {
   }
 
   groupWith(nodeID: string, name: string): MovingGroup {
-    const groups = getOrAdd(this.#groups, nodeID, () => groupsOn(this.view, nodeID));
+    const groups = this.#groups.getOrInsertComputed(nodeID, () => groupsOn(this.view, nodeID));
     return groups.find(({ names }) => names.includes(name)) ?? { names: [name], uses: [] };
   }
 
@@ -143,7 +142,7 @@ export class Subjects {
 
   /** By slot. */
   #dataOf(serviceName: string): ReplicaData[] {
-    this.#data ??= groupBy(
+    this.#data ??= Map.groupBy(
       [...currentData(this.view).values()]
         .filter(({ nodeID, isLocal, source }) => nodeID !== '' && isLocal && !isUnmanagedDirectory(this.view, source))
         .sort((a, b) => a.replica.slot - b.replica.slot || b.index - a.index),

@@ -2,7 +2,6 @@ import { isUnderWay } from '../../../manager/volumes/changes.js';
 import { isEmptied } from '../../../manager/volumes/emptied-volumes.js';
 import { rejoinedNodes } from '../../../manager/volumes/rejoined-nodes.js';
 import { nodeOrRemoved } from '../../../manager/volumes/removed-nodes.js';
-import { groupBy } from '../../../model/collections.js';
 import type { Node, Volume } from '../../../model/types.js';
 import { volumeNamesOf } from '../../../model/volume/copies.js';
 import { nameOfVolume } from '../../../model/volume/storage.js';
@@ -25,7 +24,7 @@ export function lostGroups(view: View): LostGroup[] {
     !one.Description?.Anonymous &&
     (one.IsMissing || view.get('Node', one.NodeID)?.Status?.State === 'down' || isEmptied(view, one));
   const changes = [...view.list('VolumeChange')].filter(isUnderWay);
-  return [...groupBy([...view.list('Volume')].filter(isLost), ({ NodeID }) => NodeID)].flatMap(([id, volumes]) => {
+  return [...Map.groupBy([...view.list('Volume')].filter(isLost), ({ NodeID }) => NodeID)].flatMap(([id, volumes]) => {
     const node = nodeOrRemoved(view, id);
     if (node === undefined) return [];
     const [cause, lost] = [causeOf(view, node), new Set(volumes.map(nameOfVolume))];

@@ -1,5 +1,4 @@
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
-import { getOrAdd, groupBy } from '../../../model/collections.js';
 import type { Service, Task, VolumeLocation } from '../../../model/types.js';
 import { slotTemplate } from '../../../model/volume/aliases.js';
 import type { View } from '../../../store/view.js';
@@ -14,12 +13,16 @@ export class MountIndex {
   constructor(readonly view: View) {}
 
   tasksOfSlot({ ID }: Service, slot: number): Task[] {
-    return getOrAdd(this.#slots, ID, () => groupBy(this.view.tasksOfService(ID), ({ Slot }) => Slot)).get(slot) ?? [];
+    return (
+      this.#slots
+        .getOrInsertComputed(ID, () => Map.groupBy(this.view.tasksOfService(ID), ({ Slot }) => Slot))
+        .get(slot) ?? []
+    );
   }
 
   /** All of its replica on its node. */
   locationsBeside(location: VolumeLocation): VolumeLocation[] {
-    this.#locations ??= groupBy(this.view.list('VolumeLocation'), replicaName);
+    this.#locations ??= Map.groupBy(this.view.list('VolumeLocation'), replicaName);
     return this.#locations.get(replicaName(location))!.filter(({ NodeID }) => NodeID === location.NodeID);
   }
 

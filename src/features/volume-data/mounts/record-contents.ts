@@ -1,5 +1,4 @@
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
-import { groupBy } from '../../../model/collections.js';
 import type { OperationInit, Service, Volume, VolumeLocation } from '../../../model/types.js';
 import { imageIdentitiesOf } from '../../../model/volume/kept-volumes.js';
 import type { View } from '../../../store/view.js';
@@ -12,7 +11,7 @@ export function recordingSteps(planning: MountPlan): ((service: Service) => Oper
   const withAnonymous = new Set(
     Array.from(view.list('Volume'), ({ Description, Owner }) => Description?.Contents && Owner?.ServiceName),
   );
-  const locations = groupBy(implicitLocations(view), ({ ServiceName }) => ServiceName);
+  const locations = Map.groupBy(implicitLocations(view), ({ ServiceName }) => ServiceName);
   return [
     (service) => trackMounts(planning, service, withAnonymous.has(service.Spec!.Name)),
     (service) => {

@@ -3,7 +3,6 @@ import { nodeOfData, rejoinedNodes } from '../../../manager/volumes/rejoined-nod
 import { currentData, volumeLocationID, volumeOfData } from '../../../manager/volumes/replica-data.js';
 import { namedMountsOf } from '../../../manager/volumes/task-volumes.js';
 import { copiesFor } from '../../../manager/volumes/unused-copies.js';
-import { getOrAdd, groupBy } from '../../../model/collections.js';
 import { isRehearsal } from '../../../model/recovery.js';
 import { volumePlacementOf } from '../../../model/service/local-volumes.js';
 import { isGlobal } from '../../../model/service/service-mode.js';
@@ -20,7 +19,7 @@ import { formerCopyID } from '../changes/endings.js';
 /** By id of a node: the volumes that no prune may remove there, and the generations that it is to store. */
 export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolumes> {
   const byNode = new Map<string, ProtectedVolumes>();
-  const on = (nodeID: string) => getOrAdd(byNode, nodeID, () => ({ Names: [], Generations: [] }));
+  const on = (nodeID: string) => byNode.getOrInsertComputed(nodeID, () => ({ Names: [], Generations: [] }));
   const protect = (nodeID: string, names: string[]) => {
     for (const name of names)
       on(nodeID).Names.push(name, view.volumeOn(nodeID, name)?.Description?.Alias?.Volume || name);
@@ -55,7 +54,7 @@ export function protectedVolumes(view: View): ReadonlyMap<string, ProtectedVolum
     // A kept anonymous volume would otherwise be removed with its first container. A directory has only its marker to protect.
     if (volume && (IsKept || isDirectoryName(source))) protect(volume.NodeID, [nameOfVolume(volume)]);
   }
-  for (const [volume, uses] of groupBy(current, (data) => data.volume)) {
+  for (const [volume, uses] of Map.groupBy(current, (data) => data.volume)) {
     // The real cluster would take what a rehearsal has left on a machine for its newest data.
     if (!volume?.Generation || isRehearsal(view.cluster())) continue;
     on(volume.NodeID).Generations.push({

@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream';
 import { openBackup } from '../../../manager/backup/open-backup.js';
-import { getOrAdd } from '../../../model/collections.js';
 import { codeOf, messageOf, ShoalError } from '../../../model/errors.js';
 import type { BackupAccess, BackupSnapshot } from '../../../model/types.js';
 import { isClusterState, passphraseOf, stateName } from '../backups/state-snapshots.js';
@@ -18,7 +17,7 @@ export class RepositoryReader {
 
   list(location: string, access: BackupAccess): Promise<BackupSnapshot[]> {
     const key = `${location} ${passphraseOf(access.Password)}`;
-    return getOrAdd(this.#lists, key, () => this.machine.list(this.use(location, access)));
+    return this.#lists.getOrInsertComputed(key, () => this.machine.list(this.use(location, access)));
   }
 
   /** The newest cluster state, or the one whose snapshot ID begins with `id`. */

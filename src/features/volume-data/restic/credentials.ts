@@ -1,5 +1,4 @@
 // Reads the secret with a repository's credentials. No message quotes it.
-import { getOrAdd } from '../../../model/collections.js';
 import { ShoalError } from '../../../model/errors.js';
 import { decodeLossy } from '../../../model/text-files.js';
 import type { RepositoryCredentials } from './job.js';
@@ -82,7 +81,7 @@ function readS3Settings(lines: [string, number][]): [name: string, value: string
       throw refusal(
         `line ${number} of the credentials is neither part of a certificate nor KEY=value with one of ${s3Variables.join(', ')}`,
       );
-    getOrAdd(profiles, profile ?? 'default', () => []).push([name, unquoted(value)]);
+    profiles.getOrInsert(profile ?? 'default', []).push([name, unquoted(value)]);
   }
   if (profiles.size > 1 && !profiles.has('default'))
     throw refusal('the credentials have several profiles, and no [default]; leave only one');

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { encodeOnce } from '../../../model/encoding/rpc.js';
 import type { RoutesInit, ToNodeInit } from '../../../model/types.js';
 
@@ -8,8 +7,8 @@ export function routeMessages(Revision: number, changes: RoutesInit | undefined)
   const partIDs = new Map<RoutesInit | undefined, number>();
   return (parts: readonly (RoutesInit | undefined)[]): ToNodeInit | undefined => {
     if (changes === undefined && !parts.some(Boolean)) return undefined;
-    const key = parts.map((part) => getOrAdd(partIDs, part, () => partIDs.size)).join();
-    return getOrAdd(messages, key, () =>
+    const key = parts.map((part) => partIDs.getOrInsertComputed(part, () => partIDs.size)).join();
+    return messages.getOrInsertComputed(key, () =>
       encodeOnce({ Routes: Object.assign({ Full: false, Revision }, changes, ...parts) }),
     );
   };

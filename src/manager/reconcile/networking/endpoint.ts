@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { getOrAdd } from '../../../model/collections.js';
 import { looksLikeIPv6 } from '../../../model/network/ip.js';
 import { hasIPv6 } from '../../../model/network/subnets.js';
 import {
@@ -43,8 +42,7 @@ export class PublishedPorts {
 
   /** A free port for the protocol; 0 when all are in use. Those that other stacks have reserved come last. */
   allocate(protocol: string, stack: string): number {
-    const reserved = getOrAdd(
-      this.#reservedByOthers,
+    const reserved = this.#reservedByOthers.getOrInsertComputed(
       stack,
       () => new Set(ClaimOwners.of(this.#view).reserved('port', (owner) => owner !== stack)),
     );

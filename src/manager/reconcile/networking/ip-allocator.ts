@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { type AddressFamily, contains, familyOf, lastAddress, parseCIDR, parseIP } from '../../../model/network/ip.js';
 import { isAssignable, type Subnet, segmentsOf, toCIDR } from '../../../model/network/subnets.js';
 import { networkAttachmentsOf } from '../../../model/service/service-networks.js';
@@ -85,7 +84,7 @@ export class IPAllocator {
   }
 
   #segmentsOf(networkID: string): Pool[][] {
-    return getOrAdd(this.#segments, networkID, () => {
+    return this.#segments.getOrInsertComputed(networkID, () => {
       this.#users ??= usersOfNetworks(this.#view);
       const network = this.#view.get('Network', networkID);
       return network === undefined ? [] : poolsOf(network, this.#users.get(networkID), this.#now);
@@ -171,13 +170,13 @@ function usersOfNetworks(view: View): Map<string, Users> {
   const create = (): Users => ({ virtualIPs: [], requested: [], tasks: [] });
   for (const { Endpoint, Spec } of view.list('Service')) {
     for (const { NetworkID, Addr } of Endpoint?.VirtualIPs ?? [])
-      getOrAdd(users, NetworkID, create).virtualIPs.push(Addr);
+      users.getOrInsertComputed(NetworkID, create).virtualIPs.push(Addr);
     for (const { Target, Addresses } of networkAttachmentsOf(Spec))
-      getOrAdd(users, Target, create).requested.push(...Addresses);
+      users.getOrInsertComputed(Target, create).requested.push(...Addresses);
   }
   for (const task of view.list('Task'))
     for (const { Network } of task.NetworksAttachments)
-      if (Network !== null) getOrAdd(users, Network.ID, create).tasks.push(task);
+      if (Network !== null) users.getOrInsertComputed(Network.ID, create).tasks.push(task);
   return users;
 }
 
@@ -243,7 +242,7 @@ export function recordReleased(view: View, removed: Iterable<Task>, now: number)
     const at = releasedAt(task) ?? now;
     if (now - at >= reuseDelay_ms) continue;
     for (const { networkID, cidr } of addressesOf(task)) {
-      getOrAdd(released, networkID, () => []).push({ Address: cidr, At: new Date(at).toISOString() });
+      released.getOrInsert(networkID, []).push({ Address: cidr, At: new Date(at).toISOString() });
     }
   }
   return [...released].flatMap(([id, list]) => {

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { isSchedulable } from '../../../model/node/availability.js';
 import { flappingOf } from '../../../model/node/probation.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
@@ -42,7 +41,7 @@ export class ClusterNodes {
   /** `usable` for a task without a node (''): it has nothing to leave. */
   condition(nodeID: string): NodeCondition {
     if (nodeID === '') return 'usable';
-    return getOrAdd(this.#conditions, nodeID, () => conditionOf(this.#view.get('Node', nodeID)));
+    return this.#conditions.getOrInsertComputed(nodeID, () => conditionOf(this.#view.get('Node', nodeID)));
   }
 
   /** The ids of the nodes that new tasks avoid. None if most flap: the cause is elsewhere then, and the rest would get all tasks. `now`: that of the plan. */
@@ -67,7 +66,7 @@ export class ClusterNodes {
    */
   hasCapacityFor(task: Task): boolean {
     if (task.NodeID === '' || this.#knownWithinCapacity?.has(task.NodeID)) return true;
-    const excess = getOrAdd(this.#excessTasks, task.NodeID, () => this.#findExcessTasks(task.NodeID));
+    const excess = this.#excessTasks.getOrInsertComputed(task.NodeID, () => this.#findExcessTasks(task.NodeID));
     return !excess.has(task.ID);
   }
 

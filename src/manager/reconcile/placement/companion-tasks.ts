@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
@@ -23,9 +22,9 @@ export class CompanionTasks {
       if (namedMountsOf(Spec?.TaskTemplate).length === 0) continue;
       const name = namespaceService(Spec?.TaskTemplate?.ContainerSpec?.OptionLabels ?? {});
       if (name === undefined) continue;
-      const bySlot = getOrAdd(found, name, () => new Map<number, Task[]>());
+      const bySlot = found.getOrInsertComputed(name, () => new Map<number, Task[]>());
       for (const task of this.view.tasksOfService(ID))
-        if (isDesiredUp(task)) getOrAdd(bySlot, task.Slot, (): Task[] => []).push(task);
+        if (isDesiredUp(task)) bySlot.getOrInsert(task.Slot, []).push(task);
     }
     return found;
   }

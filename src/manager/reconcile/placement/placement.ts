@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
 import { areSameReasons, type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { recoveryLabels } from '../../../model/recovery.js';
@@ -79,7 +78,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       leavePending(context, unplacedTask, attachments.why, stopsFirst);
       continue;
     }
-    getOrAdd(assigned, place.nodeID, (): Task[] => []).push(unplacedTask.task);
+    assigned.getOrInsert(place.nodeID, []).push(unplacedTask.task);
     // Set even if the update order is stop-first now: it may change, and both tasks cannot run.
     const { task, runningTask } = unplacedTask;
     const stopFirstReason =

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
 import { priorityOf } from '../../../model/service/placement-labels.js';
 import { isNeverRestarted } from '../../../model/service/release-jobs.js';
@@ -32,7 +31,7 @@ export function occupantsOf(context: ReconcileContext): Occupants {
       return lowest;
     },
     on(candidate) {
-      return getOrAdd(known, candidate, () => {
+      return known.getOrInsertComputed(candidate, () => {
         const tasks = [...view.tasksOfNode(candidate.node.ID)].sort((a, b) => (isOlder(a, b) ? -1 : 1));
         return tasks.flatMap((task) => occupantOf(context, task) ?? []);
       });

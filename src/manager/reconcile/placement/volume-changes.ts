@@ -1,4 +1,3 @@
-import { groupBy } from '../../../model/collections.js';
 import { isActive } from '../../../model/node/availability.js';
 import { nodeDisplayName } from '../../../model/node/node-names.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
@@ -117,7 +116,7 @@ export function groupsWithChanges(
   });
   const keyOf = ({ to, reopened, exclusions }: (typeof judged)[number]) =>
     JSON.stringify([to, reopened, exclusions.map(({ why }) => why)]);
-  return [...groupBy(judged, keyOf).values()].flatMap((alike): ChangeGroup[] => {
+  return [...Map.groupBy(judged, keyOf).values()].flatMap((alike): ChangeGroup[] => {
     const { to, reopened, exclusions } = alike[0]!;
     const only = to ?? reopened;
     const some = alike.map(({ request }) => ({ ...request, targetNodeID: request.targetNodeID || only }));

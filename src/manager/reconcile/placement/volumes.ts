@@ -1,5 +1,4 @@
 import * as features from '../../../features/planning.js';
-import { getOrAdd, groupBy } from '../../../model/collections.js';
 import { nodesSatisfying } from '../../../model/node/constraints.js';
 import { abbreviatedNodeList } from '../../../model/node/node-names.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
@@ -64,7 +63,7 @@ export class VolumePlacement {
   /** Undefined where host paths have no say. */
   hostPathsOf(reconciler: ServiceReconciler): HostPathPlacement | undefined {
     if (hostMountsOf(reconciler.service.Spec?.TaskTemplate).length === 0) return undefined;
-    return getOrAdd(this.#hostPaths, reconciler, () => new HostPathPlacement(reconciler));
+    return this.#hostPaths.getOrInsertComputed(reconciler, () => new HostPathPlacement(reconciler));
   }
 
   keptVolumes(task: Task, NodeID: string): Mount[] {
@@ -215,7 +214,7 @@ export class VolumePlacement {
   }
 
   #dataOf(serviceName: string, source: string): readonly ReplicaData[] {
-    this.#dataByUse ??= groupBy(this.#currentData(), (data) => `${data.source}/${data.replica.serviceName}`);
+    this.#dataByUse ??= Map.groupBy(this.#currentData(), (data) => `${data.source}/${data.replica.serviceName}`);
     return this.#dataByUse.get(`${source}/${serviceName}`) ?? [];
   }
 

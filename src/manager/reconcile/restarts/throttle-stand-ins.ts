@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import { endOfSilence, isInEffect, silencePeriod_ms } from '../../../model/node/mass-silence.js';
 import { massSilenceLabels } from '../../../model/node/mass-silence-labels.js';
 import { explained, reason } from '../../../model/reasons/reasons.js';
@@ -25,7 +24,7 @@ export function throttleStandIns(reconciler: ServiceReconciler): void {
     const lost = slot.ended.find((task) => awaitsItsNode(slot, task));
     const silence = lost && context.silenced.silenceOfStateless(lost);
     if (silence === undefined) continue;
-    const { since, step_ms, end, why } = getOrAdd(throttles, silence, () => throttleOf(context, silence));
+    const { since, step_ms, end, why } = throttles.getOrInsertComputed(silence, () => throttleOf(context, silence));
     const dueAt = Math.min(since + step_ms * stepOf(reconciler, slot), end);
     if (dueAt <= now) continue;
     reconciler.wakeAt(dueAt);

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import type { Explanation } from '../../../model/reasons/reasons.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Task } from '../../../model/types.js';
@@ -67,7 +66,7 @@ export function groupBySlot(
     }
     const nodeID = task.NodeID || task.TargetNodeID;
     const key = global ? nodeID : String(task.Slot);
-    const slot = getOrAdd(slots, key, () => new Slot(key, task.Slot, global ? nodeID : ''));
+    const slot = slots.getOrInsertComputed(key, () => new Slot(key, task.Slot, global ? nodeID : ''));
     if (isDesiredUp(task) || isFailedJobTask(task)) slot.live.push(task);
     else if (mayStillRun(task, nodes)) slot.stopping.push(task);
     else slot.ended.push(task);

@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../model/collections.js';
 import type { Service, Task } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { ClusterNodes } from '../placement/cluster-nodes.js';
@@ -18,7 +17,7 @@ export class CurrentTasks {
 
   has(service: Service, task: Task): boolean {
     if (task.Spec === null) return false;
-    const match = getOrAdd(this.#matches, service.ID, () => {
+    const match = this.#matches.getOrInsertComputed(service.ID, () => {
       const template = taskTemplateOf(service, this.#view.cluster()?.Spec?.TaskDefaults?.LogDriver ?? null);
       return new SpecMatch(service, template, this.#nodes);
     });

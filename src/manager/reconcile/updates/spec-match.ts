@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { getOrAdd } from '../../../model/collections.js';
 import { constraintMatcher } from '../../../model/node/constraints.js';
 import { comparableTaskSpec } from '../../../model/service/comparable-spec.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
@@ -55,7 +54,7 @@ export class SpecMatch {
   }
 
   #differenceOf(task: Task): Difference {
-    return getOrAdd(this.#differences, task.SpecVersion, () =>
+    return this.#differences.getOrInsertComputed(task.SpecVersion, () =>
       differenceBetween(task.Spec!, this.#template, this.#service.Spec?.TaskTemplate?.LogDriver == null),
     );
   }
@@ -63,11 +62,11 @@ export class SpecMatch {
   #satisfies(spec: TaskSpec | null, task: Task): boolean {
     const constraints = spec?.Placement?.Constraints ?? [];
     if (spec === null || constraints.length === 0) return true;
-    const matcher = getOrAdd(this.#matchers, spec, () => ({
+    const matcher = this.#matchers.getOrInsertComputed(spec, () => ({
       matches: constraintMatcher(constraints),
       known: new Map(),
     }));
-    return getOrAdd(matcher.known, task.NodeID, () => {
+    return matcher.known.getOrInsertComputed(task.NodeID, () => {
       const node = this.#nodes.get(task.NodeID);
       return node === undefined || matcher.matches(node);
     });

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { SerialQueue } from '../../../model/async/serial-queue.js';
-import { groupBy } from '../../../model/collections.js';
 import { messageOf } from '../../../model/errors.js';
 import type { Runtime } from '../../../model/runtime.js';
 import type { UnusedImagesResponse } from '../../../model/types.js';
@@ -190,7 +189,7 @@ export class UnusedImages {
     const planned = survey.expiry === 'all' ? planImageRemovals(survey, 'all', (name) => survey.unused.has(name)) : [];
     const removals = new Map(planned.map((one) => [one.image.id, one]));
     const unused = survey.pulled.filter(({ id }) => removals.get(id)?.deletes);
-    const byRepository = [...groupBy(unused, ({ repositories }) => repositories[0]).values()];
+    const byRepository = [...Map.groupBy(unused, ({ repositories }) => repositories[0]).values()];
     const surplus = byRepository.flatMap((pulls) => pulls.slice(0, -waitingPulls_max));
     return this.remove({ images: surplus.map(({ id }) => removals.get(id)!), buildCache: [] });
   }

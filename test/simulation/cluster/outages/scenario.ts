@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { getOrAdd } from '../../../../src/model/collections.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { ServiceSpecInit, Task, TaskSpecInit } from '../../../../src/model/types.js';
@@ -135,7 +134,7 @@ class OutagesScenario extends ScriptedScenario {
   protected check(view: View): void {
     for (const { ID, Name } of [...view.list('Task')].filter(isServing)) {
       assert.ok(!this.dead.some((task) => task.ID === ID), `${Name} is adopted, though it has ended`);
-      const ran = getOrAdd(this.ran, Name, () => new Set()).add(ID);
+      const ran = this.ran.getOrInsertComputed(Name, () => new Set()).add(ID);
       assert.ok(ran.size <= 2, `${Name} is replaced twice`);
     }
   }

@@ -1,5 +1,3 @@
-import { getOrAdd } from '../../../../model/collections.js';
-
 /** The token buckets of all rate limits of a proxy. A bucket is the time at which it is full again (GCRA), so a full one needs no entry. */
 export class TokenBuckets {
   size = 0;
@@ -19,7 +17,7 @@ export class TokenBuckets {
     if (known === undefined && ++this.size > this.size_max) this.makeRoom(now_ms);
     // A copy, since a part of a header would keep all of it in memory.
     const key = known === undefined ? Buffer.from(source).toString() : source;
-    getOrAdd(this.limits, limit, () => new Map<string, number>()).set(key, fullAt_ms + interval_ms);
+    this.limits.getOrInsertComputed(limit, () => new Map<string, number>()).set(key, fullAt_ms + interval_ms);
     return 0;
   }
 

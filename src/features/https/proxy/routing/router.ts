@@ -1,4 +1,3 @@
-import { getOrAdd } from '../../../../model/collections.js';
 import type { HttpRoute } from '../../../../model/types.js';
 import { isWildcard, wildcardOf } from '../../routes/host-names.js';
 import { TextTooLong } from './linear-pattern.js';
@@ -73,7 +72,7 @@ export class HostRouter {
     this.byName = new Map();
     this.byWildcard = new Map();
     for (const candidate of [...this.compiled.values()].flat().sort((a, b) => (precedes(a, b) ? -1 : 1)))
-      getOrAdd(isWildcard(candidate.host) ? this.byWildcard : this.byName, candidate.host, () => []).push(candidate);
+      (isWildcard(candidate.host) ? this.byWildcard : this.byName).getOrInsert(candidate.host, []).push(candidate);
     this.forAnyHost = this.byName.get('');
   }
 

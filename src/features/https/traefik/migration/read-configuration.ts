@@ -1,5 +1,4 @@
 import { type KeyPair, readKeyPair } from '../../../../model/certificates/key-pair.js';
-import { getOrAdd } from '../../../../model/collections.js';
 import { messageOf, ShoalError } from '../../../../model/errors.js';
 import { dockerFunctions, Template } from '../../../../template/index.js';
 import { readPasswordFile } from '../../routes/password-lines.js';
@@ -105,7 +104,7 @@ function spellingCheck(options: Map<string, string>): (name: string, written: st
   const spellings = new Map<string, string>();
   return (name, written) => {
     if (definitionName.exec(name)?.[0] !== name || certificateOption.test(name)) return;
-    const first = getOrAdd(spellings, name, () => written);
+    const first = spellings.getOrInsertComputed(name, () => written);
     if (first === written) return;
     if (!name.startsWith('http.routers.'))
       for (const key of options.keys()) if (key.startsWith(`${name}.`)) options.delete(key);

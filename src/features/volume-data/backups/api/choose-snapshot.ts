@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { groupBy } from '../../../../model/collections.js';
 import { ShoalError } from '../../../../model/errors.js';
 import type { BackupSnapshot } from '../../../../model/types.js';
 import { shortTime } from '../../../../model/wording.js';
@@ -46,7 +45,7 @@ export function chooseSnapshot(
 }
 
 const newestOfEachSeries = (snapshots: readonly BackupSnapshot[]) =>
-  [...groupBy(snapshots, ({ Series }) => Series).values()].map((series) => series.at(-1)!);
+  [...Map.groupBy(snapshots, ({ Series }) => Series).values()].map((series) => series.at(-1)!);
 
 /**
  * Without those of other replicas, and older ones from when the group had other volumes. Those of other clusters stay: a new cluster may have backed up an empty
