@@ -104,7 +104,7 @@ describe('a cluster on public addresses that 0.5.0 ran in clear text, and whose 
   it('serves through the upgrade, and encrypts by itself once the worker can', async () => {
     const [first, second] = lab().hosts as [Host, Host];
     const install = await uninstallWireGuard(second);
-    await shoalOutput(first, 'swarm', 'init', '--defaults=0.4', relaxedHeartbeat);
+    await onHost(first, `shoal swarm init --defaults=0.4 ${relaxedHeartbeat}`);
     await shoalOutput(second, ...(await joinArguments(first)));
     const create = 'service create --no-resolve-image --name web --mode global -p 8080:80 shoal/web:1';
     await shoalOutput(first, ...create.split(' '));
@@ -112,11 +112,10 @@ describe('a cluster on public addresses that 0.5.0 ran in clear text, and whose 
     let errors: object;
     try {
       for (const host of lab().hosts) await upgrade(host);
-      await eventually(
-        async () => /node2 cannot use WireGuard/.test((await shoal(first, 'status')).stdout),
-        'status names the worker',
-        60_000,
-      );
+      await eventually(async () => {
+        const { stdout } = await shoal(first, 'status');
+        return /node2 cannot use WireGuard/.test(stdout) ? undefined : stdout;
+      }, 60_000);
       assert.equal(await encryptionPhase(first), 'checking');
       await install();
       await eventually(async () => (await encryptionPhase(first)) === 'on', 'encryption is on', 90_000);

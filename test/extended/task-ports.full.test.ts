@@ -99,7 +99,7 @@ describe('the ports of tasks that 0.5.0 started with the defaults of 0.3', funct
 
   before(async () => {
     [first, second] = lab().hosts as [Host, Host];
-    await shoalOutput(first, 'swarm', 'init', '--defaults=0.3', relaxedHeartbeat);
+    assert.equal((await first.exec(['shoal', 'swarm', 'init', '--defaults=0.3', relaxedHeartbeat])).code, 0);
     const token = await dockerOutput(first, 'swarm', 'join-token', '-q', 'worker');
     await shoalOutput(second, 'swarm', 'join', '--token', token, first.address);
     const create = 'service create -d --no-resolve-image --name=web --mode=global -p8080:80 -p8080:80/udp';

@@ -4,4 +4,4 @@ const nodesWithoutReports_max = 64;
 /** Names, digests and IDs in the report of a node's images. A node that has more sends none. */
 export const reportedImages_max = 1_000;
 
-export const usesImageReports = (nodes: number, _cluster?: unknown): boolean => nodes > nodesWithoutReports_max;
+export const usesImageReports = (nodes: number): boolean => nodes > nodesWithoutReports_max;

@@ -1,6 +1,6 @@
 import { messageOf } from '../../model/errors.js';
-import type { LimitationCode } from '../../model/node/limitations.js';
 import { lastResortSubnet } from '../../model/network/tunnel-subnet.js';
+import type { LimitationCode } from '../../model/node/limitations.js';
 import type { Route } from '../../model/types.js';
 import { type KernelTools, UnfinishedCommand } from '../tools/kernel-tools.js';
 import { renderRuleset } from '../tools/nft-ruleset.js';

@@ -10,14 +10,14 @@ import { logLines } from '../log-lines.js';
 import { ManualClock, settled } from '../manual-clock.js';
 
 /** Node N is `nN`, at 192.0.2.N, and at 246.196.0.N in the tunnel. */
-export const peersUpTo = (count: number, { hasClusterAddress } = { hasClusterAddress: true }) =>
+export const peersUpTo = (count: number) =>
   Array.from({ length: count }, (_, at) =>
     complete('NetworkPeer', {
       ID: `n${at + 1}`,
       Number: at + 1,
       Address: `192.0.2.${at + 1}`,
       TunnelSubnets: ['246.196.0.0/14'],
-      ...(hasClusterAddress && { ClusterAddress: `192.0.2.${at + 1}:2377` }),
+      ClusterAddress: `192.0.2.${at + 1}:2377`,
     }),
   );
 

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
-import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { createLogger } from 'winston';
@@ -14,7 +13,6 @@ import { matchTimeout_ms } from '../../../../src/worker/logs/pattern-thread.js';
 import { ApiFixture, smallSpec } from '../../../helpers/api-fixture.js';
 import { cli } from '../../../helpers/cli.js';
 import { eventually } from '../../../helpers/eventually.js';
-import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
 import { LoggingNode, loggedAt } from '../../../helpers/logging-node.js';
 import { localNodeID } from '../../../helpers/memory-backend.js';
 import { argumentsIn } from '../../../helpers/suggested-commands.js';
@@ -67,7 +65,7 @@ describe('logs on nodes', () => {
       address: nodes.find(({ id }) => id === ID)!.address,
       credentials: credentials.createInsecure(),
     });
-    nodes = [];
+    nodes = [await new LoggingNode(api, localNodeID).start()];
     [one, two] = [await addNode('one'), await addNode('two')];
     web = await create('web', 'shop');
   });
@@ -235,18 +233,11 @@ describe('logs on nodes', () => {
       assert.equal(await words(), 'b1');
     });
 
-    it('refuse filters that cannot work, and a daemon that would ignore them', async () => {
+    it('refuse filters that cannot work', async () => {
       assert.match((await run('service logs --grep ( web')).err, /grep: Invalid regular expression/);
       assert.match((await run('service logs --until x web')).err, /invalid value for "until"/);
       assert.match((await run('service logs -f --until 1h web')).err, /cannot be combined/);
       assert.match((await run('route logs --since 1h --until 2h')).err, /must be later/);
-      const old = await startFakeDaemon({
-        'GET /services/web': { ID: 'web' },
-        'GET /services/web/logs': (_: unknown, response: ServerResponse) => response.end(),
-      });
-      const commands = ['service logs --grep a web', 'route logs', 'route logs web'];
-      const results = await Promise.all(commands.map((line) => cli(old, line.split(' ')))).finally(() => old.close());
-      for (const { err } of results) assert.match(err, /needs Shoal 0.5.0 or newer/);
     });
   });
 

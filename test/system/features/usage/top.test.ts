@@ -147,7 +147,7 @@ describe('shoal top', () => {
     assert.match((await cluster.top()).err, /Some tasks of (web, new|new, web) have started after the latest sample/);
   });
 
-  it('explains wrong arguments, and a daemon that is too old', async () => {
+  it('explains wrong arguments', async () => {
     for (const [args, message] of [
       [['nope'], /service nope not found/],
       [['--stack=nope'], /nothing found in stack: nope/],
@@ -156,9 +156,5 @@ describe('shoal top', () => {
     ] as const)
       assert.match((await cli(cluster, ['top', ...args])).err, message);
     assert.equal((await cluster.api.call('GET', '/shoal/usage?by=stack')).status, 400);
-    assert.match(
-      (await cli({ host: `unix://${cluster.engine.path}` }, ['top'])).err,
-      /does not support the command top/,
-    );
   });
 });

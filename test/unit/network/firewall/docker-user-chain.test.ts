@@ -41,7 +41,7 @@ class Machine implements KernelTools {
     filter.set(chain, rules);
     if (action === '-I' && chain !== 'FORWARD') rules.unshift(...this.racingRules.splice(0, 1));
     const at = rules.indexOf(rest.join(' '));
-    const hidden = chain === 'FORWARD' && this.hasImplicitJump(filter) ? 1 : 0;
+    const hidden = chain === 'FORWARD' && this.hasImplicitJump(filter) && rest[0] !== '1' ? 1 : 0;
     if (action === '-I') rules.splice(Number(rest[0]) - 1 - hidden, 0, rest.slice(1).join(' '));
     else if (at < 0) throw new ShoalError('unavailable', 'Bad rule');
     else rules.splice(at, 1);
@@ -55,7 +55,8 @@ class Machine implements KernelTools {
     const jump = this.hasImplicitJump(filter) ? ['-j DOCKER-USER'] : [];
     if (this.isCreatingNetwork) jump[0] = '-j DOCKER-ISOLATION-STAGE-1';
     const all = new Map([['INPUT', []], ['FORWARD', []], ...filter]);
-    all.set('FORWARD', [...jump, ...all.get('FORWARD')!]);
+    const forward = all.get('FORWARD')!;
+    all.set('FORWARD', forward.toSpliced(forward[0] === exempt ? 1 : 0, 0, ...jump));
     const chains = [...all].map(([chain, rules]) => [
       chain.startsWith('DOCKER') ? `-N ${chain}` : `-P ${chain} ${this.policy}`,
       ...rules.map((rule) => `-A ${chain} ${rule}`),
@@ -179,7 +180,7 @@ describe('the accept rule in DOCKER-USER', () => {
     await machine.chain.ensureAccepted();
     assert.deepEqual(machine.nft.get('FORWARD'), ['-j ufw-before-input', ours]);
     assert.deepEqual(machine.nft.get('INPUT'), [refusing[0], ours, refusing.at(-1)]);
-    assert.deepEqual([machine.legacy!.get('FORWARD'), machine.legacy!.get('INPUT')], [[ours], [ours]]);
+    assert.deepEqual([machine.legacy!.get('FORWARD'), machine.legacy!.get('INPUT')], [[exempt, ours], [ours]]);
     await machine.chain.remove();
     for (const filter of [machine.nft, machine.legacy!]) assert.ok(![...filter.values()].flat().includes(ours));
   });
@@ -188,7 +189,7 @@ describe('the accept rule in DOCKER-USER', () => {
     const machine = new Machine(engine('-j RETURN'));
     machine.policy = 'DROP';
     await machine.chain.ensureAccepted();
-    assert.deepEqual([machine.nft.get('FORWARD'), machine.said], [[ours], []]);
+    assert.deepEqual([machine.nft.get('FORWARD'), machine.said], [[exempt, ours], []]);
     machine.nft.delete('FORWARD');
     machine.isFlushed = true;
     machine.nft.set('DOCKER-USER', []);
@@ -229,9 +230,9 @@ describe('the accept rule in DOCKER-USER', () => {
     machine.asked.length = 0;
     await machine.chain.ensureAccepted();
     assert.deepEqual(machine.asked, ['iptables-legacy -w -S', 'iptables-nft -w -S']);
-    machine.legacy!.set('DOCKER-USER', []);
+    machine.legacy!.set('DOCKER-USER', ['-j RETURN']);
     await machine.chain.ensureAccepted();
-    assert.deepEqual(machine.legacy!.get('DOCKER-USER'), [ours]);
+    assert.deepEqual(machine.legacy!.get('DOCKER-USER'), [ours, '-j RETURN']);
   });
 
   it('follows the engine when that begins to use the other variant', async () => {

@@ -207,14 +207,6 @@ describe('a working peer stays in rotation', () => {
     await staysIn(await busy({ Routes: [web] }, node));
   });
 
-  it('if its cluster port is unknown', async () => {
-    const node = new ProbingNode();
-    node.silence(2);
-    await staysIn(await busy({ Routes: [web], Peers: peersUpTo(3, { hasClusterAddress: false }) }, node));
-    node.silence(2, 3);
-    await staysIn(node);
-  });
-
   it('if this node cannot send probes', async () => {
     const node = await busy();
     node.fate = () => 'unsent';

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { silentNode } from '../../../../../src/manager/dispatcher/reports/node-state.js';
 import { Idleness } from '../../../../../src/manager/dispatcher/draining/idleness.js';
 import { TestCluster, type TestManager, type TestNode } from '../../../../helpers/manager/dispatcher-cluster.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
@@ -118,8 +119,7 @@ describe('idle managers', () => {
     await fallIdle();
     two.deliverReport = () => undefined;
     await cluster.pass(3_000);
-    const Status = { State: 'down' as const, Message: 'heartbeat failure' };
-    await cluster.commit([{ Action: 'observe', Node: { ID: two.nodeID, Status } }]);
+    await cluster.commit([{ Action: 'observe', Node: { ID: two.nodeID, Status: silentNode } }]);
     await stopTask();
     await cluster.pass(500);
     await cluster.until(() => owner.desired.a === 'shutdown');

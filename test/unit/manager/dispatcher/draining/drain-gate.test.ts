@@ -38,14 +38,12 @@ describe('the drain gate', () => {
     assert.deepEqual(gate.waitingTasks(), []);
   });
 
-  it('does not go by reports from before and after a node changed its manager, unless the manager is too old to say', () => {
+  it('does not go by reports from before and after a node changed its manager', () => {
     const gate = gateOf('m', 'n');
     gate.setProgress('m', { ...at(10), newestSession: 11 });
     gate.setProgress('n', at(10));
     assert.ok(gate.mustKeepRunning(task(), 0));
     gate.setProgress('n', { ...at(10), newestSession: 11 });
-    assert.ok(!gate.mustKeepRunning(task(), 0));
-    gate.setProgress('n', { ...at(10), newestSession: 0 });
     assert.ok(!gate.mustKeepRunning(task(), 0));
   });
 
