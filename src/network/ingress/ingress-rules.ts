@@ -41,7 +41,7 @@ import { startupGraceElements } from './transitions/startup-grace.js';
 //     arriving      marks connections from the tunnel with the number of the node that they came through
 //     prerouting    marks those that bypass the tunnel; then map `inside` (or `inside_tunnel`) sets the destination to the container (local-dnat.ts)
 //                   So it does at the node's own address (`unbound_ports`), but only for other nodes: some have no tunnel.
-//                   Where the engine has bound such a port (`bound_ports`), `arriving` has dropped all other clients
+//                   Where the engine has bound such a port (`engine_ports`), `arriving` has dropped all other clients
 //     arriving, answering   send replies back through the node with that number (reply-routing.ts)
 //   While endpoints change
 //     starting, ending      startup grace, and closing of kept HTTP connections (transitions/)
@@ -66,7 +66,7 @@ export interface IngressConfig {
   isReceiveOnly?: boolean;
   /** Set `shadowed`. */
   shadowed?: ShadowedPorts;
-  /** Set `bound_ports`. */
+  /** Set `engine_ports`. */
   boundPorts?: BoundPorts;
   /** Destinations that recently came into rotation, from `StartupGrace`. */
   starting: ReadonlySet<string>;
@@ -121,7 +121,7 @@ export function ingressElements(ingress: IngressConfig, nodes: PeerView) {
     inside_tunnel: mapOf(containerByPort, ingress.tunnelOnlyDnat ?? new Map<string, string>()),
     unbound_ports: setOf('inet_proto . inet_service', unboundPorts(ingress)),
     shadowed: setOf('ipv4_addr . inet_proto . inet_service', portsAtAddresses(ingress.shadowed ?? [])),
-    bound_ports: setOf('ipv4_addr . inet_proto . inet_service', boundPorts(ingress)),
+    engine_ports: setOf('ipv4_addr . inet_proto . inet_service', boundPorts(ingress)),
     /** For packets from the tunnel: connection mark by MAC address of the sending node. */
     marks: mapOf(
       'type ether_addr : mark',
@@ -276,7 +276,7 @@ export function ingressChains(
   const unbound = `fib daddr type local meta l4proto . th dport @unbound_ports ct mark set ${formatMark(acceptMark + (self?.Number ?? 0))} ${toContainer} @inside`;
   // Before any NAT, so that it holds for the engine's rules and for its docker-proxy alike.
   const outsiders = requiresEncryption(self) ? 'iifname != "lo"' : 'iifname != "lo" ip saddr != @nodes';
-  const closeBound = `ct state new ip daddr . meta l4proto . th dport @bound_ports ${outsiders} drop`;
+  const closeBound = `ct state new ip daddr . meta l4proto . th dport @engine_ports ${outsiders} drop`;
   return {
     /** One client may reach one task through two nodes from the same port: a zone of connection tracking for each node keeps them apart. */
     apart: {

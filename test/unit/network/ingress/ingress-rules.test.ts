@@ -91,7 +91,7 @@ describe('published ports in the kernel', () => {
     const boundPorts = new Map(['tcp/32768', 'udp/32769'].map((port) => [port, '192.168.0.1']));
     const shadowed = new Map([['udp/32769', '192.168.0.1']]);
     const { sets } = ipv4Ruleset(items, 'node1', [], ingress([web], { boundPorts, shadowed }));
-    assert.deepEqual([...sets.get('bound_ports')!.elements.keys()], ['192.168.0.1 . tcp . 32768']);
+    assert.deepEqual([...sets.get('engine_ports')!.elements.keys()], ['192.168.0.1 . tcp . 32768']);
   });
 
   it('lead to a node’s own address where something else on this host uses its tunnel address', () => {
