@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Shoal API
-  version: 0.5.0
+  version: 0.6.0
   description: |-
     The endpoints that Shoal adds to the Docker Engine API. Generated from the code by `npm run docs`.
 
@@ -35,7 +35,7 @@ tags:
   - name: Deployments from git
   - name: Volumes
   - name: Volume backups
-  - name: Settings and defaults
+  - name: Settings
   - name: Access tokens and sessions
   - name: Cluster backup and restore
   - name: Migration from Docker Swarm
@@ -3539,8 +3539,8 @@ paths:
     get:
       operationId: listSettings
       tags:
-        - Settings and defaults
-      summary: List the settings that depend on the defaults version
+        - Settings
+      summary: List the cluster settings, with their values and defaults
       description: "Required role: admin."
       x-required-role: admin
       responses:
@@ -3550,47 +3550,6 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/ClusterSettings"
-        "401":
-          $ref: "#/components/responses/Unauthorized"
-        "403":
-          $ref: "#/components/responses/Forbidden"
-        default:
-          $ref: "#/components/responses/Error"
-  /shoal/settings/plan:
-    post:
-      operationId: planSettings
-      tags:
-        - Settings and defaults
-      summary: Preview a change of the defaults version
-      description: "Changes nothing. It takes the body of `POST /swarm/update`, which applies the change. Required role: admin."
-      x-required-role: admin
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              properties:
-                Defaults:
-                  type: string
-                  description: A defaults version, or `latest`
-                Labels:
-                  type: object
-                  additionalProperties:
-                    type: string
-                  description: All labels of the cluster after the change
-                Confirm:
-                  type: array
-                  items:
-                    type: string
-                    description: Name of a setting
-      responses:
-        "200":
-          description: Success
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/SettingsPlan"
         "401":
           $ref: "#/components/responses/Unauthorized"
         "403":
@@ -4528,23 +4487,6 @@ paths:
                 $ref: "#/components/schemas/Error"
         default:
           $ref: "#/components/responses/Error"
-  /shoal/command:
-    post:
-      operationId: declineCommand
-      tags:
-        - Upgrades
-      summary: Tell the CLI of 0.2.0 to run its command itself
-      description: "Exists only for compatibility. Required role: admin."
-      x-required-role: admin
-      responses:
-        "204":
-          description: Success
-        "401":
-          $ref: "#/components/responses/Unauthorized"
-        "403":
-          $ref: "#/components/responses/Forbidden"
-        default:
-          $ref: "#/components/responses/Error"
 components:
   securitySchemes:
     token:
@@ -5000,7 +4942,7 @@ components:
           type: number
         stack:
           type: string
-          description: The object's stack, or ''. Determines who may see the event. Absent in events of nodes and of earlier versions.
+          description: The object's stack, or ''. Determines who may see the event. Absent in events of nodes, and where it was not recorded.
         changed:
           type: array
           description: "The fields that an update has changed, without their values: `TaskTemplate.ContainerSpec.Env`."
@@ -5018,52 +4960,12 @@ components:
     ClusterSettings:
       type: object
       properties:
-        Defaults:
-          type: string
-          description: The cluster's defaults version.
-        Latest:
-          type: string
         Settings:
           type: array
           items:
             $ref: "#/components/schemas/Setting"
-        Kept:
-          type: array
-          items:
-            $ref: "#/components/schemas/KeptSetting"
-        Restarts:
-          type: array
-          description: The progress of the latest change of the defaults.
-          items:
-            type: object
-            properties:
-              ServiceID:
-                type: string
-              Service:
-                type: string
-              State:
-                type: string
-                description: pending | restarting | done | skipped | failed
-                enum:
-                  - done
-                  - failed
-                  - pending
-                  - restarting
-                  - skipped
-              Message:
-                type: string
-                description: why it was skipped or has failed
-            required:
-              - ServiceID
-              - Service
-              - State
-              - Message
       required:
-        - Defaults
-        - Latest
         - Settings
-        - Kept
-        - Restarts
     ClusterStatus:
       type: object
       properties:
@@ -6454,24 +6356,6 @@ components:
           type: integer
           format: int64
           description: "0: the default"
-    KeptSetting:
-      type: object
-      properties:
-        Name:
-          type: string
-        Value:
-          type: string
-        Service:
-          type: string
-          description: "by name, so that it outlasts a removal of the stack; '': the whole cluster"
-        Reason:
-          type: string
-          description: whole sentences, with the way forward
-      required:
-        - Name
-        - Value
-        - Service
-        - Reason
     KeptVolumes:
       type: object
       properties:
@@ -8215,7 +8099,7 @@ components:
               - At
         Outdated:
           type: number
-          description: Tasks of an earlier spec that still serve. Daemons before 0.4.0 do not count them.
+          description: Tasks of an earlier spec that still serve.
         Active:
           type: object
           properties:
@@ -8349,7 +8233,7 @@ components:
                       description: total number of nodes that the reason applies to
         Release:
           $ref: "#/components/schemas/ReleaseProgress"
-          description: "Present where releases are verified: a command that leaves the service unfinished has then failed."
+          description: "Present for a release, and for the services of a stack: a command that leaves the service unfinished has then failed."
       required:
         - ID
         - Name
@@ -8654,7 +8538,7 @@ components:
           description: Present while the update is waiting for canaries.
         lastChange:
           $ref: "#/components/schemas/UserChange"
-          description: The last change by a user; unknown if it was made before 0.3.0.
+          description: The last change by a user, if one is recorded.
       required:
         - id
         - version
@@ -8750,119 +8634,24 @@ components:
       properties:
         Name:
           type: string
+          description: Also the name of its flag of `swarm update`.
         Value:
           type: string
         Source:
           type: string
-          description: "`flag`: a flag or label overrides the default. `kept`: an earlier value was left in effect."
           enum:
             - default
             - flag
-            - kept
-        Flag:
+        Default:
           type: string
-          description: The flag that overrides it, without dashes; '' if there is none.
-        Latest:
-          type: string
-          description: The newest default.
         Effect:
           type: string
-          description: What the newest default does.
       required:
         - Name
         - Value
         - Source
-        - Flag
-        - Latest
+        - Default
         - Effect
-    SettingChange:
-      type: object
-      properties:
-        Name:
-          type: string
-        Before:
-          type: string
-        After:
-          type: string
-        Effect:
-          type: string
-          description: "'' unless it changes to or from the newest default."
-        Services:
-          type: array
-          description: The services that it concerns in particular.
-          items:
-            type: string
-      required:
-        - Name
-        - Before
-        - After
-        - Effect
-        - Services
-    SettingsPlan:
-      type: object
-      properties:
-        From:
-          type: string
-          description: The defaults version before and after.
-        To:
-          type: string
-        Changes:
-          type: array
-          items:
-            $ref: "#/components/schemas/SettingChange"
-        Kept:
-          type: array
-          items:
-            $ref: "#/components/schemas/KeptSetting"
-        Unconfirmed:
-          type: array
-          description: The settings among `Kept` that only wait for the owner to confirm their preparation.
-          items:
-            type: string
-        Overridden:
-          type: array
-          description: Settings whose flag keeps them from getting the default.
-          items:
-            $ref: "#/components/schemas/Setting"
-        Restarts:
-          type: array
-          items:
-            type: object
-            properties:
-              ServiceID:
-                type: string
-              Service:
-                type: string
-              State:
-                type: string
-                description: pending | restarting | done | skipped | failed
-                enum:
-                  - done
-                  - failed
-                  - pending
-                  - restarting
-                  - skipped
-              Message:
-                type: string
-                description: why it was skipped or has failed
-            required:
-              - ServiceID
-              - Service
-              - State
-              - Message
-        Warnings:
-          type: array
-          items:
-            type: string
-      required:
-        - From
-        - To
-        - Changes
-        - Kept
-        - Unconfirmed
-        - Overridden
-        - Restarts
-        - Warnings
     Shortage:
       type: object
       properties:
@@ -9091,10 +8880,10 @@ components:
             type: string
         StopsForData:
           type: boolean
-          description: whether the cluster's defaults demand consent before data is left behind
+          description: always true
         StopsForContainers:
           type: boolean
-          description: whether they refuse to leave standalone containers behind, or to go on after errors
+          description: always true
     TaskMount:
       type: object
       properties:

@@ -113,8 +113,8 @@ ${table(rowsOn('node'))}
 
 ## Cluster
 
-These settings apply to the whole cluster. Set them with the flags of \`shoal swarm init\` or \`shoal swarm update\`. Some defaults depend on the
-cluster's [defaults version](defaults.md).
+These settings apply to the whole cluster. Set them with the flags of \`shoal swarm init\` or \`shoal swarm update\`.
+[Change a cluster setting](../guide/daily-operations.md#change-a-cluster-setting) shows how to list and reset them.
 
 ${tablesByTopic(swarmTopics, rowsOn('cluster'))}
 

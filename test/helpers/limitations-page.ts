@@ -11,7 +11,7 @@ export function limitationsPage(): string {
 Generated from the code by \`npm run docs\`.
 
 A limitation is something that a node cannot do, for example because its kernel lacks a feature or a firewall blocks a port. Each node detects and reports
-its own limitations. This requires Shoal 0.4.0 or newer on the node and on all managers.
+its own limitations.
 
 ## Show the limitations of a node
 

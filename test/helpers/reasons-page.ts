@@ -47,8 +47,6 @@ In scripts, read \`Reasons\` instead of matching messages, because the wording o
 | Dry run | Each task that would wait |
 | API error | The response body; see [API error codes](#api-error-codes) |
 
-The cluster stores reasons only when all managers run Shoal 0.3.0 or newer. Nodes with an older version report no reasons.
-
 ## Format of a reason
 
 \`Reasons\` is a list with the main reason first. A secondary reason only appears after another reason, and adds detail to it. This example is from a pending task
