@@ -40,10 +40,6 @@ export class DaemonError extends CliError {
   }
 }
 
-/** Whether the daemon is too old for a request. It passes what it does not know to its engine, which is for admins only. */
-export const isUnknownToDaemon = (thrown: unknown): boolean =>
-  thrown instanceof DaemonError && [400, 403, 404].includes(thrown.status);
-
 /** The daemon is not running or refuses access. */
 export class DaemonUnreachableError extends CliError {}
 
