@@ -1,5 +1,4 @@
 import { mountedPaths, storeReport } from '../../../src/features/host-paths/stored-paths.js';
-import { isEnabled } from '../../../src/model/feature-level.js';
 import type { HostPath, OperationInit } from '../../../src/model/types.js';
 import type { View } from '../../../src/store/view.js';
 
@@ -14,7 +13,7 @@ export class HostFiles {
   /** The news of all nodes that are up. */
   reports(view: View, silentIDs: ReadonlySet<string> = new Set()): OperationInit[] {
     const paths = [...mountedPaths(view)];
-    if (paths.length === 0 || !isEnabled('host-paths', view.cluster())) return [];
+    if (paths.length === 0) return [];
     return [...view.list('Node')].flatMap(({ ID, Status }) => {
       const report = paths.map((Path) => ({ Path, Kind: 'missing' as const, ...this.#found.get(ID + Path) }));
       return Status?.State === 'ready' && !silentIDs.has(ID) ? storeReport(view, ID, report, paths) : [];

@@ -244,16 +244,16 @@ export const servicesMutants: readonly Mutant[] = [
 /** `npm run simulate:mutants -- upgrades`: of what keeps managers of two versions together. */
 export const upgradesMutants: readonly Mutant[] = [
   {
-    name: 'fields that older managers drop',
-    file: 'manager/replicated-store/raft-store.js',
-    find: 'encodeTransaction(transaction, featureLevelOf(this.#view.cluster()))',
-    replace: 'encodeTransaction(transaction)',
+    name: 'a migration that keeps the labels of removed settings',
+    file: 'migrations/steps/settings.js',
+    find: '!isRemoved(name)',
+    replace: 'true',
   },
   {
     name: 'a feature level that rises before every manager supports it',
     file: 'manager/controllers/feature-level.js',
-    find: 'Math.min(newestLevel, ...below.map(supportedLevelOf))',
-    replace: 'newestLevel',
+    find: 'below.length > 0',
+    replace: 'false',
     unitTest: 'unit/manager/controllers/feature-level.test.js',
   },
   {

@@ -70,7 +70,7 @@ export const withoutManagersMutants: readonly Mutant[] = [
   {
     name: 'local restarts that the leader does not count',
     file: 'manager/reconcile/restarts/restart-counts.js',
-    find: 'task.Status?.LocalRestarts?.Attempts ??',
+    find: 'Status?.LocalRestarts?.Attempts ??',
     replace: '',
   },
 ];
