@@ -30,7 +30,7 @@ const registryAddress = '10.99.0.100:5000';
 /** Responds on port 80 only, whatever the image exposes. */
 const onPort80 = `trap 'exit 0' TERM; httpd -f -p 80 -h /www & wait`;
 
-const stack = `services:
+const stack = (label = '') => `services:
   notes:
     image: shoal/web:1
     ports: ["8086:80"]
@@ -39,7 +39,7 @@ const stack = `services:
     image: site:1
     command: [sh, -c, "${onPort80}"]
     deploy:
-      labels: { shoal.http.host: app-site.test, shoal.http.certificate: "off" }
+      labels: { shoal.http.host: app-site.test, shoal.http.certificate: "off", ${label} }
 volumes:
   pages: {}
 `;
@@ -96,7 +96,11 @@ export function useServingCluster({ defaults, managers }: ServingCluster) {
   const backupFlags = (name: string) =>
     `--volume-backup @yearly --volume-backup-password password --volume-backup-repository ${registry.at(`restic-${name}`)}`;
   const tasksOf = (name: string) => converged(manager(), name, workloads[name]!.replicas ?? 1);
-  const deployLine = () => `stack deploy -c ${registry.at('stack.yaml')} app`;
+  /** `label`: one more for the route of the stack, as YAML. */
+  function deployLine(label?: string): string {
+    writeFileSync(registry.at('stack.yaml'), stack(label));
+    return `stack deploy -c ${registry.at('stack.yaml')} app`;
+  }
   const written: string[] = [];
 
   function targets(): RequestTarget[] {
@@ -167,7 +171,6 @@ export function useServingCluster({ defaults, managers }: ServingCluster) {
     await shoal(`secret create password ${registry.at('password')}`);
     // Every node has the directory, so a task could start without its data.
     for (const host of lab().hosts) await host.exec(['mkdir', '-p', '/srv/notes']);
-    writeFileSync(registry.at('stack.yaml'), stack);
     for (const node of ['node1', 'node2']) await shoal(`node update --availability pause ${node}`);
     await shoal(deployLine());
     for (const node of ['node1', 'node2']) await shoal(`node update --availability active ${node}`);
