@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import * as grpc from '@grpc/grpc-js';
+import { silentNode } from '../../../../../src/manager/dispatcher/reports/node-state.js';
 import { complete } from '../../../../../src/model/encoding/codec.js';
 import { serviceClient } from '../../../../../src/model/encoding/rpc.js';
 import { ShoalError } from '../../../../../src/model/errors.js';
@@ -511,7 +512,7 @@ describe('sessions of nodes with managers', () => {
     assert.deepEqual([leasing.manager, leasing.states.length], [one.nodeID, states]);
   });
 
-  it('that outlast a full disk keep node reports, drop task reports, and get all routes again', async () => {
+  it('that outlast a full disk drop the reports of that time, and get all routes again', async () => {
     const node = await cluster.connected(one);
     const { proposer } = one.member;
     const propose = proposer.propose.bind(proposer);
@@ -537,7 +538,7 @@ describe('sessions of nodes with managers', () => {
     node.session.report([{ taskID: 'a', status: status('running') }]);
     await cluster.pass(500);
     await cluster.until(() => taskState('a') !== 'assigned');
-    assert.deepEqual([taskState('a'), one.store.get('Node', node.id)?.Description?.Hostname], ['running', 'renamed']);
+    assert.deepEqual([taskState('a'), one.store.get('Node', node.id)?.Description?.Hostname], ['running', node.id]);
   });
 
   it('end when no leader is elected', async () => {
@@ -654,7 +655,7 @@ describe('sessions of nodes with managers', () => {
 
   it('are reopened by a node that was marked down by mistake', async () => {
     const node = await cluster.connected(one);
-    const Status = { ...nodeStatus(node), State: 'down' as const, Message: 'heartbeat failure' };
+    const Status = { ...nodeStatus(node), ...silentNode };
     await cluster.commit([{ Action: 'observe', Node: { ID: node.id, Status } }]);
     assert.equal(nodeStatus(node)?.State, 'down');
     await cluster.until(() => nodeStatus(node)?.State === 'ready');
