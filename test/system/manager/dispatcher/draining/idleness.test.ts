@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { silentNode } from '../../../../../src/manager/dispatcher/reports/node-state.js';
 import { Idleness } from '../../../../../src/manager/dispatcher/draining/idleness.js';
+import { silentNode } from '../../../../../src/manager/dispatcher/reports/node-state.js';
 import { TestCluster, type TestManager, type TestNode } from '../../../../helpers/manager/dispatcher-cluster.js';
 import { ManualClock } from '../../../../helpers/manual-clock.js';
 
