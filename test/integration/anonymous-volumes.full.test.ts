@@ -108,8 +108,7 @@ describe('the data in anonymous volumes, on a real engine', function () {
     await printed('volume ls --no-size', /[\da-f]{64} \(copy\)/);
   });
 
-  it('is kept by the update that asks for copies, also with the 0.4 defaults', async () => {
-    await run('swarm update --defaults 0.4 --yes');
+  it('is kept by the update that asks for copies', async () => {
     await create('old', 'app:1');
     await inTask('old', 'echo rows >/db/rows');
     assert.doesNotMatch(await said('service update -q --volume-copies 1 --env-add A=1 old'), /without the data/);

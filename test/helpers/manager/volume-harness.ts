@@ -78,20 +78,23 @@ export class VolumeHarness extends ReconcileHarness {
         const Labels = mount.VolumeOptions?.Labels ?? {};
         this.createVolume(task.NodeID, mount.Source, { ...requestedDriverOf(mount), Labels });
       }
-      this.#reportVolumes(task.NodeID);
+      this.#reportIfResponsive(task.NodeID);
     }
     super.report(task, state, more);
   }
 
   override plan(): boolean {
-    for (const { ID } of [...this.store.list('Node')]) this.#reportVolumes(ID);
+    for (const { ID } of [...this.store.list('Node')]) this.#reportIfResponsive(ID);
     const { transactions } = volumesController.plan(this.store, this.now, this.random);
     for (const transaction of transactions) this.apply(transaction);
     return super.plan() || transactions.length > 0;
   }
 
-  #reportVolumes(nodeID: string): void {
-    if (this.unresponsiveNodes.has(nodeID)) return;
+  #reportIfResponsive(nodeID: string): void {
+    if (!this.unresponsiveNodes.has(nodeID)) this.reportVolumes(nodeID);
+  }
+
+  reportVolumes(nodeID: string): void {
     const Volumes = [...this.engine(nodeID).values()];
     const report = { Volumes, Removed: this.#removed.get(nodeID) ?? [], IsIncomplete: false };
     this.#removed.delete(nodeID);

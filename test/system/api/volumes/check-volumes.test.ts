@@ -94,7 +94,6 @@ describe('a service that is compared with the volumes of the nodes', () => {
     });
 
     it('is warned where its task ran on a node that has reported nothing', async () => {
-      api.setLevel('node2', 3);
       await api.deploy(withOptions(share('//old')));
       api.addTask('shop_db', 'node2');
       await warns(
@@ -137,11 +136,6 @@ describe('a service that is compared with the volumes of the nodes', () => {
     it('is warned through an old version of the API, too', async () => {
       const { body } = await api.call('POST', '/v1.41/services/create', external());
       assert.match(body.Warnings[0], /^the external volume files/);
-    });
-
-    it('is warned of nodes that cannot tell', async () => {
-      api.setLevel('node3', 3);
-      await warns(external(['node.hostname==node3']), /was not checked, as node3 cannot report volumes/);
     });
   });
 

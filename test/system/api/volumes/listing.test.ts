@@ -172,11 +172,6 @@ describe('the volumes of the cluster', () => {
     assert.equal((await api.call('GET', '/shoal/volumes/old?usage=true')).body.Size, 2048);
   });
 
-  it('lack those of a node with an older release, and say so', async () => {
-    api.setLevel('node3', 3);
-    assert.match((await shoal('ls', '-q')).err, /^Warning: the volumes of node3 are not known before the upgrade/);
-  });
-
   it('are shown to a token for a stack only if they are the stack’s, without the names of other users', async () => {
     await api.deploy(mounting('backup', 'ops', { Source: 'shop_data' }));
     api.addTask('backup', 'node2');

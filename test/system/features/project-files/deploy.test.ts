@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { appendFileSync, renameSync, truncateSync } from 'node:fs';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { relabelledMounts } from '../../../../src/model/service/container-options/selinux-mounts.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
 import { cli } from '../../../helpers/cli.js';
@@ -181,16 +180,11 @@ describe('the relative paths of a project', function () {
     assert.deepEqual(cluster.sources(stack), { '/data': `${own}/project/data` });
   });
 
-  it("are the client's with older defaults, and such a stack keeps them without a restart", async () => {
-    const manager = cluster.daemon.manager()!;
-    const useDefaults = (version: '0.4' | '0.5') =>
-      manager.propose({
-        Operations: [{ Action: 'update', Cluster: { ...manager.view.cluster(), ...defaultsFields(version) } }],
-      });
+  it("stay the client's in a stack that was deployed without a project plan, which is not restarted", async () => {
     const files = { ...composeWith({ web: ['./data:/data', './a.conf:/a:ro'] }), 'a.conf': 'a' };
     const first = newProject(files);
-    await useDefaults('0.4');
-    await deploy(first).finally(() => useDefaults('0.5'));
+    await deploy(newProject({ ...composeWith({ web: [`${first.path}/data:/data`, `${first.path}/a.conf:/a:ro`] }) }));
+    assert.equal(cluster.daemon.manager()!.view.get('StackProject', stack), undefined);
     const { TaskTemplate } = spec('web');
     await deploy(newProject(files));
     assert.deepEqual([spec('web').TaskTemplate, cluster.sources(stack)['/data']], [TaskTemplate, `${first.path}/data`]);

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { backupCheckController } from '../../../../src/features/volume-data/backups/verification/controller.js';
 import { damagedRepositoryText } from '../../../../src/features/volume-data/machine/backup-machine.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { seededRandom } from '../../../../src/model/random.js';
 import { splitWords } from '../../../../src/model/shell-words.js';
 import type { Problem } from '../../../../src/model/status/report.js';
@@ -93,8 +92,8 @@ describe('verification of backups', () => {
     assert.deepEqual(works(), []);
   });
 
-  it('schedules no check in a cluster that 0.3.0 has created, until its owner asks', async () => {
-    changeCluster(defaultsFields('0.3'));
+  it('schedules no check while they are off, until the owner asks', async () => {
+    await api.shoal('swarm update --backup-check off');
     lead(week_ms);
     assert.deepEqual(works(), []);
     await api.shoal('swarm update --backup-check @weekly');
@@ -248,25 +247,6 @@ describe('verification of backups', () => {
     const { code } = await api.shoalWithSteps('volume verify shop_db', [() => lead(), (interrupt) => interrupt()]);
     lead();
     assert.deepEqual([code, works(), api.staged, await codes(), await metric('verified')], [130, [], [], [], 0]);
-  });
-
-  it('orders no test restore from a node of 0.3.0', async () => {
-    changeNode2({ Description: { Hostname: 'node2', Engine: { Labels: { 'shoal.feature-level': '4' } } } });
-    const { err: stderr } = await api.shoalWithSteps('volume verify shop_data', [() => lead()]);
-    assert.match(stderr, /node2 needs Shoal 0\.4\.0 or newer/);
-  });
-
-  it('lets a node of 0.3.0 neither remove recent snapshots nor save into a damaged repository', async () => {
-    changeNode2({ Description: { Hostname: 'node2', Engine: { Labels: { 'shoal.feature-level': '4' } } } });
-    await api.shoal('volume backup -d --keep last=1 shop_data');
-    lead();
-    assert.deepEqual({ ...api.works[0]!.Backup!.Keep }, {});
-    api.reportBackup();
-    assert.match(api.records[0]!.LastGood!.Error, /not removed: node2 needs Shoal 0\.4\.0/);
-    lead(week_ms);
-    report({ Damage: 'pack 12: does not exist' });
-    await backUp();
-    assert.match(api.records[0]!.Last!.Error, /^the repository is damaged/);
   });
 
   it('refuses malformed schedules', async () => {

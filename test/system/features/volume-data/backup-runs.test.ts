@@ -213,8 +213,7 @@ describe('the leader, with backups of volumes,', () => {
     assert.deepEqual([api.records.map(({ NextAt }) => NextAt), api.works], [[''], []]);
   });
 
-  it('stops when the labels are removed, and forgets the record after a month with the defaults of 0.3', async () => {
-    api.backend.useDefaults('0.3');
+  it('stops when the labels are removed, and forgets the record after a month ', async () => {
     await begin();
     api.reportBackup();
     await api.label({});

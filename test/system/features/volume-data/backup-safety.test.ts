@@ -6,7 +6,6 @@ import { dirname, join } from 'node:path';
 import { backupsBeforeChange } from '../../../../src/features/volume-data/backups/before-change.js';
 import { verificationLabels } from '../../../../src/features/volume-data/backups/verification/labels.js';
 import { trimCaches } from '../../../../src/features/volume-data/restic/program/cache.js';
-import { newestDefaults } from '../../../../src/model/defaults/versions.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { commandIn } from '../../../helpers/suggested-commands.js';
 
@@ -97,8 +96,8 @@ describe('backup runs', () => {
     assert.equal(api.works[0]!.Backup!.RestoredSnapshotID, '1'.repeat(64));
   });
 
-  it('without a time limit take turns, leave their command running, and are not retried, as in 0.3.0', async () => {
-    api.backend.useDefaults('0.3');
+  it('without a time limit take turns, and leave their command running', async () => {
+    await api.shoal('swarm update --volume-backup-timeout 0s');
     await api.addService('shop_files', 'shop', 'shop_uploads');
     await api.label(backupLabelsOf(), 'shop_files');
     await begin();
@@ -108,22 +107,13 @@ describe('backup runs', () => {
       api.works.map(({ Backup }) => Backup!.StopsCommand),
       [false],
     );
-    api.reportBackup({ State: 'failed' });
-    api.reportBackup();
-    assert.equal(api.lead()! - api.now, 23 * hour_ms);
   });
 
-  for (const [defaults, isRetried] of [
-    ['0.4', false],
-    ['0.5', true],
-  ] as const) {
-    it(`with a timeout of 0s are ${isRetried ? '' : 'not '}retried with the defaults of ${defaults}`, async () => {
-      api.backend.useDefaults(defaults);
-      await begin({ timeout: '0s' });
-      api.reportBackup({ State: 'failed' });
-      assert.equal(api.lead()! - api.now < hour_ms, isRetried);
-    });
-  }
+  it('with a timeout of 0s are retried', async () => {
+    await begin({ timeout: '0s' });
+    api.reportBackup({ State: 'failed' });
+    assert.ok(api.lead()! - api.now < hour_ms);
+  });
 
   it('are not advised for data whose node is down', async () => {
     await begin();
@@ -182,25 +172,12 @@ describe('backup runs', () => {
     assert.deepEqual([HistoryStartedAt, ExpectsRepository, FormerNode], [history, false, 'node2']);
   });
 
-  it('create no repository after a move in an upgraded cluster', async () => {
-    api.backend.useDefaults('0.3');
-    await begin({ repository: '/srv/backups' });
-    api.reportBackup();
-    assert.match((await api.shoal('volume move -d shop_data node3')).err, /the next backup fails/);
-    api.fill();
-    api.complete();
-    api.leadAtNextTime();
-    assert.equal(api.works[0]!.Backup!.ExpectsRepository, true);
-  });
-
-  it('whose dump looks wrong hold up an image update only in a new cluster', async () => {
-    api.backend.useDefaults('0.3');
+  it('whose dump looks wrong hold up an image update', async () => {
     await begin({ command: 'dump' });
     api.reportBackup({ Snapshots: [{ ID: 'b2', Suspicion: 'it had errors' }] });
     const [{ view }, times] = [api.backend, { from_ms: api.now, now_ms: api.now, retry_ms: 1 }];
     const awaited = () => backupsBeforeChange(view, view.byName('Service', 'shop_db')!, times);
-    assert.equal(awaited(), undefined);
-    api.backend.useDefaults(newestDefaults);
+
     assert.equal(awaited()?.failure, 'it had errors');
   });
 
@@ -214,12 +191,12 @@ describe('backup runs', () => {
     );
   });
 
-  it('have a time limit and spare recent snapshots only in a new cluster', async () => {
-    api.backend.useDefaults('0.3');
+  it('have a time limit and spare recent snapshots unless the owner turns that off', async () => {
+    await api.shoal('swarm update --volume-backup-timeout 0s --volume-backup-keep-within 0s');
     await begin();
     assert.deepEqual([api.works[0]!.Backup!.KeepWithinMilliseconds, api.lead()], [0, undefined]);
     api.reportBackup();
-    api.backend.useDefaults(newestDefaults);
+    await api.shoal('swarm update --volume-backup-timeout= --volume-backup-keep-within=');
     api.leadAtNextTime();
     assert.deepEqual(
       [api.works[0]!.Backup!.KeepWithinMilliseconds, api.lead()! - api.now],

@@ -179,19 +179,11 @@ describe("the cluster's backup setting", () => {
     assert.doesNotMatch((await outputs('last=2')).join(), /leaves out/);
   });
 
-  it('covers a global service, but with the defaults of 0.4 only after the command that status suggests', async () => {
+  it('covers a global service', async () => {
     await api.addService('agent', '', 'spool', [], { Mode: { Global: {} } });
-    const isCovered = () => {
-      api.lead();
-      return covered().includes(`agent ${bucket}/all`);
-    };
-    assert.ok(isCovered());
+    api.lead();
+    assert.ok(covered().includes(`agent ${bucket}/all`));
     assert.doesNotMatch((await api.shoal('status')).out, /agent is .*backed up/);
-    api.backend.useDefaults('0.4');
-    assert.ok(!isCovered());
-    const { Command } = (await api.problems()).find(({ Code }) => Code === 'volume-backup-missing')!;
-    await api.shoal(Command!.replace('shoal ', ''));
-    assert.ok(isCovered());
   });
 
   it('is mentioned by the removal of a service only if that has data', async () => {

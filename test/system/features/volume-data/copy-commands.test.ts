@@ -75,8 +75,8 @@ describe('copies of a volume', () => {
     assert.match(err, offer);
   });
 
-  it('are offered before a node that is down is removed, which needs --force with the defaults of 0.3', async () => {
-    api.backend.useDefaults('0.3');
+  it('are offered before a node that is down is removed, which needs --force with --volume-on-loss start-empty', async () => {
+    await api.shoal('swarm update --volume-on-loss start-empty');
     api.setState('node2', 'down');
     const refused = await api.shoal('node rm node2');
     assert.match(refused.err, /would start with empty volumes\. Promote their copies first, or add --force/);

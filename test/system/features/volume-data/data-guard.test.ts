@@ -116,20 +116,6 @@ describe('the check of data before a change', () => {
     );
   });
 
-  it("names the volume that hides a new image's files with the 0.4 defaults, and renews it with the newest", async () => {
-    api.backend.useDefaults('0.4');
-    await api.label();
-    report('image');
-    assert.match(
-      await run('service update --no-resolve-image --image two shop_db'),
-      /hide the new image's files in \/tables/,
-    );
-    assert.deepEqual(kept(), [hex]);
-    api.backend.useDefaults('0.5');
-    lead();
-    assert.deepEqual(kept(), []);
-  });
-
   it('fills a new named volume from the anonymous one, and stops for any other mount in its place', async () => {
     report('data');
     for (const mount of ['type=bind,src=/srv/a', 'src=shop_data', 'type=tmpfs'])
@@ -327,14 +313,9 @@ describe('the check of data before a change', () => {
       const mounts = '--mount-add src=shop_new,dst=/data --mount-add src=shop_data,dst=/date';
       assert.match(await run(`service update ${mounts} shop_db`), notice);
     });
-
-    it('is only named with older defaults', async () => {
-      api.backend.useDefaults('0.4');
-      assert.match(await run(typo), notice);
-    });
   });
 
-  it('stops for a dropped volume, a changed directory, erased labels and a removed node, but not with older defaults', async () => {
+  it('stops for a dropped volume, a changed directory, erased labels and a removed node', async () => {
     await api.deploy(mounting('shop_app', 'shop', { Type: 'bind', Source: '/srv/a' }));
     api.addTask('shop_app', 'node2');
     await run('service update --volume-copies 1 shop_db');
@@ -348,8 +329,6 @@ describe('the check of data before a change', () => {
     assert.equal(await run(`${lines[0]} --dry-run`, 1), await run(lines[0]!, 1));
     assert.match(await run(`${lines[0]} --dry-run --accept-data-loss`), /it stays in \/srv\/a on node2/);
     assert.match(await run('node drain --dry-run node2'), /shop_app stops, and waits for node2/);
-    api.backend.useDefaults('0.4');
-    for (const line of lines) await run(line);
   });
 
   it('advises a drain that moves the data of a node that is to be removed', async () => {

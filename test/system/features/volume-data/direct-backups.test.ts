@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { workOf } from '../../../../src/features/volume-data/changes/progress.js';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { holdingChangeOf } from '../../../../src/manager/volumes/changes.js';
-import { buildLabels } from '../../../../src/model/feature-level.js';
 import type { VolumeWorkStatusInit } from '../../../../src/model/types.js';
 import { BackupCluster, backupLabelsOf } from '../../../helpers/backup-cluster.js';
 import { mounting } from '../../../helpers/reported-volumes.js';
@@ -65,15 +64,6 @@ describe('backups of large volumes', () => {
     );
     api.lead();
     assert.deepEqual([api.works[0]!.Backup!.Excluded, api.works[0]!.Backup!.Direct], [['shop_data/cache'], []]);
-  });
-
-  it('are refused on a node of 0.4.0, which would ignore the settings', async () => {
-    await api.label(backupLabelsOf({ direct: '/data' }));
-    api.observeNode('node2', { Description: { Hostname: 'node2', Engine: { Labels: buildLabels(5) } } });
-    api.leadAtNextTime();
-    assert.match(api.records[0]!.Last!.Error, /node2 needs Shoal 0.5.0/);
-    for (const action of ['restore-in-place', 'snapshot-files'])
-      assert.match((await post(action, { Replace: true })).text, /node2 needs Shoal 0.5.0/);
   });
 
   it("are made direct and used by their stack's operators alone", async () => {
@@ -149,14 +139,6 @@ describe('backups of large volumes', () => {
       ['n2', 'n3'].filter((id) => holdingChangeOf(view, { serviceName: 'agent', slot: 0 }, id)),
       ['n2'],
     );
-  });
-
-  it('of a global service are refused while a manager runs 0.4.0', async () => {
-    api.pretendLevel(5);
-    const spec = mounting('agent', '', { Source: 'metrics' }, [], { Mode: { Global: {} } });
-    await api.deploy(spec);
-    const { text } = await api.label(backupLabelsOf({ password: 'shop_key' }), 'agent');
-    assert.match(text, /is not supported for global services/);
   });
 
   for (const covering of ['/a', ''])

@@ -103,13 +103,6 @@ describe('a drain of a node with volumes', () => {
     assert.equal(err, 'after 1s these volumes are still moving: shop_data. The drain continues.\n');
   });
 
-  it('is a plain one at feature level 3', async () => {
-    api.pretendLevel(3);
-    const { code, out, err } = await api.shoal('node drain -d node2');
-    assert.deepEqual([code, out, availability(), api.changes], [0, 'node2\n', 'drain', []]);
-    assert.doesNotMatch(err, /shoal node drain/);
-  });
-
   it('moves nothing by node update, which names the command that does', async () => {
     const advice = /the volumes of shop_db stay on node2\. To move the volumes too: shoal node drain node2/;
     const dry = await api.shoal('node update --dry-run --availability drain node2');

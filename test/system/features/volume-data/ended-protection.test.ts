@@ -92,9 +92,6 @@ describe('a change that ends backups or copies', () => {
     assert.deepEqual(messages(), []);
     await api.label({});
     assert.equal(messages().length, 1);
-    api.backend.useDefaults('0.3');
-    assert.deepEqual(messages(), [], 'in an upgraded cluster');
-    await api.shoal('swarm update --volume-on-loss wait');
     assert.deepEqual(
       [messages(6), messages(7), hasMetric()],
       [['A change has disabled the backups of shop_db'], [], true],

@@ -309,19 +309,10 @@ describe('a lost volume', () => {
       assert.match(await startEmpty('--accept-data-loss'), /constraints of db, so its tasks still wait/);
       assert.deepEqual([isGivenUp(), cluster.served()], [true, []]);
     });
-
-    it('is given up with the defaults of 0.4', async () => {
-      await cluster.stop();
-      cluster = await new RecoveringCluster().start('0.4');
-      await loseNode();
-      assert.match(await startEmpty(), /constraints of db, so its tasks still wait/);
-      assert.deepEqual([isGivenUp(), cluster.served()], [true, []]);
-    });
   });
 
-  it('is given up with its node in a cluster that 0.3.0 has created', async () => {
-    await cluster.stop();
-    cluster = await new RecoveringCluster().start('0.3');
+  it('is given up with its node under --volume-on-loss start-empty', async () => {
+    await cluster.shoal('swarm update --volume-on-loss start-empty');
     await deployWithBackup();
     cluster.crash();
     assert.equal((await cluster.problems('volume-lost'))[0]!.Severity, 'warning');

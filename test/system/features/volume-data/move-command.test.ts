@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
-import { cli } from '../../../helpers/cli.js';
-import { startFakeDaemon } from '../../../helpers/fake-daemon.js';
 import { MovingCluster } from '../../../helpers/moving-cluster.js';
 
 describe('shoal volume move', () => {
@@ -133,15 +131,7 @@ describe('shoal volume move', () => {
     for (const [line, message] of Object.entries(refusals)) assert.match((await api.shoal(line)).err, message);
     for (const body of [{ Node: 3 }, { Rate: -2 }, { Rate: '1m' }, []])
       assert.equal((await api.call('POST', '/shoal/volumes/shop_data/move', body)).status, 400);
-    api.pretendLevel(3);
-    assert.match((await api.shoal(move)).err, /moving volumes needs shoal 0\.3\.0 or newer on all managers/);
     assert.deepEqual(api.changes, []);
-  });
-
-  it('says that an older daemon cannot', async () => {
-    const daemon = await startFakeDaemon({});
-    const { err } = await cli(daemon, move.split(' ')).finally(() => daemon.close());
-    assert.match(err, /does not move volumes: that needs Shoal 0\.3\.0/);
   });
 
   it('shows in the lists of tasks and volumes', async () => {

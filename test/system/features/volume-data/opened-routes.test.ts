@@ -45,11 +45,8 @@ describe('a change that drops the access rule of a route', () => {
       assert.doesNotMatch(await cluster.change(`${site(labels)} -d`), /without its/);
   });
 
-  it('only warns once it is accepted, and with the defaults of 0.4', async () => {
+  it('only warns once it is accepted', async () => {
     await cluster.change(`${site(allow)} -d`);
     assert.match(await cluster.change(`${site()} -d --accept-data-loss`), /without its IP allow list/);
-    await cluster.change(`${site(allow)} -d`);
-    await cluster.shoal('swarm update --defaults 0.4 --yes');
-    assert.match(await cluster.change(`${site()} -d`), /without its IP allow list/);
   });
 });

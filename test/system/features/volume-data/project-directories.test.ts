@@ -9,6 +9,7 @@ import type { HostPathInit } from '../../../../src/model/types.js';
 import { directoryVolumeName, isInStackDirectory } from '../../../../src/model/volume/aliases.js';
 import { BackupCluster, backupLabelsOf, bucket } from '../../../helpers/backup-cluster.js';
 import { mounting } from '../../../helpers/reported-volumes.js';
+import { argumentsIn } from '../../../helpers/suggested-commands.js';
 
 const project = '/home/me/shop';
 const bind = (name: string) => ({ Type: 'bind', Source: `${project}/${name}`, Target: `/${name}` });
@@ -23,7 +24,6 @@ describe('the bind mounts of a project', () => {
   const random = seededRandom(2);
   beforeEach(async () => {
     api = await new BackupCluster().start();
-    for (const name of ['node2', 'node3']) api.setLevel(name, 6);
   });
   afterEach(() => api.stop());
 
@@ -49,6 +49,42 @@ describe('the bind mounts of a project', () => {
     api.addTask('shop_app', 'node2');
     lead();
   }
+
+  describe('with other data on a second node', () => {
+    const Path = `${project}/data`;
+    const split = async () => (await api.problems()).find(({ Code }) => Code === 'data-on-several-nodes');
+    const home = () => api.backend.view.get('VolumeLocation', `${directoryVolumeName(Path)}/shop_app.1`)!.NodeID;
+    const constraints = () =>
+      api.backend.view.byName('Service', 'shop_app')!.Spec!.TaskTemplate!.Placement!.Constraints;
+    async function run(command: string): Promise<void> {
+      const { code, err } = await api.shoal(argumentsIn(command).join(' '));
+      assert.equal(code, 0, err);
+    }
+    beforeEach(async () => {
+      await runApp([bind('data')], relative('data'), { data: { Kind: 'directory', Fingerprint: 'new' } });
+      const Paths = [{ Path, Kind: 'directory' as const, Fingerprint: 'old' }];
+      api.commit({ Action: 'create', NodePaths: { ID: 'n3', NodeName: 'node3', Paths } });
+    });
+
+    it('are named by the status, until the suggested command keeps the copy in use', async () => {
+      assert.match((await api.shoal('status')).out, /\/home\/me\/shop\/data is in use on node2, and unused on node3/);
+      await run((await split())!.Remedy!);
+      assert.deepEqual([await split(), home(), constraints()], [undefined, 'n2', ['node.id==n2']]);
+    });
+
+    it('are released for the other node by the suggested commands', async () => {
+      for (const command of (await split())!.Command!.split(' && ')) await run(command);
+      assert.deepEqual([await split(), home(), constraints()], [undefined, '', ['node.id==n3']]);
+    });
+
+    it('are not named during and after a move to that node', async () => {
+      await run('shoal volume move -d ./data node3');
+      assert.equal(await split(), undefined);
+      api.fill();
+      api.complete();
+      assert.deepEqual([await split(), home()], [undefined, 'n3']);
+    });
+  });
 
   it('are backed up if they are directories or data files, and named if they have other data', async () => {
     const found = {

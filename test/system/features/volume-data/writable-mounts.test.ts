@@ -78,7 +78,6 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   it('are kept for the next task only from the start of a move, also if it fails', async () => {
-    await api.shoal('swarm update --volume-anonymous keep');
     addAnonymous();
     assert.deepEqual(keptOn('n2'), []);
     await api.shoal(`volume move -d ${hex} node3`);
@@ -98,30 +97,6 @@ describe('writable mounts without a plain named volume', () => {
     assert.match(api.records[0]!.Last!.Error, /a new task has started with an empty anonymous volume/);
   });
 
-  it('do not move from or to an older node, whose backups name them as left out', async () => {
-    await api.shoal('swarm update --volume-anonymous keep');
-    api.setLevel('node2', 4);
-    api.setLevel('node3', 4);
-    addAnonymous();
-    await api.label();
-    assert.match((await api.shoal('volume move shop_data')).err, /at \/data\/tables, for which node2 needs shoal/);
-    assert.match((await api.shoal('volume backup -d shop_data')).err, /leaves out \/data\/tables of shop_db/);
-    api.setLevel('node2', 5);
-    lead();
-    assert.match((await api.shoal('volume move shop_data node3')).err, /for which node3 needs shoal/);
-  });
-
-  for (const older of ['node2', 'node3']) {
-    itInFull(`that are disposable are left out of a move if ${older} is older, with a warning`, async () => {
-      api.backend.useDefaults('0.3');
-      api.setLevel(older, 4);
-      addAnonymous();
-      const { code, err } = await api.shoal('volume move -d shop_data node3');
-      assert.match(err, /leaves out \/data\/tables/);
-      assert.equal(code, 0);
-    });
-  }
-
   async function backUpCluster(): Promise<string> {
     await Promise.all([api.addSecret('word'), api.addSecret('keys')]);
     const { err } = await api.shoal(
@@ -132,10 +107,8 @@ describe('writable mounts without a plain named volume', () => {
   }
 
   itInFull("are kept by the cluster's backups, also for a rollback, until the service opts out", async () => {
-    api.backend.useDefaults('0.4');
-    await api.shoal('swarm update --volume-anonymous keep');
     addAnonymous();
-    assert.match(await backUpCluster(), /shop_db will keep its anonymous volumes/);
+    await backUpCluster();
     for (const [command, kept] of [
       ['update --mount-add source=other,target=/data/tables', []],
       ['rollback', [hex]],
@@ -147,21 +120,16 @@ describe('writable mounts without a plain named volume', () => {
     }
   });
 
-  itInFull('are in the status if their node is too old to back them up, like a volume of another stack', async () => {
-    api.setLevel('node2', 4);
+  itInFull('are in the status if they belong to another stack', async () => {
     await api.deploy(mounting('old_db', 'old', { Source: 'old_data' }));
     api.addVolume('node2', 'old_data', {}, { Owner: { Stack: 'old', ServiceName: 'old_db', Slot: 1 } });
     await deployApp([bind, { Type: 'volume', Source: 'old_data', Target: '/data' }], managed);
     api.addTask('shop_app', 'node2');
     await backUpCluster();
-    assert.match(
-      (await api.shoal('status')).out,
-      /shop_app is not backed up.*needs an upgrade.*old_data \(it does not belong/s,
-    );
+    assert.match((await api.shoal('status')).out, /shop_app is .*backed up.*old_data \(it does not belong/s);
   });
 
-  it('are named by each operation that leaves them out, unlike sockets and read-only mounts, with the defaults of 0.4', async () => {
-    api.backend.useDefaults('0.4');
+  it('are named by each operation that leaves them out, unlike sockets and read-only mounts', async () => {
     const nfs = { DriverConfig: { Name: 'local', Options: { type: 'nfs', device: ':/x' } } };
     const { text } = await runApp(
       [
@@ -253,7 +221,6 @@ describe('writable mounts without a plain named volume', () => {
   );
 
   itInFull("do not get a directory back by an operator's rollback, or by a volume of its name", async () => {
-    api.backend.useDefaults('0.4');
     const mounts = [bind, { Type: 'volume', Source: directory, Target: '/named' }];
     await runApp([bind], managed);
     await deployApp(mounts, {});
@@ -285,33 +252,15 @@ describe('writable mounts without a plain named volume', () => {
     assert.doesNotMatch((await api.shoal('status')).out, /leaves out/);
   });
 
-  itInFull('continue the series of the named volumes, and have a history only where they are kept', async () => {
+  itInFull('continue the series of the named volumes, and have a history', async () => {
     addAnonymous();
     await api.label();
-    for (const [setting, names] of Object.entries({ discard: ['shop_data'], keep: ['shop_data', stable] })) {
-      await api.shoal(`swarm update --volume-anonymous ${setting}`);
-      api.leadAtNextTime();
-      const { Series, Histories } = api.works[0]!.Backup!;
-      assert.deepEqual([Series, Object.keys(Histories)], [`shop_db.1:shop_data${api.here}`, names]);
-      api.reportBackup();
-    }
-  });
-
-  itInFull('do not keep a copy on an older node from being promoted, with a warning', async () => {
-    api.setLevel('node3', 4);
-    addAnonymous();
-    const Volumes = ['shop_data', stable].map((Name) => ({ Name, Driver: 'local' }));
-    const copy = { ID: 'copy', Purpose: 'standby' as const, Stack: 'shop', NodeID: 'n3', SourceNodeID: 'n2', Volumes };
-    api.commit({ Action: 'create', VolumeCopy: { ...copy, StateAt: new Date(api.now).toISOString() } });
-    api.observeNode('node2', { Status: { State: 'down' } });
-    const { code, err } = await api.shoal('volume promote -d shop_data');
-    assert.match(err, /the promotion leaves out \/data\/tables/);
-    lead();
-    assert.deepEqual([code, keptOn('n3')], [0, []]);
+    api.leadAtNextTime();
+    const { Series, Histories } = api.works[0]!.Backup!;
+    assert.deepEqual([Series, Object.keys(Histories)], [`shop_db.1:shop_data${api.here}`, ['shop_data', stable]]);
   });
 
   itInFull('are expected by a service that is created again, but only in their own stack', async () => {
-    await api.shoal('swarm update --volume-anonymous keep --volume-on-loss wait');
     await api.label();
     addAnonymous();
     api.leadAtNextTime();
@@ -326,18 +275,6 @@ describe('writable mounts without a plain named volume', () => {
     }
     lead();
     assert.equal(view.volumeOn('n2', stable), undefined);
-  });
-
-  itInFull('that are disposable block neither the restore of an older snapshot nor a downgraded node', async () => {
-    api.backend.useDefaults('0.3');
-    await api.label();
-    addAnonymous();
-    api.setSnapshots({});
-    const { code, err } = await api.shoal('volume restore --dry-run --node node3 shop_data');
-    assert.deepEqual([code, /starts empty/.test(err)], [0, true], err);
-    api.setLevel('node2', 4);
-    lead();
-    assert.deepEqual(api.records[0]!.Volumes, ['shop_data']);
   });
 
   itInFull('must not overlap with the directory of another service, or with the repository', async () => {
@@ -379,14 +316,11 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   itInFull('are named as left out of a dump that stands for several volumes', async () => {
-    api.backend.useDefaults('0.3');
     const mounts = [bind, { Type: 'volume', Source: 'shop_data', Target: '/data' }];
     const { text } = await runApp(mounts, { ...managed, ...backupLabelsOf({ command: 'dump' }) });
     for (const output of [text, (await api.shoal('volume backup -d shop_app')).err])
       assert.match(output, /leaves out the files of \/srv\/app at \/files and shop_data at \/data/);
     const status = async () => (await api.shoal('status')).out;
-    assert.doesNotMatch(await status(), /leaves out/, 'in an upgraded cluster');
-    await api.shoal('swarm update --volume-on-loss wait');
     assert.match(await status(), /shop_app is only partly backed up.*\/files.*\/data/s);
     await api.shoal('service update -d --label-add shoal.volume.backup.covers=/data/ shop_app');
     assert.match(await status(), /the files of \/srv\/app at \/files$/m);
@@ -405,7 +339,6 @@ describe('writable mounts without a plain named volume', () => {
   });
 
   itInFull('are named by an update that ends their backups by mounting something else there', async () => {
-    api.backend.useDefaults('0.4');
     await api.label();
     addAnonymous();
     const { err } = await api.shoal('service update -d --mount-add src=more,dst=/data/tables shop_db');

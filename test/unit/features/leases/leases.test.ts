@@ -7,9 +7,8 @@ import { judgeService } from '../../../../src/manager/status/judge-service.js';
 import { StatusBoard } from '../../../../src/manager/status/status-board.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { ShoalError } from '../../../../src/model/errors.js';
-import { buildLabels } from '../../../../src/model/feature-level.js';
 import { seededRandom } from '../../../../src/model/random.js';
-import { hasReason, reason } from '../../../../src/model/reasons/reasons.js';
+import { reason } from '../../../../src/model/reasons/reasons.js';
 import { withStoredDefaults } from '../../../../src/model/service/spec-defaults.js';
 import type { LeaseAction, ServiceSpecInit, Task, TransactionInit } from '../../../../src/model/types.js';
 import { validateServiceLabels } from '../../../../src/model/validate/labels.js';
@@ -30,9 +29,6 @@ describe('shoal.at-most-one', () => {
   let canWrite: boolean;
   let grants: LeaseGrants;
 
-  function addNode(id: string, level: number): void {
-    world.addNode(id, { Description: { Hostname: id, Engine: { Labels: buildLabels(level) } } });
-  }
   async function ask(task: Task, Action: LeaseAction, Version = 0, nodeID = task.NodeID) {
     const Wishes = [{ LeaseID: leaseIDOf(task), TaskID: task.ID, Action, Version }];
     const { Verdicts = [] } = await grants.answer(nodeID, { AskedAt: 0, Wishes });
@@ -57,7 +53,7 @@ describe('shoal.at-most-one', () => {
 
   beforeEach(() => {
     world = new ReconcileHarness();
-    for (const id of ['a', 'b']) addNode(id, 4);
+    for (const id of ['a', 'b']) world.addNode(id);
     hasMajority = true;
     canWrite = true;
     const store = {
@@ -81,12 +77,6 @@ describe('shoal.at-most-one', () => {
     assert.equal(specOf().TaskTemplate?.LeaseMilliseconds, 15_000);
     const without = withStoredDefaults({ ...specOf(), Labels: { 'shoal.at-most-one': 'false' } });
     assert.equal(without.TaskTemplate?.LeaseMilliseconds, undefined);
-  });
-
-  it('keeps tasks off nodes of 0.2.0', () => {
-    addNode('old', 3);
-    start(1, { TaskTemplate: { ContainerSpec: { Image: 'db' }, Placement: { Constraints: ['node.id==old'] } } });
-    assert.ok(hasReason(world.tasks('db')[0]?.Status, 'shoal-version'));
   });
 
   it('stops first in an update that is to start first, and says so', () => {

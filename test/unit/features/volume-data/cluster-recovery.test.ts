@@ -326,29 +326,23 @@ describe('the restore of a cluster from its repository', () => {
     assert.equal(cluster.recovery.IsFinished, true);
   });
 
-  for (const [defaults, place] of [
-    ['0.4', 'new1'],
-    ['0.5', undefined],
-  ] as const)
-    it(`${place ? 'starts' : 'holds'} a global service that has lost its data, with the defaults of ${defaults}`, async () => {
-      cluster.useDefaults(defaults);
-      const [Mode, Labels] = [{ Global: {} }, { 'shoal.volume.backup': 'off' }];
-      cluster.deploy('db');
-      cluster.save('db.1');
-      cluster.create('agent', 1, mounting([volumeMount('spool')], { Mode }));
-      cluster.create('proxy', 1, mounting([{ Type: 'bind', Source: '/srv/acme', Target: '/acme' }], { Mode }));
-      cluster.create('reader', 1, mounting([{ ...volumeMount('db'), ReadOnly: true }], { Mode, Labels }));
-      cluster.create('cache', 1, mounting([volumeMount('pages')], { Mode, Labels }));
-      cluster.settleNow();
-      await cluster.recover();
-      const placeOf = (name: string) =>
-        cluster.desiredUp(name).find(({ Status }) => Status?.State === 'running')?.NodeID;
-      assert.deepEqual(['agent', 'proxy', 'cache'].map(placeOf), [place, place, 'new1']);
-      assert.equal(/reader is held: the volume db must be restored first/.test(cluster.info.Remaining.join()), !place);
-      cluster.update('agent', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
-      cluster.settleNow();
-      assert.equal(placeOf('agent'), 'new1');
-    });
+  it('holds a global service that has lost its data', async () => {
+    const [Mode, Labels] = [{ Global: {} }, { 'shoal.volume.backup': 'off' }];
+    cluster.deploy('db');
+    cluster.save('db.1');
+    cluster.create('agent', 1, mounting([volumeMount('spool')], { Mode }));
+    cluster.create('proxy', 1, mounting([{ Type: 'bind', Source: '/srv/acme', Target: '/acme' }], { Mode }));
+    cluster.create('reader', 1, mounting([{ ...volumeMount('db'), ReadOnly: true }], { Mode, Labels }));
+    cluster.create('cache', 1, mounting([volumeMount('pages')], { Mode, Labels }));
+    cluster.settleNow();
+    await cluster.recover();
+    const placeOf = (name: string) => cluster.desiredUp(name).find(({ Status }) => Status?.State === 'running')?.NodeID;
+    assert.deepEqual(['agent', 'proxy', 'cache'].map(placeOf), [undefined, undefined, 'new1']);
+    assert.match(cluster.info.Remaining.join(), /reader is held: the volume db must be restored first/);
+    cluster.update('agent', (spec) => (spec.Labels = { 'shoal.recovery.hold': 'off' }));
+    cluster.settleNow();
+    assert.equal(placeOf('agent'), 'new1');
+  });
 
   for (const Contents of ['data', 'empty', 'image'] as const)
     it(`${Contents === 'data' ? 'holds' : 'starts'} a global service whose anonymous volume had ${Contents} contents on one node`, async () => {

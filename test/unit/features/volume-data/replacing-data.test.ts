@@ -321,16 +321,6 @@ describe('a restore', () => {
     assert.deepEqual([cluster.change!.Error, cluster.nodesOf('db')], ['node1 is back, with newer data', ['again']]);
   });
 
-  it('is refused while the data is on a node that reports no volumes', () => {
-    const cluster = DataCluster.with();
-    const { Description, Status } = cluster.node('node1');
-    cluster.commit([
-      { Action: 'observe', Node: { ID: 'node1', Status, Description: { ...Description, Engine: { Labels: {} } } } },
-      { Action: 'remove', Kind: 'Volume', ID: cluster.store.volumeOn('node1', 'data')!.ID },
-    ]);
-    assert.throws(() => cluster.restore(''), /node1 has the volume data, and needs shoal 0.3.0/);
-  });
-
   it('of a new volume lets no service start with an empty one meanwhile', () => {
     const cluster = DataCluster.with();
     cluster.restore('', 'new');

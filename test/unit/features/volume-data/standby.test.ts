@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { tendCopy } from '../../../../src/features/volume-data/changes/old-copies.js';
 import { standbyRules } from '../../../../src/features/volume-data/standby/service-writes.js';
 import { replacesTasks } from '../../../../src/manager/reconcile/updates/replaces-tasks.js';
-import { type DefaultsVersion, defaultsFields } from '../../../../src/model/defaults/versions.js';
 import { complete } from '../../../../src/model/encoding/codec.js';
 import { copyVolumeName } from '../../../../src/model/volume/copies.js';
 import { Store } from '../../../../src/store/store.js';
@@ -373,9 +372,9 @@ describe('a complete standby copy', () => {
     assert.deepEqual(cluster.shown, ['outdated on b', 'standby on b']);
   });
 
-  function joinSourceAgain(SuccessorID: string, defaults?: DefaultsVersion) {
+  function joinSourceAgain(SuccessorID: string, onLoss = 'wait') {
     const cluster = protectedCluster();
-    cluster.update('Cluster', 'cluster', defaultsFields(defaults));
+    cluster.update('Cluster', 'cluster', { Spec: { Labels: { 'shoal.volume.on-loss': onLoss } } });
     cluster.setState('a', 'down');
     cluster.addNode('again');
     cluster.update('Node', 'a', { SuccessorID });
@@ -388,8 +387,8 @@ describe('a complete standby copy', () => {
     return cluster;
   }
 
-  it('follows a source that joins again as another node with proof, or without it under the defaults of 0.3', () => {
-    for (const cluster of [joinSourceAgain('again'), joinSourceAgain('', '0.3')]) {
+  it('follows a source that joins again as another node with proof, or without it under --volume-on-loss start-empty', () => {
+    for (const cluster of [joinSourceAgain('again'), joinSourceAgain('', 'start-empty')]) {
       assert.deepEqual(cluster.shown, ['standby on b', 'incomplete standby on b']);
       assert.ok(cluster.copies.every(({ SourceNodeID }) => SourceNodeID === 'again'));
     }

@@ -67,17 +67,6 @@ describe('placement by the volumes that nodes report', () => {
       );
     });
 
-    it('does not fail over to a node that cannot tell whether it has it', () => {
-      cluster.createVolume('node2', 'data', nfs);
-      assert.equal(start(), 'node2');
-      addOldNode();
-      assert.deepEqual(lose('node2'), []);
-      assert.match(
-        cluster.reasonsOf('db')[0]!,
-        /old is too old to report what the volume mounts there: finish the upgrade/,
-      );
-    });
-
     it('is checked by the node, unless the mount would create it alike', () => {
       for (const name of ['data', 'files']) cluster.createVolume('node2', name, nfs);
       start(mounting([volumeMount('data'), volumeMount('files', asksForNFS)]));

@@ -90,7 +90,7 @@ describe('a task whose volume another container has', () => {
 
   const others: [string, 'waits' | 'starts', 'remove' | 'shutdown', MountInit, TaskInit][] = [
     ['is removed, as after a renaming', 'waits', 'remove', data, guarded],
-    ['is removed, with older defaults', 'starts', 'remove', data, {}],
+    ['is removed, without exclusive paths', 'starts', 'remove', data, {}],
     ['is removed, and only reads', 'starts', 'remove', readOnly, guarded],
     ['is being updated', 'starts', 'shutdown', data, guarded],
   ];
@@ -141,9 +141,9 @@ describe('a task whose volume another container has', () => {
     { image?: string; argument?: string; theirs?: MountInit; own?: MountInit; init?: TaskInit },
   ][] = [
     ['its Compose service, whatever that runs', 'waits', compose('shop', 'db'), { image: 'tool', argument: '99999' }],
-    ['its Compose service, with older defaults', 'waits', compose('shop', 'db'), { init: {} }],
+    ['its Compose service, without exclusive paths', 'waits', compose('shop', 'db'), { init: {} }],
     ['its service in another project', 'waits', compose('old', 'db'), { argument: '99999' }],
-    ['its service in another project, with older defaults', 'starts', compose('old', 'db'), { init: {} }],
+    ['its service in another project, without exclusive paths', 'starts', compose('old', 'db'), { init: {} }],
     ['its service in a Swarm stack of another name', 'waits', swarm, { image: 'tool' }],
     ['its program under other names', 'waits', compose('old', 'postgres'), {}],
     [

@@ -15,7 +15,7 @@ describe("a manager that gets a report of a node's volumes", () => {
   let hasLeader: boolean;
   beforeEach(() => {
     [local, clock, hasLeader] = [new LocalProposer(), new ManualClock(), true];
-    const Cluster = { ID: 'cluster', FeatureLevel: 3 };
+    const Cluster = { ID: 'cluster' };
     local.commit({
       Operations: [
         { Action: 'create', Cluster },
@@ -33,22 +33,17 @@ describe("a manager that gets a report of a node's volumes", () => {
     const Volumes = Array.from({ length: count }, (_, at) => complete('VolumeDescription', { Name: `v${at}` }));
     reports.add('node', { Volumes, Removed: [], IsIncomplete: false });
   };
-  const raiseLevel = () =>
-    local.commit({ Operations: [{ Action: 'update', Cluster: { ID: 'cluster', FeatureLevel: 4 } }] });
   const stored = async () => {
     for (let turn = 0; turn < 10; turn++) await clock.advance(100);
     return local.store.count('Volume');
   };
 
-  it('stores it once all managers are upgraded, however long it is', async () => {
+  it('stores it  however long it is', async () => {
     report(1_200);
-    assert.equal(await stored(), 0);
-    raiseLevel();
     assert.equal(await stored(), 1_200);
   });
 
   it('stores it when there is a leader again', async () => {
-    raiseLevel();
     hasLeader = false;
     report(2);
     assert.equal(await stored(), 0);
@@ -57,7 +52,6 @@ describe("a manager that gets a report of a node's volumes", () => {
   });
 
   it("undoes what the manager of the node's former session writes late, for as long as it has the session", async () => {
-    raiseLevel();
     report(1);
     await stored();
     const Volume = { ID: 'late', NodeID: 'node', Description: { Name: 'removed' } };

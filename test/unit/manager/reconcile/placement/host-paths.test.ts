@@ -337,16 +337,4 @@ describe('a service with a bind mount', () => {
     cluster.hostFiles.set('node2', '/etc/agent.conf', 'unknown');
     assert.deepEqual(start(bind('/etc/agent.conf'), { Mode: { Global: {} } }, 1, 'agent'), ['node1', 'node2']);
   });
-
-  it('moves freely with the defaults of 0.4, and keeps each replica where it is after adopting the newest', () => {
-    cluster.useDefaults('0.4');
-    start(bind(), {}, 2);
-    const homes = lose('node1');
-    assert.deepEqual(homes, ['node2', 'node3']);
-    put('directory', 'node1', 'node2');
-    put('empty', 'node3');
-    cluster.setNodeState('node1', 'ready');
-    cluster.useDefaults('0.5');
-    assert.deepEqual(crash(), homes);
-  });
 });

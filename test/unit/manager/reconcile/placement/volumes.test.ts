@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { giveUpVolumes } from '../../../../../src/manager/volumes/give-up.js';
 import { dataOnlyOn } from '../../../../../src/manager/volumes/rejoined-nodes.js';
-import { oldestLevel } from '../../../../../src/model/feature-level.js';
 import type { MountInit } from '../../../../../src/model/types.js';
 import { mounting, VolumeHarness, volumeMount as volume } from '../../../../helpers/manager/volume-harness.js';
 
@@ -296,29 +295,5 @@ describe('a service with a local volume', () => {
     cluster.addNode('node4');
     cluster.settle();
     assert.equal(nodesOf('agent').length, 4);
-  });
-
-  it('is not moved by an upgrade, and held by its node from then on', () => {
-    const { ID } = cluster.store.cluster()!;
-    const old = new VolumeHarness(2);
-    old.commit([{ Action: 'remove', Kind: 'Cluster', ID }]);
-    old.commit([{ Action: 'create', Cluster: { ID, FeatureLevel: oldestLevel, Spec: { Name: 'default' } } }]);
-    old.addNodes(3);
-    old.create('db', 1, mounting([volume('data')]));
-    old.create('backup', 1, mounting([volume('data')]));
-    old.settle();
-    const places = () => [...old.running('db'), ...old.running('backup')].map(({ NodeID }) => NodeID);
-    const before = places();
-    assert.equal(new Set(before).size, 2); // as released
-    const { Version: _, ...levelled } = { ...old.store.cluster()!, FeatureLevel: 3 };
-    old.commit([{ Action: 'update', Cluster: levelled }]);
-    old.settle();
-    assert.deepEqual(places(), before);
-    old.setNodeState(before[0]!, 'down');
-    old.settle();
-    assert.deepEqual(places(), before.slice(1));
-    old.setNodeState(before[0]!, 'ready');
-    old.settle();
-    assert.deepEqual(places(), before);
   });
 });

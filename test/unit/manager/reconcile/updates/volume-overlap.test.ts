@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { ReconcileQueue } from '../../../../../src/manager/controllers/services/reconcile-queue.js';
 import { previewChange } from '../../../../../src/manager/dry-run/preview.js';
-import { oldestLevel } from '../../../../../src/model/feature-level.js';
 import { containerName } from '../../../../../src/model/task/task-names.js';
 import type { HostPath, MountInit, ServiceSpecInit } from '../../../../../src/model/types.js';
 import { heldBackFor } from '../../../../../src/model/volume/overlap.js';
@@ -107,13 +106,6 @@ describe('start-first with a volume', () => {
     });
   }
 
-  it('applies with a host directory under the 0.4 defaults', () => {
-    cluster.useDefaults('0.4');
-    start([bind]);
-    force();
-    assert.equal(overlaps(), true);
-  });
-
   it('replaces a task that is held back for a path which turns out to be a configuration file', () => {
     cluster.create('db', 1, { TaskTemplate: { ContainerSpec: { Image: 'db:1', Mounts: [bind] } } });
     cluster.planAll();
@@ -152,18 +144,6 @@ describe('start-first with a volume', () => {
   it('becomes stop-first for a global service', () => {
     start([data], { Mode: { Global: {} } });
     force();
-    assert.deepEqual([overlaps(), status()?.State], [false, 'completed']);
-  });
-
-  it('becomes stop-first while a manager is too old to store the reason', () => {
-    start([data]);
-    force();
-    cluster.plan();
-    const successor = cluster.desiredUp('db').find(({ DesiredState }) => DesiredState === 'ready')!;
-    cluster.commit([
-      { Action: 'update', Task: { ...successor, StopFirstReason: '' } },
-      { Action: 'update', Cluster: { ...cluster.store.cluster(), FeatureLevel: oldestLevel } },
-    ]);
     assert.deepEqual([overlaps(), status()?.State], [false, 'completed']);
   });
 
