@@ -30,7 +30,7 @@ function splitDataProblem(service: Service, split: readonly SplitData[]): Proble
       ? `To leave it behind, and restart with the copy on ${nodeDisplayName(other)}:`
       : `To use the copy on ${nodeDisplayName(other)}, first activate that node:`,
   ];
-  return serviceProblem('data-on-several-nodes', service, {
+  return serviceProblem('volume-split', service, {
     Severity: 'warning',
     Message: `${Name} has separate copies of its data on ${abbreviatedNodeList(nodes)}`,
     Details: split.map(describeCopies).join('; '),

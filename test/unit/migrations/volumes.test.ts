@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { Migration } from '../../../src/migrations/migration.js';
 import { planMigration } from '../../../src/migrations/plan-migration.js';
 import { volumeSteps } from '../../../src/migrations/steps/volumes.js';
-import { buildLabels } from '../../../src/model/feature-level.js';
 import type { ClusterInit, MountInit, ServiceSpecInit, VolumeDescription } from '../../../src/model/types.js';
 import { MountHarness } from '../../helpers/manager/mount-harness.js';
 import { mounting, volumeMount } from '../../helpers/manager/volume-harness.js';
@@ -16,10 +15,7 @@ describe('the migration of volumes', () => {
   let cluster: MountHarness;
   beforeEach(() => {
     cluster = new MountHarness();
-    for (const Hostname of nodeIDs)
-      cluster.addNode(Hostname, {
-        Description: { Hostname, Engine: { EngineVersion: '28.5.0', Labels: buildLabels() } },
-      });
+    cluster.addNodes(nodeIDs.length);
   });
   const timeAt = (offset_ms: number) => new Date(cluster.now + offset_ms).toISOString();
 
@@ -44,7 +40,9 @@ describe('the migration of volumes', () => {
     for (const id of nodeIDs) cluster.unresponsiveNodes.add(id);
     for (const Kind of ['VolumeLocation', 'Volume', 'NodePaths'] as const)
       for (const { ID } of [...cluster.store.list(Kind)]) cluster.commit([{ Action: 'remove', Kind, ID }]);
-    cluster.commit([{ Action: 'update', Cluster: { ...cluster.store.cluster(), Defaults: null, ...fields } }]);
+    const { ID, Spec } = cluster.store.cluster()!;
+    cluster.commit([{ Action: 'remove', Kind: 'Cluster', ID }]); // an update cannot lower the level
+    cluster.commit([{ Action: 'create', Cluster: { ID, Spec, ...fields } }]);
   }
 
   /** Returns the notes. */

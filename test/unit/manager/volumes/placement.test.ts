@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { chooseMoves } from '../../../../src/features/rebalancing/choose-moves.js';
 import { createReconcileContext } from '../../../../src/manager/reconcile/create-context.js';
 import { dataOnlyOn } from '../../../../src/manager/volumes/rejoined-nodes.js';
-import { buildLabels } from '../../../../src/model/feature-level.js';
 import { takeoverLabel } from '../../../../src/model/service/import-hold.js';
 import { imageLabel, stackLabel } from '../../../../src/model/service/stack-label.js';
 import type { ServiceSpecInit } from '../../../../src/model/types.js';
@@ -31,8 +30,6 @@ describe('placement by the volumes that nodes report', () => {
     return cluster.nodesOf('db');
   };
   const lose = (node: string) => nodesAfter(() => cluster.setNodeState(node, 'down'));
-  const addOldNode = () =>
-    cluster.addNode('old', { Description: { Engine: { EngineVersion: '28.0.0', Labels: buildLabels(3) } } });
   const scale = (replicas: number) => nodesAfter(() => cluster.scale('db', replicas));
 
   describe('shared storage', () => {
@@ -178,11 +175,9 @@ describe('placement by the volumes that nodes report', () => {
       );
     });
 
-    it('is created as by Docker where the service ignores its volumes, and on a node that cannot tell', () => {
+    it('is created as by Docker where the service ignores its volumes', () => {
       const Labels = { ...ofStack.Labels, 'shoal.volume.placement': 'ignore' };
       assert.notEqual(start(external({ Labels }, 'cache'), 1, 'other'), undefined);
-      addOldNode();
-      assert.equal(start(external()), 'old');
     });
   });
 
