@@ -6,7 +6,6 @@ import { MountController } from '../../src/features/volume-data/mounts/controlle
 import { followOrigin } from '../../src/features/volume-data/standby/origins.js';
 import { eventsOfCommit } from '../../src/manager/event-store/cluster-events.js';
 import { nodeRemoval } from '../../src/manager/membership/removal.js';
-import { type DefaultsVersion, defaultsFields } from '../../src/model/defaults/versions.js';
 import type { ClusterEvent } from '../../src/model/events/cluster-event.js';
 import { reason } from '../../src/model/reasons/reasons.js';
 import { splitWords } from '../../src/model/shell-words.js';
@@ -106,13 +105,12 @@ export class RecoveringCluster extends ApiFixture {
   readonly nodes = new WorkingNodes(1, {}, this.backend.proposer);
   readonly events: ClusterEvent[] = [];
 
-  override async start(defaults?: DefaultsVersion): Promise<this> {
+  override async start(): Promise<this> {
     await super.start();
     const { backend, nodes } = this;
     Object.assign(backend, { state: 'active', isManager: true });
     backend.raftMembers.set('manager', { leader: true, reachable: true, address: '' });
     nodes.now = Date.now() - 3_600_000;
-    nodes.commit([{ Action: 'update', Cluster: { ...nodes.store.cluster(), ...defaultsFields(defaults) } }]);
     nodes.addNode('node1');
     const removeNode = async (node: Node) =>
       nodes.commit(nodeRemoval(nodes.store, node, new Date(nodes.now).toISOString()));

@@ -193,7 +193,7 @@ export class VolumePlacement {
     this.#unreported ??= nodesBeforeFirstReport(view);
     if (this.#unreported.length === 0 || !tracksData(service)) return undefined;
     const usedIDs = new Set([...view.tasksOfService(service.ID)].filter(hasRun).map(({ NodeID }) => NodeID));
-    const nodes = this.#unreported.filter(({ ID }) => usedIDs.has(ID) || mounts.length > 0);
+    const nodes = this.#unreported.filter(({ ID }) => (usedIDs.size > 0 ? usedIDs.has(ID) : mounts.length > 0));
     if (nodes.length === 0) return undefined;
     return {
       nodeIDs: new Set(Array.from(view.list('Node'), ({ ID }) => ID)),

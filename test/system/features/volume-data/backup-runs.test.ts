@@ -213,7 +213,8 @@ describe('the leader, with backups of volumes,', () => {
     assert.deepEqual([api.records.map(({ NextAt }) => NextAt), api.works], [[''], []]);
   });
 
-  it('stops when the labels are removed, and forgets the record after a month ', async () => {
+  it('stops when the labels are removed, and forgets the record after a month with --volume-on-loss start-empty', async () => {
+    await api.shoal('swarm update --volume-on-loss start-empty');
     await begin();
     api.reportBackup();
     await api.label({});

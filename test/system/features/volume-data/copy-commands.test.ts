@@ -80,7 +80,7 @@ describe('copies of a volume', () => {
     api.setState('node2', 'down');
     const refused = await api.shoal('node rm node2');
     assert.match(refused.err, /would start with empty volumes\. Promote their copies first, or add --force/);
-    const forced = await api.shoal('node rm --force node2');
+    const forced = await api.shoal('node rm --force --accept-data-loss node2');
     assert.deepEqual([refused.code, forced.code], [1, 0]);
     for (const { err } of [refused, forced]) assert.match(err, offer);
   });

@@ -312,7 +312,7 @@ describe('a lost volume', () => {
   });
 
   it('is given up with its node under --volume-on-loss start-empty', async () => {
-    await cluster.run('shoal swarm update --volume-on-loss start-empty');
+    cluster.nodes.setOnLoss('start-empty');
     await deployWithBackup();
     cluster.crash();
     assert.equal((await cluster.problems('volume-lost'))[0]!.Severity, 'warning');

@@ -52,7 +52,8 @@ describe('the bind mounts of a project', () => {
 
   describe('with other data on a second node', () => {
     const Path = `${project}/data`;
-    const split = async () => (await api.problems()).find(({ Code }) => Code === 'volume-split');
+    const split = async () =>
+      (await api.problems()).find(({ Code, Message }) => Code === 'volume-split' && Message!.startsWith('shop_app'));
     const home = () => api.backend.view.get('VolumeLocation', `${directoryVolumeName(Path)}/shop_app.1`)!.NodeID;
     const constraints = () =>
       api.backend.view.byName('Service', 'shop_app')!.Spec!.TaskTemplate!.Placement!.Constraints;

@@ -139,7 +139,7 @@ describe('writable mounts without a plain named volume', () => {
         { Type: 'bind', Source: '/var/run/docker.sock', Target: '/socket' },
         { Type: 'bind', Source: '/etc/app', Target: '/config', ReadOnly: true },
       ],
-      { 'shoal.volume.copies': '1' },
+      { 'shoal.volume.copies': '1', 'shoal.volume.unpinned': '/files' },
     );
     assert.match(text, /standby copy leaves out \/files.*the backup leaves out \/files/);
     api.setSnapshots({ Series: `shop_app.1:shop_data${api.here}` });

@@ -43,7 +43,6 @@ describe('the volumes that are protected from pruning', () => {
   it('include none that the owner may want to remove', () => {
     const actions: ((cluster: VolumeHarness) => void)[] = [
       (cluster) => cluster.scale('db', 0),
-      (cluster) => cluster.setOnLoss('start-empty'),
       (cluster) => cluster.removeService('db'),
       (cluster) => {
         cluster.setNode('node1', { Availability: 'drain' });
@@ -60,7 +59,13 @@ describe('the volumes that are protected from pruning', () => {
     }
   });
 
-  it('include every kept copy until it is discarded, in older clusters too', () => {
+  it('include those of tasks with --volume-on-loss start-empty too', () => {
+    const cluster = clusterWith();
+    cluster.setOnLoss('start-empty');
+    assert.deepEqual(protectedOn(cluster), ['data']);
+  });
+
+  it('include every kept copy until it is discarded', () => {
     for (const Purpose of ['standby', 'moved', 'replaced', 'outdated'] as const) {
       const cluster = clusterWith();
       cluster.setOnLoss('start-empty');
