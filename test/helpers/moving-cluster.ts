@@ -67,12 +67,6 @@ export class MovingCluster extends VolumeCluster {
     this.backend.commit({ Operations, Time: new Date().toISOString() });
   }
 
-  /** A store never lowers its level. */
-  pretendLevel(FeatureLevel: number): void {
-    const cluster = { ...this.backend.view.cluster()!, FeatureLevel };
-    Object.assign(this.backend.view, { cluster: () => cluster });
-  }
-
   /** What the leader does next. */
   advance(): void {
     this.commit(...advanceChange(this.backend.view, this.change, Date.now()));

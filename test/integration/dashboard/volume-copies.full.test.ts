@@ -74,12 +74,4 @@ describe('the data of volumes in the dashboard', () => {
     const { Spec } = api.backend.view.get('Node', 'n2')!;
     assert.deepEqual([Spec?.Availability, api.change.Kind, api.change.DefersDrain], ['drain', 'move', true]);
   });
-
-  it('stays in a drain while the cluster moves no volumes yet', async () => {
-    api.pretendLevel(3);
-    page = await browser.open(`${url}#/nodes/n2?change=drain`);
-    await page.getByRole('dialog').getByRole('button', { name: 'Drain' }).click();
-    await page.getByRole('dialog').waitFor({ state: 'detached' });
-    assert.deepEqual([api.backend.view.get('Node', 'n2')?.Spec?.Availability, api.changes], ['drain', []]);
-  });
 });

@@ -316,7 +316,7 @@ describe('a lost volume', () => {
     await deployWithBackup();
     cluster.crash();
     assert.equal((await cluster.problems('volume-lost'))[0]!.Severity, 'warning');
-    await remove();
+    await cluster.run('shoal node rm --force --accept-data-loss node1');
     assert.deepEqual(cluster.served(), ['empty']);
   });
 
