@@ -18,10 +18,8 @@ import { EventHistory } from '../../src/manager/event-store/event-history.js';
 import type { NodeUsageSource } from '../../src/manager/usage/node-usage-client.js';
 import { UsageMonitor } from '../../src/manager/usage/usage-monitor.js';
 import { type Clock, systemClock } from '../../src/model/async/clock.js';
-import { type DefaultsVersion, defaultsFields } from '../../src/model/defaults/versions.js';
 import { complete } from '../../src/model/encoding/codec.js';
 import { ShoalError } from '../../src/model/errors.js';
-import { newestLevel } from '../../src/model/feature-level.js';
 import type { NetworkCheckResult } from '../../src/model/network/network-check.js';
 import { withSwarmDefaults } from '../../src/model/service/spec-defaults.js';
 import type { Node, NodeInit, TaskInit, TransactionInit } from '../../src/model/types.js';
@@ -66,7 +64,7 @@ export class MemoryBackend implements Backend {
   readiness = async () => ({ pendingReason: '', tasks: { assigned: 2, adopted: 2 } });
 
   /** Makes this node the manager of a cluster of its own. */
-  initCluster(level = newestLevel): this {
+  initCluster(): this {
     this.state = 'active';
     this.isManager = true;
     this.raftMembers.set(localNodeID, { leader: true, reachable: true, address: '10.0.0.1:2377' });
@@ -76,7 +74,7 @@ export class MemoryBackend implements Backend {
           Action: 'create',
           Cluster: {
             ID: 'cluster000000000000000000',
-            ...newClusterFields(level),
+            ...newClusterFields(),
             Spec: withSwarmDefaults(complete('SwarmSpec', {})),
             JoinTokens: { Worker: 'SWMTKN-1-worker', Manager: 'SWMTKN-1-manager' },
             RootCA: { CertificatePEM: testRootPEM, KeyPEM: 'the root key' },
@@ -88,12 +86,6 @@ export class MemoryBackend implements Backend {
       ],
     });
     return this.addNode({ ID: localNodeID, Spec: { Role: 'manager', Availability: 'active' } }, 'node1');
-  }
-
-  useDefaults(version: DefaultsVersion): void {
-    this.commit({
-      Operations: [{ Action: 'update', Cluster: { ...this.view.cluster(), ...defaultsFields(version) } }],
-    });
   }
 
   addNode(node: NodeInit & { ID: string }, hostname: string): this {

@@ -1,4 +1,4 @@
-import { newestLevel } from '../../src/model/feature-level.js';
+import { buildLabels } from '../../src/model/feature-level.js';
 import type { NodeInit, VolumeDescriptionInit, VolumeInit } from '../../src/model/types.js';
 import { ApiFixture } from './api-fixture.js';
 
@@ -11,7 +11,10 @@ export class VolumeCluster extends ApiFixture {
   override async start(): Promise<this> {
     await super.start();
     this.backend.initCluster().addNode({ ID: 'n2' }, 'node2').addNode({ ID: 'n3' }, 'node3');
-    for (const name of ['node1', 'node2', 'node3']) this.setLevel(name, newestLevel);
+    for (const Hostname of ['node1', 'node2', 'node3'])
+      this.observeNode(Hostname, {
+        Description: { Hostname, Platform: { OS: 'linux' }, Engine: { Labels: buildLabels() } },
+      });
     return this;
   }
 
@@ -21,12 +24,6 @@ export class VolumeCluster extends ApiFixture {
 
   observeNode(name: string, observed: NodeInit): void {
     this.backend.commit({ Operations: [{ Action: 'observe', Node: { ID: this.nodeID(name), ...observed } }] });
-  }
-
-  /** A node below level 4 reports no volumes. */
-  setLevel(name: string, level: number): void {
-    const Engine = { Labels: { 'shoal.feature-level': String(level) } };
-    this.observeNode(name, { Description: { Hostname: name, Platform: { OS: 'linux' }, Engine } });
   }
 
   /** Returns its ID. It is owned by the stack of its label, unless `more` says otherwise. */

@@ -10,8 +10,8 @@ import { localNodeID } from './memory-backend.js';
 /** Three nodes, of which the first has the HTTP proxy. Each uses one core and 2 GiB, and each task a quarter of a core and 100 MiB. */
 export class UsageCluster extends StackCluster {
   readonly silentNodes = new Set<string>();
-  /** They report as 0.3.0 does. */
-  readonly oldNodes = new Set<string>();
+  /** They report neither their disk nor requests. */
+  readonly partialNodes = new Set<string>();
   /** Per second at the first node, by name of the service. */
   readonly traffic: Record<string, Partial<TrafficCounts>> = {};
   openConnections = 0;
@@ -86,7 +86,7 @@ export class UsageCluster extends StackCluster {
         CPUSeconds: age_s(ID) / 4,
         MemoryBytes: 100 * 2 ** 20,
       })),
-      ...(!this.oldNodes.has(nodeID) && {
+      ...(!this.partialNodes.has(nodeID) && {
         Disk: { UsedBytes: 2 ** 34, TotalBytes: 2 ** 36 },
         Traffic: { Since: 0, Services },
       }),

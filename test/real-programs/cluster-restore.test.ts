@@ -35,7 +35,6 @@ describe('a cluster of one machine that is backed up to a directory', function (
     await type(node(1), `secret create password ${at('password')}`);
     await inside(node(1), 'echo 1 >/named/a; echo 2 >/anonymous/b');
     if (hasAllCases) {
-      await type(node(1), 'swarm update --volume-anonymous discard');
       await type(node(1), 'service create -d --no-resolve-image --name wiki --mount target=/anonymous shoal/web:1');
       await inside(node(1), 'echo 3 >/anonymous/c', 'wiki');
     }

@@ -18,6 +18,13 @@ interface EngineContainer {
   Ports: { PublicPort?: number }[];
 }
 
+/** Each engine has imported the images itself, and given them its own IDs. */
+async function contentOf({ engineSocket }: Host, imageID: string): Promise<string> {
+  const path = `/images/${imageID}/json`;
+  const { body } = await api<{ RootFS: object; Config: object }>({ apiSocket: engineSocket }, 'GET', path);
+  return JSON.stringify([body.RootFS, body.Config]);
+}
+
 /** Each of the previous release's defaults versions has a test file that calls this, since one takes minutes. */
 export function describeUpgrade(cluster: ServingCluster): void {
   const { defaults, managers } = cluster;
@@ -48,7 +55,7 @@ function testUpgrade(cluster: ServingCluster): void {
       for (const { Id, ImageID, Labels, Ports } of body) {
         const service = Labels['com.docker.swarm.service.name'] ?? '';
         const ports = Ports.flatMap(({ PublicPort }) => PublicPort ?? []);
-        if (all.includes(service)) found.push({ service, Id, ImageID, host, ports });
+        if (all.includes(service)) found.push({ service, Id, image: await contentOf(host, ImageID), host, ports });
       }
     }
     return found.sort((a, b) => a.service.localeCompare(b.service));
@@ -63,7 +70,7 @@ function testUpgrade(cluster: ServingCluster): void {
     return namesOf(open).sort();
   }
 
-  const images = (found: typeof first) => found.map(({ service, ImageID }) => `${service} ${ImageID}`);
+  const images = (found: typeof first) => found.map(({ service, image }) => `${service} ${image}`);
 
   /** Makes a change that must fail no request, replace no container, and lose no data. */
   async function changeSafely(change: () => Promise<unknown>): Promise<void> {

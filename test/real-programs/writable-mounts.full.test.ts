@@ -190,28 +190,6 @@ describe('anonymous volumes and host directories, with real engines and restic',
     await run('service rm kept');
   });
 
-  it('with the setting "discard", only the first task after a move gets the anonymous volume', async () => {
-    await run('swarm update --volume-anonymous discard --confirm volume-anonymous');
-    await createOnNode2('old', '--mount source=old-data,target=/db tables:1');
-    await listed(/old.1.anon/);
-    for (const [from, to] of [
-      [2, 1],
-      [1, 2],
-    ] as const) {
-      await inTask('old', from, `echo ${from} >/db/tables/rows`);
-      await run(`volume move old-data node${to}`);
-      assert.equal(await inTask('old', to, 'cat /db/tables/rows'), String(from));
-      assert.match((await shoal(node(1), 'service', 'update', '--force', 'old')).stderr, /start without the data/);
-      assert.equal(await inTask('old', to, 'ls /db/tables'), '');
-      await eventually(async () => {
-        const { stdout } = await shoal(node(1), 'volume', 'inspect', '--node', `node${to}`, 'old.1.anon.db.tables');
-        return stdout.includes('"Alias"') ? undefined : stdout;
-      });
-    }
-    await run('service rm old');
-    await run('swarm update --volume-anonymous keep');
-  });
-
   it('a service without mounts saves a dump', async () => {
     await createOnNode2('plain', `${backups()} --volume-backup-command hostname shoal/web:1`);
     await run('volume backup plain');

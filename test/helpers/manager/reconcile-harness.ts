@@ -1,6 +1,5 @@
 import type { Plan } from '../../../src/manager/reconcile/plan/plan.js';
 import { reconcile } from '../../../src/manager/reconcile/reconcile.js';
-import { type DefaultsVersion, defaultsFields } from '../../../src/model/defaults/versions.js';
 import { complete } from '../../../src/model/encoding/codec.js';
 import { buildLabels } from '../../../src/model/feature-level.js';
 import { newID } from '../../../src/model/ids.js';
@@ -61,10 +60,6 @@ export class ReconcileHarness {
 
   apply(transaction: TransactionInit): void {
     this.proposer.commit(transaction);
-  }
-
-  useDefaults(version: DefaultsVersion): void {
-    this.commit([{ Action: 'update', Cluster: { ...this.store.cluster(), ...defaultsFields(version) } }]);
   }
 
   // ---- what users and managers do

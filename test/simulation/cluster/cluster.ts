@@ -9,7 +9,6 @@ import type { NodeInit } from '../../../src/model/types.js';
 import type { RaftCore } from '../../../src/raft/core/core.js';
 import type { Member } from '../../../src/raft/node.js';
 import type { Commit, View } from '../../../src/store/view.js';
-import { newClusterFields } from '../../helpers/new-cluster.js';
 import { Invariants } from '../raft/invariants.js';
 import { Network } from '../raft/network.js';
 import { type Settings, settingIn, withSettings } from '../settings.js';
@@ -207,7 +206,6 @@ export class Cluster {
             Action: 'create',
             Cluster: {
               ID: 'cluster',
-              ...newClusterFields(),
               FeatureLevel: this.level,
               Spec: { Name: 'default', Labels: this.#settings, Raft },
               NextRaftID: 4,

@@ -15,7 +15,6 @@ const installation = {
   errors: {
     400: 'The node refuses the request',
     409: 'The node is installing a package',
-    501: 'The node is older than 0.3.0',
     503: 'The node is unreachable',
   },
 };

@@ -193,13 +193,6 @@ story('says why it cannot be placed or pulled', async (user) => {
   assert.match(await user.refusal('web', { image: 'missing:1' }), /did not run on node .*missing:1/);
   await user.shoal('service update --detach --constraint-add node.labels.gpu==yes web');
   assert.match(await user.refusal('web'), /scheduling constraints not satisfied on 3 nodes/);
-  await user.create('old', '--replicas 0');
-  const worker = user.hosts[2]!;
-  worker.kill();
-  worker.installed = 4;
-  worker.start();
-  await user.wait(10);
-  assert.match(await user.refusal('old', { node: worker.nodeID }), /need shoal 0.4.0 or newer/);
 });
 
 story(

@@ -35,14 +35,13 @@ const specs: readonly ServiceSpecInit[] = [
     Mode: { ReplicatedJob: {} },
     EndpointSpec: {},
   },
-  service('older', 1, { Placement: { Constraints: ['node.hostname==w4'] } }),
+  service('steady', 1, { Placement: { Constraints: ['node.hostname==w4'] } }),
 ];
 
-/** The only manager, or two of three, are off for ten minutes. Meanwhile a replica crashes every 30 s, and an engine restarts. The last worker has 0.3.0. */
+/** The only manager, or two of three, are off for ten minutes. Meanwhile a replica crashes every 30 s, and an engine restarts. */
 export class WithoutManagersScenario extends ScriptedScenario {
   private readonly lost = this.cluster.managers.slice(0, 2);
-  private readonly older = this.cluster.hosts.at(-1)!;
-  private readonly senders = this.cluster.hosts.filter((host) => !this.lost.includes(host) && host !== this.older);
+  private readonly senders = this.cluster.hosts.filter((host) => !this.lost.includes(host));
   protected web: Task[] = [];
   /** By task id. */
   private readonly crashes = new Map<string, { count: number; at_ms: number }>();
@@ -51,7 +50,7 @@ export class WithoutManagersScenario extends ScriptedScenario {
     const { cluster, world } = this;
     await this.deploy();
     this.assertNobodyAsks();
-    const [limited, older, job, once] = ['limited', 'older', 'job', 'once'].map((name) => this.running(name)[0]!);
+    const [limited, steady, job, once] = ['limited', 'steady', 'job', 'once'].map((name) => this.running(name)[0]!);
     for (const host of this.lost) host.powerOff();
     await this.serve(15_000);
     for (const task of [job!, once!]) this.crash(task);
@@ -60,7 +59,7 @@ export class WithoutManagersScenario extends ScriptedScenario {
       else this.crash(this.oneOf(this.web));
       if (round === 1 || round === 9) this.crash(limited!);
       await this.serve(30_000);
-      for (const task of [...this.web, limited!, older!]) this.assertInRotation(task);
+      for (const task of [...this.web, limited!, steady!]) this.assertInRotation(task);
     }
     for (const name of ['job', 'once', 'leased']) assert.equal(this.starts(name), 1, `${name} is restarted`);
     assert.equal(
@@ -96,9 +95,8 @@ export class WithoutManagersScenario extends ScriptedScenario {
   }
 
   protected async deploy(): Promise<void> {
-    this.older.installed = 4;
     for (const host of this.cluster.hosts) {
-      host.watchesPeers = host !== this.older;
+      host.watchesPeers = true;
       host.server = (_, age_ms) => ({ listening: age_ms < listensAfter_ms ? [] : [{ address: '0.0.0.0', port: 80 }] });
     }
     await this.cluster.found({ 'shoal.local-restarts': 'on' });

@@ -44,7 +44,7 @@ describe('shoal top', () => {
   });
 
   it('shows CPU and memory of a node that reports neither requests nor its disk, and those as unknown', async () => {
-    cluster.oldNodes.add(localNodeID);
+    cluster.partialNodes.add(localNodeID);
     const { lines, err } = await table('--nodes');
     assert.equal(lines[1], 'node1|1|100% / 400%|2GiB / 8GiB|0|unknown|unknown|unknown');
     assert.match(err, /No disk usage from node1.*\nNo request counts from node1/);
