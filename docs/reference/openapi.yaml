@@ -4690,7 +4690,7 @@ components:
           additionalProperties:
             type: integer
             format: int64
-          description: by volume; none for dumps, and for snapshots of 0.3.0
+          description: by volume; none for dumps, and for snapshots without size tags
         Suspicion:
           type: string
           description: why it looks wrong; '' for a good one
