@@ -10,6 +10,9 @@ export function decodeLossy(content: Uint8Array): string {
   return legacyHookDecode(content);
 }
 
+/** For stored secrets, which cannot be saved again. Their formats have no zero bytes, so leaving those out reads UTF-16 without a mark, too. */
+export const decodeSecret = (content: Uint8Array): string => decodeLossy(content).replaceAll('\0', '');
+
 /** As `decodeLossy`, but throws `ShoalError` for invalid and zero bytes. It names file and line, and quotes nothing: a line may be a password. */
 export function decodeText(content: Uint8Array, file: string): string {
   const text = decodeLossy(content);

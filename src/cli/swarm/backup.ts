@@ -161,7 +161,7 @@ function firstLineOf(content: Uint8Array, file: string): string {
   try {
     return decodeText(content, file).split(/\r?\n/)[0] ?? '';
   } catch {
-    throw new CliError(notTextMessage(file)); // the error of `decodeText` quotes the line
+    throw new CliError(notTextMessage(file));
   }
 }
 

@@ -2,7 +2,6 @@
 import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { messageOf, ShoalError } from '../errors.js';
-import { decodeLossy } from '../text-files.js';
 import { readCertificates, readChain, type ServerChain } from './pem.js';
 import { joinPEM } from './pem-blocks.js';
 
@@ -53,9 +52,10 @@ export function readKeyPair(bytes: Uint8Array): KeyPair {
   return { ...chain, KeyPEM };
 }
 
-/** PEM is ASCII. Leaving out all else drops remarks in any encoding, and the byte order marks of files that were joined. */
+/** PEM is ASCII. Leaving out all else reads files that were joined, whatever the encoding of each. */
 function textOf(bytes: Uint8Array): string {
-  return decodeLossy(bytes)
+  return Buffer.from(bytes)
+    .toString('latin1')
     .replace(/[^\n\r -~]/g, '')
     .split(/[\r\n]+/)
     .map((line) => line.trim())

@@ -1,5 +1,5 @@
 // The secret with a DNS provider's variables. No message quotes a value or names a secret: tokens of any stack may read them.
-import { decodeText } from '../../../model/text-files.js';
+import { decodeSecret } from '../../../model/text-files.js';
 
 export const secretsDirectory = '/run/secrets';
 /** Linux passes no longer variable to a program. */
@@ -13,13 +13,8 @@ export const secretNameIn = (value: string) => /^\/run\/secrets\/([A-Za-z\d][\w.
 /** Reads an env file, with quotes and comments as in Compose. No variable is replaced in a value. A string says what is wrong with it. */
 export function parseDNSCredentials(content: Uint8Array): Variables | string {
   if (content.length > credentials_bytes_max) return `is larger than ${credentials_bytes_max / 1024} KiB`;
-  let text: string;
-  try {
-    text = decodeText(content, '');
-  } catch {
-    return 'is neither UTF-8 nor UTF-16';
-  }
-  if (text.includes('\0')) return 'has a zero byte';
+  const text = decodeSecret(content);
+  if (text.includes('\uFFFD')) return 'is neither UTF-8 nor UTF-16';
   return parseAssignments(text.replace(/\r\n?/g, '\n'));
 }
 

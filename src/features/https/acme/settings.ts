@@ -2,7 +2,7 @@ import type { AcmeChallenge, AcmeSettings, DNSProvider } from '../../../model/ce
 import { contentID } from '../../../model/encoding/content-id.js';
 import type { LabelMap } from '../../../model/labels/label-row.js';
 import { parseIP } from '../../../model/network/ip.js';
-import { decodeLossy } from '../../../model/text-files.js';
+import { decodeSecret } from '../../../model/text-files.js';
 import type { Secret, WantedCertificate } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { isWildcard } from '../routes/host-names.js';
@@ -76,7 +76,7 @@ function readSettings(source: ResolverSource, choice: AcmeChoice, defaultDirecto
   const secret = secretName ? source.secretByName(secretName) : undefined;
   if (secretName && secret === undefined) return 'the secret specified by --acme-secret does not exist. Create it';
   // Only ASCII counts in it, so comments may have any encoding.
-  const text = secret?.Spec ? decodeLossy(secret.Spec.Data) : '';
+  const text = secret?.Spec ? decodeSecret(secret.Spec.Data) : '';
   const rootsPEM = text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   const keyID = /^EAB_KID=(\S+)\s*$/m.exec(text)?.[1];
   const hmacKey = /^EAB_HMAC_KEY=([\w+/=-]+)\s*$/m.exec(text)?.[1];

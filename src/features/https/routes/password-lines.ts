@@ -1,4 +1,4 @@
-import { decodeLossy } from '../../../model/text-files.js';
+import { decodeSecret } from '../../../model/text-files.js';
 
 /** Each step doubles the time of a check; this one takes over a second. */
 const bcryptCost_max = 14;
@@ -38,5 +38,5 @@ export function readPasswordLines(text: string): { users: string[] } | { problem
 
 /** UTF-8 or UTF-16. In another encoding only the users whose names are not ASCII cannot log in, which is no reason to lock out the others. */
 export function readPasswordFile(content: Uint8Array): ReturnType<typeof readPasswordLines> {
-  return readPasswordLines(decodeLossy(content));
+  return readPasswordLines(decodeSecret(content));
 }

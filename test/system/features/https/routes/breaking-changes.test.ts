@@ -205,6 +205,7 @@ describe('a change to a site that works', () => {
     const utf16 = (content: string) => Buffer.from(content, 'utf16le');
     const files = [
       utf16(`\ufeff${text}`),
+      utf16(text),
       utf16(`\ufeff${text}`).swap16(),
       Buffer.from(`\ufeff${text}`),
       Buffer.from(`# für\r${text}`, 'latin1'),
