@@ -3,6 +3,6 @@ import type { View } from '../store/view.js';
 
 /** The proxy for a request of this daemon. Without a cluster in `view`, it is creating one. */
 export function daemonProxyFor(target: URL, view: View | undefined, environment = process.env): URL | undefined {
-  const isAllowed = !view?.cluster() || clusterAllowsProxy(target, view.cluster(), view.list('Node'));
+  const isAllowed = !view?.cluster() || clusterAllowsProxy(target, view.list('Node'));
   return isAllowed ? selectProxy(target, environment) : undefined;
 }

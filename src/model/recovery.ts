@@ -11,12 +11,10 @@ export const recoveryLabels = {
     help: 'Placement constraints that the node matches in place of a lost node',
     example: 'node.hostname==db1,node.labels.disk==ssd',
     guide: 'disaster-recovery.md',
-    level: 5,
   }),
   hold: labelRow('shoal.recovery.hold', (text) => (text === 'off' ? '' : text), {
     help: 'Prevent new tasks from starting; the value states the reason. To remove the label, you must set it to "off"',
     example: '/srv/app has no backup',
     guide: 'disaster-recovery.md',
-    level: 5,
   }),
 };

@@ -2,7 +2,6 @@ import { posix } from 'node:path';
 import { groupByTopic } from '../../src/cli/help/sections.js';
 import { type HelpTopics, serviceTopics, swarmTopics } from '../../src/cli/help/topics.js';
 import { versionOfLevel } from '../../src/model/feature-level.js';
-import { helpOf } from '../../src/model/labels/cluster-setting.js';
 import type { LabelPlace, LabelRow } from '../../src/model/labels/label-row.js';
 import { labelTable, rowsOn } from '../../src/model/labels/label-table.js';
 import { containerOptionOf } from '../../src/model/service/container-options/container-options.js';
@@ -23,7 +22,7 @@ function valuesOf({ parse, example, default: usual }: LabelRow): string {
 
 function line(row: LabelRow): string {
   const { name, flag, guide, level, role, guardedChange } = row;
-  const help = helpOf(row);
+  const help = row.help;
   const needs = [
     level && versionOfLevel(level),
     role && `${code(role)}${guardedChange ? ' for some values' : ''}`,

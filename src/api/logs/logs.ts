@@ -80,7 +80,7 @@ async function streamLogs(
   const { ServiceID = '' } = scope.archived ?? {};
   const nodes = readsArchive && ServiceID && Selection.Tail !== '0' ? [...view.list('Node')] : [];
   const archives = nodes
-    .filter((node) => !node.SuccessorID && archivesTaskLogs(node, view.cluster()))
+    .filter((node) => !node.SuccessorID && archivesTaskLogs(view.cluster()))
     .map((node) => {
       const SkippedTaskIDs = tasks.filter(({ NodeID }) => NodeID === node.ID).map(({ ID }) => ID);
       const log = readArchive(manager, node, { Selection, Tasks: { ...scope.archived, SkippedTaskIDs } }, output);

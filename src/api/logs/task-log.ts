@@ -1,13 +1,12 @@
 import type { IncomingMessage } from 'node:http';
-import { archivesTaskLogs, readNodeLog, searchesLogs } from '../../manager/logs/node-log-client.js';
+import { archivesTaskLogs, readNodeLog } from '../../manager/logs/node-log-client.js';
 import { type Clock, timestamp } from '../../model/async/clock.js';
 import { errorStream, stderrStream } from '../../model/encoding/log-frames.js';
 import type { LogBatches, LogMessage } from '../../model/encoding/log-parser.js';
 import { codeOf, ShoalError } from '../../model/errors.js';
 import { isFinal } from '../../model/task/task-states.js';
 import type { LogSelection, Node, Task } from '../../model/types.js';
-import { needsSearch, readContainerLog, searchContainerLog } from '../../worker/logs/container-log.js';
-import { LogSearch } from '../../worker/logs/log-search.js';
+import { needsSearch, readContainerLog } from '../../worker/logs/container-log.js';
 import type { ManagerBackend } from '../backend.js';
 import { openRequest, waitForResponse } from '../engine/engine-request.js';
 import { EngineWatch } from '../engine/engine-watch.js';
@@ -63,11 +62,10 @@ export class TaskLog {
     const engine = (path: string) => this.#get(node, path);
     try {
       if (!needsSearch(Selection)) yield* readContainerLog(engine, Container, Selection);
-      else if (searchesLogs(node)) yield* readNodeLog(nodes, node, { Selection, Container }, signal);
-      else yield* searchContainerLog(engine, Container, new LogSearch(Selection, this.clock, signal));
+      else yield* readNodeLog(nodes, node, { Selection, Container }, signal);
     } catch (thrown) {
       if (codeOf(thrown) !== 'not-found') throw thrown;
-      if (archivesTaskLogs(node, view.cluster()))
+      if (archivesTaskLogs(view.cluster()))
         yield* readNodeLog(nodes, node, { Selection, Tasks: { ServiceID, TaskID: ID } }, signal);
     }
   }

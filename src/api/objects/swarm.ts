@@ -7,7 +7,7 @@ import { ShoalError } from '../../model/errors.js';
 import { labelWarnings } from '../../model/labels/label-warnings.js';
 import { dataPathPort_default } from '../../model/network/data-path.js';
 import { parseCIDR } from '../../model/network/ip.js';
-import { requestedTunnelSubnet, tunnelSubnetLabel, withTunnelSubnet } from '../../model/network/tunnel-subnet.js';
+import { requestedTunnelSubnet, tunnelSubnetLabel } from '../../model/network/tunnel-subnet.js';
 import { checkConfirmedOutage } from '../../model/node/mass-silence.js';
 import { withSwarmDefaults } from '../../model/service/spec-defaults.js';
 import type { Cluster, SwarmSpec } from '../../model/types.js';
@@ -46,7 +46,7 @@ export function requireCluster(view: View): Cluster {
 
 async function inspect(api: Api, context: RequestContext): Promise<void> {
   const cluster = requireCluster(await requireManager(api).read());
-  sendJSON(context, 200, toJSON('Cluster', withTunnelSubnet(cluster)));
+  sendJSON(context, 200, toJSON('Cluster', cluster));
 }
 
 async function init(api: Api, context: RequestContext): Promise<void> {

@@ -1,7 +1,6 @@
 import { toJSON } from '../../model/encoding/message-json.js';
 import { messageOf } from '../../model/errors.js';
 import { featureLevelOf, managersBelow, newestLevel, versionOfLevel } from '../../model/feature-level.js';
-import { withTunnelSubnet } from '../../model/network/tunnel-subnet.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { View } from '../../store/view.js';
 import { getJSON } from '../engine/engine-request.js';
@@ -89,7 +88,7 @@ async function swarmInfo(api: Api): Promise<Record<string, unknown>> {
     section.Managers = manager.managers().size;
     const cluster = view.cluster();
     if (cluster !== undefined) {
-      const { JoinTokens: _secret, ...shown } = toJSON('Cluster', withTunnelSubnet(cluster));
+      const { JoinTokens: _secret, ...shown } = toJSON('Cluster', cluster);
       section.Cluster = shown;
       section.FeatureLevel = featureLevelReport(view);
     }

@@ -60,6 +60,6 @@ export const oneOffCommand: CommandSpec = {
         request.Image || (await getService(context, reference.split('.')[0]!)).Spec?.TaskTemplate?.ContainerSpec?.Image;
       headers['X-Registry-Auth'] = (await storedRegistryAuth(context, registryOf(name ?? ''))) ?? '';
     }
-    await runRemoteProcess(context, 'run', `/shoal${objectPath('services', reference, 'run')}`, request, headers);
+    await runRemoteProcess(context, `/shoal${objectPath('services', reference, 'run')}`, request, headers);
   },
 };

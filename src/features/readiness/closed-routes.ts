@@ -1,5 +1,4 @@
 import { isPaused, isUpdating } from '../../manager/reconcile/policy.js';
-import { mustListen } from '../../manager/reconcile/updates/expected-ports.js';
 import type { JudgedService } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
 import { httpPortsOfTask } from '../../model/service/http-backends.js';
@@ -13,7 +12,7 @@ import { wholeView } from '../../store/view.js';
 export function awaitRoutedPorts(found: Rollout, of: JudgedService): Rollout {
   const [{ service, now_ms }, view] = [of, wholeView(of.view)];
   if (!found.IsReached || !service.Release || isPaused(service.UpdateStatus)) return found;
-  if (listenLabels.mode.read(service.Spec!.Labels) === 'off' || !mustListen(service, view.cluster())) return found;
+  if (listenLabels.mode.read(service.Spec!.Labels) === 'off') return found;
   const running = [...view.tasksOfService(service.ID)].filter(
     (task) => isTaskWanted(task) && runsOnLiveNode(view, task),
   );

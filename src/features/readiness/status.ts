@@ -1,4 +1,3 @@
-import { mustListen } from '../../manager/reconcile/updates/expected-ports.js';
 import { adviceByCode } from '../../manager/status/advice.js';
 import { type FeatureStatus, type JudgedService, serviceProblem } from '../../manager/status/judgement.js';
 import { isTaskWanted, runsOnLiveNode, ServiceSlots } from '../../manager/status/service-slots.js';
@@ -38,7 +37,7 @@ export const readinessStatus: FeatureStatus = {
     const start_ms = startTolerance * starts_ms.reduce((longest, time_ms) => Math.max(longest, time_ms), 0);
     const dueAt_ms = ({ Status }: Task) => Date.parse(Status!.RunningAt) + start_ms;
     const late = closed.filter((task) => hasWaited(task, lateListening_ms));
-    const faulty = late.filter((task) => isOnWrongAddress(task) || !(dueAt_ms(task) > now_ms || mayBeUnused(of, task)));
+    const faulty = late.filter((task) => isOnWrongAddress(task) || !(dueAt_ms(task) > now_ms || mayBeUnused(task)));
     const isDown = running.every(
       (task) => listensOnlyElsewhere(task) || (lacksNeededPort(task) && !servesDeclaredPorts(task)),
     );
@@ -76,10 +75,9 @@ const isDeclaredPortClosed = (task: Task) =>
 const servesDeclaredPorts = (task: Task) => declaredPorts(task).size > 0 && !isDeclaredPortClosed(task);
 
 /** Whether the service may work without the closed ports. */
-function mayBeUnused({ view, service }: JudgedService, task: Task): boolean {
-  const { Ports, Sockets } = task.Status!.Listening!;
-  // Clusters from before this check keep a clean status for a service that only publishes a port.
-  if (!lacksNeededPort(task)) return Sockets.length === 0 && !mustListen(service, view.cluster());
+function mayBeUnused(task: Task): boolean {
+  const { Ports } = task.Status!.Listening!;
+  if (!lacksNeededPort(task)) return false;
   // The release may have dropped an internal port, for which its node is about to stop waiting.
   return !isDeclaredPortClosed(task) && Ports.length > 0 && !hasWaited(task, usualStart_ms);
 }

@@ -3,7 +3,7 @@ import type { OperationInit, Task } from '../../model/types.js';
 import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import type { View } from '../../store/view.js';
 import { kindsOf } from '../volumes/host-directories.js';
-import { reportsPaths, storePaths } from '../volumes/path-reports.js';
+import { storePaths } from '../volumes/path-reports.js';
 
 /**
  * The reports of new host paths that the tasks wait for. A dry run asks no node, so each says that the content is unknown. A path that some node has
@@ -16,6 +16,6 @@ export function unknownPathReports(view: View, tasks: readonly Task[]): Operatio
   if (paths.length === 0) return [];
   const unknown = paths.map((Path) => ({ Path, Kind: 'unknown' as const }));
   return [...view.list('Node')]
-    .filter((node) => node.Status?.State === 'ready' && reportsPaths(node))
+    .filter((node) => node.Status?.State === 'ready')
     .map((node) => storePaths(view, node, [...(view.get('NodePaths', node.ID)?.Paths ?? []), ...unknown]));
 }

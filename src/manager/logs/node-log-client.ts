@@ -12,10 +12,8 @@ const connectTimeout_ms = 5_000;
 /** A search or a followed log may rightly be silent, so only pings show that a node is lost. */
 const keepAlive = { 'grpc.keepalive_time_ms': 10_000, 'grpc.keepalive_timeout_ms': 10_000 };
 
-export const searchesLogs = (_node: Node): boolean => true;
-
-export const archivesTaskLogs = (node: Node, cluster: Cluster | undefined): boolean =>
-  clusterSetting(diskLabels.logArchive, cluster) === 'on' && searchesLogs(node);
+export const archivesTaskLogs = (cluster: Cluster | undefined): boolean =>
+  clusterSetting(diskLabels.logArchive, cluster) === 'on';
 
 /** See proto/logs.proto. Throws the node's error, or `unavailable`. */
 export async function* readNodeLog(

@@ -48,8 +48,8 @@ function newerField(kind: string, spec: object, level: number): NewerField | und
 function newerLabel(kind: string, spec: { Labels?: LabelMap }, level: number): NewerField | undefined {
   const labels = knownLabels(kind.toLowerCase() as LabelPlace, spec.Labels ?? {});
   return labels
-    .map(({ row, name, text }) => ({
-      level: row.levelOfValues?.[text] ?? row.levelOfName?.(name) ?? row.level ?? 0,
+    .map(({ row, name }) => ({
+      level: row.level ?? 0,
       path: `Spec.Labels["${name}"]`,
     }))
     .find((label) => label.level > level);

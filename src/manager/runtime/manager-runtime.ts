@@ -224,7 +224,7 @@ export class ManagerRuntime {
     const { metrics } = this.#options;
     if (metrics !== undefined) this.#cleanups.push(countTasks(this.#store, raft, metrics));
 
-    const { connectLoad: connect = this.nodes.connectLoad } = this.#options;
+    const { connectLoad: connect = this.nodes.connectUsage } = this.#options;
     const load = new LoadMonitor({ view: this.#store, connect, ...runtimeOf(this.#options, 'load') });
     this.#cleanups.push(() => load.stop());
 

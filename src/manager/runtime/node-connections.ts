@@ -41,7 +41,6 @@ export class NodeConnections {
 
   readonly dialAddress = (address: string) => this.options.dialAddress?.(address) ?? address;
   readonly connectUsage = (node: Node) => openNodeUsage(this.endpointOf(node));
-  readonly connectLoad = this.connectUsage;
 
   /** A byte stream to the Docker Engine API of any node of the cluster. Throws `unavailable` when it cannot be reached. */
   async connectEngineOf(node: Node): Promise<Duplex> {

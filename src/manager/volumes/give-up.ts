@@ -6,7 +6,6 @@ import { isDesiredUp } from '../../model/task/task-states.js';
 import type { Node, OperationInit, Service, Volume } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
-import { withReasons } from '../status/unstored-reasons.js';
 import { mountsOfCompanions } from './companions.js';
 import { acceptEmptiedVolumes } from './emptied-volumes.js';
 import {
@@ -66,9 +65,7 @@ export function giveUpVolumes(view: View, service: Service, now_ms: number): Ope
   }
   const accepted = acceptEmptiedVolumes(view, service, now_ms);
   if (givenUp.size + copies.size + accepted.length === 0) {
-    const reason = waiting
-      .map((task) => withReasons(view, task, now_ms))
-      .find(({ Status }) => Status?.Err && !waitsForData(Status))?.Status?.Err;
+    const reason = waiting.find(({ Status }) => Status?.Err && !waitsForData(Status))?.Status?.Err;
     const text = reason
       ? `${serviceName} has no data to give up, and its tasks wait for something else: ${reason}`
       : `no task of ${serviceName} waits for a volume`;

@@ -1,11 +1,7 @@
-import { levelOf, supportedLevelOf } from '../../model/feature-level.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { Node, NodePathsInit, OperationInit } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
-
-/** Whether the node's version inspects host paths. */
-export const reportsPaths = (node: Node): boolean => supportedLevelOf(node) >= levelOf('host-paths');
 
 /** The operation that replaces the node's list of host paths. */
 export function storePaths(view: View, node: Node, Paths: NodePathsInit['Paths']): OperationInit {

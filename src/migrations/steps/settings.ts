@@ -4,14 +4,6 @@ import type { Cluster } from '../../model/types.js';
 import { chosenValueOf, type FormerSettingName, formerSettings, formerValueOf, versionOf } from '../former-settings.js';
 import type { Migration } from '../migration.js';
 
-/** What the owner must check, because managers cannot see it. An upgrade has made sure of these; a restore has not. */
-const checks: Partial<Record<FormerSettingName, string>> = {
-  'firewall-match':
-    'If you have added rules to DOCKER-USER on a node ("iptables -S DOCKER-USER"), make them match the published port, not the port or address of a container.',
-  'tunnel-sources': 'If a node is behind NAT, check that "shoal doctor" does not report tunnel-source-unknown.',
-  'outbound-proxy': 'If a Shoal daemon has HTTP_PROXY or HTTPS_PROXY, its outbound requests now use that proxy.',
-};
-
 const names = Object.keys(formerSettings) as FormerSettingName[];
 const isRemoved = (label: string) =>
   names.some((name) => formerSettings[name].label === label) && !rowsOn('cluster').some(({ name }) => name === label);
@@ -47,6 +39,5 @@ function describeChanges(before: Cluster, after: Cluster): string[] {
   return [
     ...(version === '0.5' ? [] : [`The cluster had the defaults of Shoal ${version}, and now behaves as a new one.`]),
     ...(changes.length === 0 ? [] : [`Changed: ${changes.join('; ')}.`]),
-    ...changed.flatMap((name) => checks[name] ?? []),
   ];
 }

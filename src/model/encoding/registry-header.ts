@@ -6,7 +6,7 @@ export function encodeRegistryHeader(json: string | Buffer): string {
   return Buffer.from(json).toString('base64').replaceAll('+', '-').replaceAll('/', '_');
 }
 
-/** A header in any spelling of base64, as engines read it. Clients up to 0.2.0 sent logins without padding, and those are stored so. */
+/** A header in any spelling of base64, as engines read it. */
 export function normalizeRegistryHeader(header: string): string {
   return encodeRegistryHeader(Buffer.from(header, 'base64'));
 }

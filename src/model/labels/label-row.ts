@@ -1,5 +1,4 @@
 import type { AccessRole } from '../access/roles.js';
-import type { SettingName } from '../defaults/table.js';
 import { messageOf, ShoalError } from '../errors.js';
 import { editDistance, suggest } from '../suggestions.js';
 import type { Route, ServiceSpec } from '../types.js';
@@ -44,8 +43,6 @@ export interface LabelDescription<T> {
   /** Default: services. */
   on?: LabelPlace;
   default?: string;
-  /** The row of the defaults table that it overrides; `default` is then the newest one. Read such a label with `clusterSetting`. */
-  setting?: SettingName;
   /** A valid value, for the reference page and for generated test stacks. Not needed where the parser has words, or with a default. */
   example?: string;
   /** Shoal sets it, not users. */
@@ -54,10 +51,6 @@ export interface LabelDescription<T> {
   guide?: string;
   /** The feature level from which managers act on it; before, it is refused. */
   level?: number;
-  /** For values that need a later level than the label. */
-  levelOfValues?: Readonly<Record<string, number>>;
-  /** With `pattern`: for names that need a later level than the label. */
-  levelOfName?(name: string): number | undefined;
   /** Of the cluster: its value is the name of a secret that only admins may change. */
   namesAdminSecret?: boolean;
   /** Of the cluster: its value is the image of a helper, which nodes must keep. */

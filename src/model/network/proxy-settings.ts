@@ -48,7 +48,7 @@ export function isMachineLocal(url: URL): boolean {
 }
 
 /** Requests to the cluster's own nodes never use the daemon's proxy. */
-export function clusterAllowsProxy(target: URL, _cluster: unknown, nodes: Iterable<Node>): boolean {
+export function clusterAllowsProxy(target: URL, nodes: Iterable<Node>): boolean {
   const host = bareHostOf(target);
   const isTarget = ({ Description, Status }: Node) =>
     Description?.Hostname.toLowerCase() === host || isInRange(host, Status?.Addr ?? '');

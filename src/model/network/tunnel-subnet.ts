@@ -42,11 +42,6 @@ export function currentTunnelSubnet(cluster: Pick<Cluster, 'TunnelSubnet'> | und
   return cluster?.TunnelSubnet || lastResortSubnet;
 }
 
-/** The cluster as the API shows it: with the subnet also where none is stored. */
-export function withTunnelSubnet(cluster: Cluster): Cluster {
-  return { ...cluster, TunnelSubnet: currentTunnelSubnet(cluster) };
-}
-
 /** All subnets that nodes have addresses in, the current one first. */
 export function knownTunnelSubnets(cluster: Pick<Cluster, 'TunnelSubnet' | 'TunnelMigration'> | undefined): string[] {
   const { Next = '', Previous = [] } = cluster?.TunnelMigration ?? {};

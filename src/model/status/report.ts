@@ -92,8 +92,6 @@ export interface ClusterSummary {
   BackupChecks?: Record<'Checked' | 'Verified', { Never: number; OldestAt: string }>;
   /** Present while `shoal upgrade --all` is running. `Node` is the node being upgraded. */
   Upgrade?: { ToVersion: string; NodesDone: number; Nodes: number; Node: string };
-  /** Present while settings have an older default. `IsUpgrading`: they cannot be adopted yet, because a manager runs an older version. */
-  Defaults?: { Version: string; Latest: string; OldSettings: number; IsUpgrading: boolean };
 }
 
 export interface StatusReport {

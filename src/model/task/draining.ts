@@ -7,8 +7,6 @@ export const drainLimits = {
   held: { requests_ms: 10_000, streams_ms: 1_000 },
 };
 
-export const hasDrainLimits = (_cluster: unknown): boolean => true;
-
 export const hasAddress = ({ Status }: Task): boolean => Boolean(Status?.Addresses.length);
 
 /** Whether the task runs, may have clients, and is to stop. */

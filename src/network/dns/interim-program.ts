@@ -5,15 +5,11 @@ import { restartWindow_ms } from '../../model/node/restart-window.js';
 import { systemRandom as random } from '../../model/random.js';
 import { DnsServer } from './dns-server.js';
 import { Forwarder } from './forwarder.js';
-import { InterimRelay } from './interim-relay.js';
 import type { InterimRecords, InterimTask } from './interim-server.js';
 import { systemNameservers } from './resolv-conf.js';
 
 // A program of its own, which a daemon starts before it ends: it answers containers' DNS queries, with the records as they were then, until the next
 // daemon does.
-
-/** The next daemon has the answers to queries that still wait. */
-const relayEnd_ms = 1_000;
 
 async function answer({ topology, networks, clients, port }: InterimRecords): Promise<void> {
   const forwarder = new Forwarder({ nameservers: systemNameservers, clock, random });
@@ -23,12 +19,11 @@ async function answer({ topology, networks, clients, port }: InterimRecords): Pr
   await server.serve(networks);
 }
 
-process.once('message', async ({ records, gateways, socket }: InterimTask) => {
-  if (records !== undefined) await answer(records);
-  else for (const gateway of gateways) new InterimRelay(gateway, clock, random).start();
+process.once('message', async ({ records, socket }: InterimTask) => {
+  await answer(records);
   const control = createServer((connection) => {
     connection.end();
-    setTimeout(() => process.exit(), records === undefined ? relayEnd_ms : 0);
+    setTimeout(() => process.exit(), 0);
   });
   control.on('error', () => process.exit()); // another one runs
   control.listen(socket, () => process.send?.('ready'));

@@ -15,10 +15,8 @@ export interface InterimRecords {
   port: number;
 }
 
-/** Without records, queries to the gateways wait for the next daemon. */
 export interface InterimTask {
-  records: InterimRecords | undefined;
-  gateways: readonly string[];
+  records: InterimRecords;
   socket: string;
 }
 
@@ -29,15 +27,7 @@ const startTimeout_ms = 10_000; // on a machine with far too little processor ti
 
 /** Starts the program, and resolves once it answers. Throws when it does not in time. */
 export function startInterimServer(records: InterimRecords, socket = defaultSocket): Promise<void> {
-  return startProgram({ records, gateways: [], socket });
-}
-
-/** For a daemon that does not start the program itself: from its end on, queries wait for the next one. Resolves once it may end. */
-export function startInterimRelay(gateways: readonly string[], socket = defaultSocket): Promise<void> {
-  return startProgram({ records: undefined, gateways, socket });
-}
-
-function startProgram(task: InterimTask): Promise<void> {
+  const task: InterimTask = { records, socket };
   const program = join(packageRoot(), 'dist', 'bundle', 'interim-dns.js');
   const child = fork(program, { detached: true, stdio: 'ignore', serialization: 'advanced', execArgv: [] });
   let timer: NodeJS.Timeout;

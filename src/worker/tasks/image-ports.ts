@@ -7,7 +7,7 @@ import { initialStatus } from './task-status.js';
 /** An image may expose a range of thousands. Routes choose the lowest, or 80. */
 const ports_max = 80;
 
-/** What the image of one task exposes. It is looked up only for routes that name no port. */
+/** What the image of one task exposes. It is looked up only for routes: by it, managers know whether one needs its port label. */
 export class ImagePorts {
   #known: TaskStatus['ImagePorts'];
 
@@ -34,7 +34,7 @@ export class ImagePorts {
   }
 }
 
-export const needsImagePorts = ({ Http }: Task) => Http?.Ports.some(({ Exposed }) => Exposed) ?? false;
+export const needsImagePorts = ({ Http }: Task) => (Http?.Ports.length ?? 0) > 0;
 
 /** Fails an update whose image would leave a working route without a port. */
 export function requireRoutedPort(task: Task): void {

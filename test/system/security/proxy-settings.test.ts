@@ -44,7 +44,7 @@ describe('the proxy for an outbound request', () => {
 
   it("is never used for the cluster's nodes", () => {
     const nodes = [complete('Node', { Description: { Hostname: 'Node1' }, Status: { Addr: '192.0.2.1' } })];
-    const allows = (host: string) => clusterAllowsProxy(new URL(`http://${host}:8080`), undefined, nodes);
+    const allows = (host: string) => clusterAllowsProxy(new URL(`http://${host}:8080`), nodes);
     assert.deepEqual(['x.test', 'node1', '192.0.2.1'].filter(allows), ['x.test']);
   });
 

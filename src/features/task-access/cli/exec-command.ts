@@ -14,6 +14,6 @@ export const execCommand: CommandSpec = {
       throw new CliError(`${words[0]} is not a command: options go before the service`, { exitCode: 125 });
     }
     const path = `/shoal${objectPath('tasks', await expandShortName(context, reference), 'exec')}`;
-    await runRemoteProcess(context, 'exec', path, await processRequest(context, values, words));
+    await runRemoteProcess(context, path, await processRequest(context, values, words));
   },
 };

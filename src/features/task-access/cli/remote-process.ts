@@ -26,7 +26,6 @@ const brokenPipe = 141;
 /** Connects this process's streams to a process in the cluster. Resolves only if that has exited with 0 and all its output is written; else throws `CliError`. */
 export async function runRemoteProcess<R extends ProcessRequestBody>(
   context: CommandContext,
-  _command: string,
   path: string,
   request: R,
   headers: Readonly<Record<string, string>> = {},

@@ -36,7 +36,7 @@ export function accessTo(view: View, repository: BackupRepository): BackupAccess
     Password,
     Credentials,
     UsesHostNetwork,
-    UsesProxy: url !== undefined && clusterAllowsProxy(url, view.cluster(), view.list('Node')),
+    UsesProxy: url !== undefined && clusterAllowsProxy(url, view.list('Node')),
     IsReadOnly: isRehearsal(view.cluster()),
   });
 }

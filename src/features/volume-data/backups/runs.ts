@@ -153,7 +153,7 @@ function nextTurn_ms(works: readonly VolumeWork[], now: number): number {
 /** 0: none. Such a run waits until its node has no other, and leaves its command running. */
 export function timeLimit_ms(view: View, { ServiceName }: BackupSubject): number {
   const own = backupLabels.timeout.read(view.byName('Service', ServiceName)?.Spec?.Labels);
-  return own ?? clusterSetting(backupLabels.defaultTimeout, view.cluster(), ServiceName);
+  return own ?? clusterSetting(backupLabels.defaultTimeout, view.cluster());
 }
 
 /** Then a missing repository, such as on a disk that is not mounted, is not created anew. A run by hand with `--repository` does that. */

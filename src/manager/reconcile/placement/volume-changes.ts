@@ -49,7 +49,7 @@ export function followVolumeChanges(reconciler: ServiceReconciler): ReadonlySet<
 
 function holdSlot(reconciler: ServiceReconciler, slot: Slot, { ID, Phase }: VolumeChange): void {
   const others = slot.live.filter((task) => task.VolumeChangeID !== ID && !reconciler.isNew(task));
-  const hasEndedForGood = (task: Task) => isTaskEnded(task) && !shouldRestart(reconciler, slot, task);
+  const hasEndedForGood = (task: Task) => isTaskEnded(task) && !shouldRestart(reconciler, task);
   if (others.length > 0 && others.every(hasEndedForGood)) {
     for (const task of [...slot.live]) reconciler.stopTask(slot, task, others.includes(task) ? 'shutdown' : 'remove');
     return;

@@ -30,7 +30,7 @@ export function restartPreviousRelease(
   task: Task,
   follows = false,
 ): boolean {
-  if (!servesUntilRelease(reconciler, task) || !(follows || shouldRestart(reconciler, slot, task))) return false;
+  if (!servesUntilRelease(reconciler, task) || !(follows || shouldRestart(reconciler, task))) return false;
   if (slot.live.some((other) => other.NodeID !== '' || reconciler.isNew(other))) return false;
   const delay = hasExited(task) && { startAfter: restartTime(reconciler, slot, task) };
   for (const waiting of [...slot.live]) reconciler.stopTask(slot, waiting, 'remove');

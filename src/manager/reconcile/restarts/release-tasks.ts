@@ -1,5 +1,5 @@
 import { factsOf, reason } from '../../../model/reasons/reasons.js';
-import { drainLimits, hasDrainLimits, mustDrain } from '../../../model/task/draining.js';
+import { drainLimits, mustDrain } from '../../../model/task/draining.js';
 import { stopGracePeriod_ms } from '../../../model/task/stop-grace-period.js';
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type { Reason, Task } from '../../../model/types.js';
@@ -67,7 +67,7 @@ function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'sta
   if (onVolume !== undefined) return reason('stop-awaited', { task: onVolume.ID });
   const stopping = slot.stopping.filter((one) => !(isBeingMoved(one) && reconciler.startsFirst(one))); // those may keep their connections for an hour
   if (stopping.length > 0) {
-    const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + awaitedTime_ms(reconciler, slot, one));
+    const stopBy = stopping.map((one) => stopRequestedAt(reconciler, one) + awaitedTime_ms(slot, one));
     const latest = Math.max(...stopBy) + discoveryTime_ms(view, reconciler.service);
     if (latest > reconciler.now) {
       reconciler.wakeAt(latest);
@@ -78,10 +78,9 @@ function makeWayFor(reconciler: ServiceReconciler, slot: Slot, task: Task): 'sta
 }
 
 /** How long a stopping task holds up others. One that only finishes requests, beside a task that took over, must not delay the next update or a rollback. */
-function awaitedTime_ms({ context }: ServiceReconciler, slot: Slot, stopping: Task): number {
+function awaitedTime_ms(slot: Slot, stopping: Task): number {
   const grace_ms = stopGracePeriod_ms(stopping.Spec);
-  if (!mustDrain({ ...stopping, DesiredState: 'shutdown' }) || !hasDrainLimits(context.view.cluster()))
-    return grace_ms + stopTimeout_ms;
+  if (!mustDrain({ ...stopping, DesiredState: 'shutdown' })) return grace_ms + stopTimeout_ms;
   const { streams_ms, requests_ms } = drainLimits.served;
   return slot.runningTask ? streams_ms : requests_ms + grace_ms + stopTimeout_ms;
 }

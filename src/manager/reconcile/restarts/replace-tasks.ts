@@ -48,7 +48,7 @@ function restartEndedTask(reconciler: ServiceReconciler, slot: Slot, task: Task)
   reconciler.stopTask(slot, task); // moves it into slot.ended, which restartTime counts
   if (slot.live.some((other) => isBeingMoved(other) && !isTaskEnded(other))) return; // see moveTask
   if (restartPreviousRelease(reconciler, slot, task)) return;
-  if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, slot, task)) return;
+  if (hasSuccessor(reconciler, slot, task) || !shouldRestart(reconciler, task)) return;
   if (reconciler.specMatch.isUpToDate(task) && hasExited(task)) {
     reconciler.createTask(slot, { replaces: task, startAfter: restartTime(reconciler, slot, task) });
   } else if (reconciler.specMatch.isUpToDate(task) || !hasRunningTask(reconciler, slot)) {

@@ -12,7 +12,7 @@ import { isTaskRunning } from './task-state.js';
 export function countsAsReplica(reconciler: ServiceReconciler, slot: Slot): boolean {
   if (slot.live.length > 0 || slot.hasCompleted || slot.awaitsAdoption) return true;
   const newest = slot.newest;
-  if (newest === undefined || shouldRestart(reconciler, slot, newest)) return false;
+  if (newest === undefined || shouldRestart(reconciler, newest)) return false;
   // The next run of swarm-cronjob fills it again.
   return !isEndingCronjob(reconciler.service.Spec) || newest.Spec?.ForceUpdate === reconciler.taskTemplate.ForceUpdate;
 }

@@ -32,7 +32,7 @@ function suspendTasks(reconciler: ServiceReconciler): void {
       if (task.SparedAs !== undefined)
         plan.changeTask(task, { SparedAs: undefined, IsSuspended: slot.live.length === 0 || undefined });
     const current = slot.runningTask ?? slot.live.at(-1);
-    if (current && (!isTaskEnded(current) || shouldRestart(reconciler, slot, current)))
+    if (current && (!isTaskEnded(current) || shouldRestart(reconciler, current)))
       plan.changeTask(current, { IsSuspended: true });
     for (const task of [...slot.live]) reconciler.stopTask(slot, task);
   }

@@ -11,7 +11,7 @@ import {
   routesMovedFromOpenPort,
   usualStart_ms,
 } from '../../../model/task/readiness.js';
-import type { Cluster, Service, Task, TaskReadiness } from '../../../model/types.js';
+import type { Service, Task, TaskReadiness } from '../../../model/types.js';
 import type { ReconcileContext } from '../context.js';
 import type { UpdatePolicy } from '../policy.js';
 import type { Slot } from '../slots/slot.js';
@@ -119,8 +119,6 @@ export class ExpectedPorts {
     return [...context.view.list('Service')].some(({ Spec }) => Spec?.Labels['shoal.network-mode'] === mode);
   }
 }
-
-export const mustListen = (_service: Service, _cluster: Cluster | undefined): boolean => true;
 
 /** Clients of the tasks before it count: they may come only once a day. */
 function mayHaveClients({ Status, Readiness }: Task): boolean {

@@ -186,7 +186,7 @@ export function isSlotOutdated(reconciler: ServiceReconciler, slot: Slot): boole
   const newest = slot.newest;
   if (newest === undefined || !countsAsReplica(reconciler, slot)) return false;
   if (hasMissedUpdate(reconciler, slot)) return !isTaskPrepared(newest); // a run that has begun is not interrupted
-  if (!reconciler.specMatch.isUpToDate(newest) || shouldRestart(reconciler, slot, newest)) return true;
+  if (!reconciler.specMatch.isUpToDate(newest) || shouldRestart(reconciler, newest)) return true;
   // If the successor failed before it took over, the running task stays. If it was stopped or lost with its node, it is replaced.
   return slot.live.length > 0 && !hasExited(newest);
 }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { featureLevelOf } from '../../../../src/model/feature-level.js';
-import { hasDrainLimits } from '../../../../src/model/task/draining.js';
 import { stopGracePeriod_ms } from '../../../../src/model/task/stop-grace-period.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Task } from '../../../../src/model/types.js';
@@ -224,7 +223,7 @@ export class ClusterInvariants {
         const grace_ms = (container.config.StopTimeout ?? 10) * 1000;
         const runs_ms = this.world.now_ms - since;
         const isBusy = this.hosts.some(({ process }) => process?.plane.drainingTasks().includes(taskOf(container)));
-        if (isBusy && hasDrainLimits(view.cluster())) this.drained_ms.set(key, Math.min(runs_ms, 300_000));
+        if (isBusy) this.drained_ms.set(key, Math.min(runs_ms, 300_000));
         assert.ok(
           runs_ms < (this.drained_ms.get(key) ?? 0) + 2 * grace_ms + stop_ms_max,
           `${host.name} runs ${container.name} for ${runs_ms} ms though it is ${task?.DesiredState ?? 'no task any more'}`,

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { hasDrainLimits } from '../../../../src/model/task/draining.js';
 import { isFinal, isLaterState } from '../../../../src/model/task/task-states.js';
 import type { Node, Service, Task } from '../../../../src/model/types.js';
 import type { Commit, View } from '../../../../src/store/view.js';
@@ -100,7 +99,7 @@ export class RollingUpdateInvariants {
     const wanted = live.filter(shallRun);
     const told_ms = (other: Task) => now_ms - Date.parse(other.UpdatedAt);
     // A task that only drains, beside one that serves in its place, holds up the next for ten seconds.
-    const mayDrainOn = wanted.length > 0 && hasDrainLimits(view.cluster());
+    const mayDrainOn = wanted.length > 0;
     const isOutwaited = (other: Task) =>
       !shallRun(other) && told_ms(other) >= (mayDrainOn ? 10_000 : graceOf(other) + patience_ms);
     if (live.some(isOutwaited)) this.impatient.add(task.ID);

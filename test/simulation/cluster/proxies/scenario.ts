@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { hasDrainLimits } from '../../../../src/model/task/draining.js';
 import type { Task } from '../../../../src/model/types.js';
 import type { View } from '../../../../src/store/view.js';
 import type { World } from '../../world.js';
@@ -87,10 +86,8 @@ class ProxiesScenario extends ScriptedScenario {
   /** A task may be kept for its requests. They end without an entry, so `check` would not see until when they lasted. */
   private watchRequests(): void {
     const { cluster, world } = this;
-    if (hasDrainLimits(cluster.checks.latest()?.cluster())) {
-      const busy = cluster.hosts.flatMap(({ process }) => process?.plane.drainingTasks() ?? []);
-      for (const id of busy) if (this.leftAt.has(id)) this.leftAt.set(id, world.now_ms);
-    }
+    const busy = cluster.hosts.flatMap(({ process }) => process?.plane.drainingTasks() ?? []);
+    for (const id of busy) if (this.leftAt.has(id)) this.leftAt.set(id, world.now_ms);
     world.after(1_000, () => this.watchRequests());
   }
 
