@@ -52,7 +52,7 @@ export interface ReasonFacts {
   'volume-missing': 'volume';
   /** The node cannot fetch or install the project files that the task mounts. It tries again. */
   'project-files-unavailable': never;
-  /** Nodes have not reported yet what they have at the sources of the task's bind mounts. */
+  /** Nodes have not reported yet what they have at the sources of the task's bind mounts, or which volumes they have. */
   'host-paths-awaited': never;
   /** The nodes lack the file, data or shared file system that a node has had at the source of a bind mount. */
   'host-path-missing': 'path';
