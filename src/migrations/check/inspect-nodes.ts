@@ -4,7 +4,6 @@ import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import type { CommandContext } from '../../cli/base/context.js';
 import { CliError } from '../../cli/base/errors.js';
-import { writeTar } from '../../model/encoding/write-tar.js';
 
 export interface CheckContext extends Pick<CommandContext, 'client' | 'clock' | 'sleep'> {
   /** Runs a command on the daemon's machine. Left out: this program runs elsewhere. */
@@ -101,6 +100,7 @@ async function runJob(context: CheckContext, nodeIDs: readonly string[], constra
 
 /** It has only links to the programs of the node, so no registry is needed. The other nodes copy it from this one. */
 async function importImage({ client }: CheckContext, repo: string): Promise<void> {
+  const { writeTar } = await import('../../model/encoding/write-tar.js');
   const upload = writeTar(async (add) => {
     for (const name of ['bin', 'sbin', 'lib', 'lib64', 'usr'])
       await add({ name, type: 'symlink', linkname: `host/${name}` });
