@@ -2,7 +2,6 @@ import * as features from '../features/routes.js';
 import { sessionRoutes } from './access/session.js';
 import { accessTokenRoutes } from './access/tokens.js';
 import { liveRoutes } from './dashboard/live-routes.js';
-import { replicaRoutes } from './dashboard/replica-routes.js';
 import { uiRoutes } from './dashboard/ui-routes.js';
 import type { Route } from './http/router.js';
 import { logRoutes } from './logs/logs.js';
@@ -34,7 +33,6 @@ export const routes: readonly Route[] = [
   ...nodeRoutes,
   ...serviceRoutes,
   ...updateControlRoutes,
-  ...replicaRoutes,
   ...taskRoutes,
   ...logRoutes,
   ...secretOrConfigRoutes('Secret'),

@@ -115,7 +115,7 @@ export function createApiServer(backend: Backend, options: ApiServerOptions): Ap
       if (!pipelines.tryAcquire(request.socket, response)) return;
       const context = createRequestContext(api, request, response, access);
       if (admission.tryAcquire(response)) void handleRequest(api, router, context, access);
-      else sendError(api, context, tooManyRequests());
+      else sendError(api, context, new ShoalError('overloaded', tooManyRequests));
     });
     server.on('connection', (socket) => silent.add(socket));
     server.on('tlsClientError', (error, socket) => {
@@ -199,9 +199,7 @@ function newServer(limits: ApiLimits, tls: ApiTLS | undefined, listener: http.Re
   return withRawUpgrades(server);
 }
 
-function tooManyRequests(): ShoalError {
-  return new ShoalError('overloaded', 'too many concurrent requests on this daemon. Try again later.');
-}
+const tooManyRequests = 'too many concurrent requests on this daemon. Try again later.';
 
 /**
  * Finds out who sends the request, and checks that they may. The result is the API as they may use it. `lifetime` closes with the request, or with

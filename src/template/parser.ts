@@ -194,14 +194,12 @@ class Parser {
   }
 
   #parentheses(token: Token, place: string): Operand {
-    const outerVariables = this.#variables.length;
     this.#enter(token);
     const pipeline = this.#pipeline('parenthesized pipeline', false);
     if (this.#peek().kind === 'close') this.#fail(this.#peek(), 'unclosed left paren');
     if (!this.#isMark(')')) this.#fail(this.#peek(), `unexpected ${shown(this.#peek())} in parenthesized pipeline`);
     this.#at++;
     this.#depth--;
-    this.#variables.length = Math.max(outerVariables, this.#variables.length);
     return { place, text: '(…)', kind: 'pipeline', pipeline, names: this.#fields() };
   }
 

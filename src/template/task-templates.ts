@@ -46,13 +46,15 @@ function contextOf(task: Task, node: TemplateNode, type: string): object {
   };
 }
 
+function stringArgument(arg: unknown): string {
+  if (typeof arg !== 'string') throw new Error('wrong type for value; expected string');
+  return arg;
+}
+
 /** Docker's additional function for templates in specs; the separator comes first. */
 const functions: Functions = {
   join: (...args) => {
-    const [separator = '', ...items] = args.map((arg) => {
-      if (typeof arg !== 'string') throw new Error('wrong type for value; expected string');
-      return arg;
-    });
+    const [separator = '', ...items] = args.map(stringArgument);
     return items.join(separator);
   },
 };
@@ -146,17 +148,13 @@ export function expandTemplatedFile(
   payloads: TemplatedFiles,
 ): Uint8Array {
   const env = task.Spec?.ContainerSpec?.Env ?? [];
-  const name = (arg: unknown) => {
-    if (typeof arg !== 'string') throw new Error('wrong type for value; expected string');
-    return arg;
-  };
   try {
     const template = new Template(textOf(data), {
       ...functions,
-      secret: (target) => textOf(payloads.secret(name(target))),
-      config: (target) => textOf(payloads.config(name(target))),
+      secret: (target) => textOf(payloads.secret(stringArgument(target))),
+      config: (target) => textOf(payloads.config(stringArgument(target))),
       env: (variable) => {
-        const start = `${name(variable)}=`;
+        const start = `${stringArgument(variable)}=`;
         return env.find((entry) => entry.startsWith(start))?.slice(start.length) ?? '';
       },
     });

@@ -55,8 +55,7 @@ export class AccessControl {
   endWithAccess({ tokenID, expires }: Caller, connection: Duplex, lifetime: EventEmitter): void {
     if (tokenID === '') return;
     const request = { connection };
-    const requests = this.requests.get(tokenID) ?? new Set();
-    this.requests.set(tokenID, requests.add(request));
+    const requests = this.requests.getOrInsertComputed(tokenID, () => new Set()).add(request);
     const cancel = expires === '' ? () => {} : this.at(Date.parse(expires), () => connection.destroy());
     lifetime.once('close', () => {
       cancel();

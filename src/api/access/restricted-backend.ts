@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'winston';
 import { claimsVersionOf, reserveReleasedClaims, serializeNewClaims } from '../../manager/access/claims.js';
 import { isOutOfSequence } from '../../manager/replicated-store/optimistic-updates.js';
 import { noClaims } from '../../model/events/claims.js';
 import { nodeNameByID } from '../../model/node/node-names.js';
-import type { Actor, OperationInit, UserChange } from '../../model/types.js';
+import { imageLabel } from '../../model/service/stack-label.js';
+import type { Actor, OperationInit, ServiceInit, UserChange } from '../../model/types.js';
 import { kinds, type NamedKind, objectKinds } from '../../store/kinds.js';
 import type { View } from '../../store/view.js';
 import type { Backend, ManagerBackend } from '../backend.js';
@@ -11,7 +13,6 @@ import { checkChange } from '../objects/check-change.js';
 import { withGivenRecord } from '../services/given-objects.js';
 import { type Caller, describeCaller } from './caller.js';
 import { authorizeChange } from './change-rules.js';
-import { withLabelOrigin } from './label-origin.js';
 import { withPrivateAlias } from './name-rules.js';
 import { VisibleView } from './visible-view.js';
 
@@ -149,3 +150,19 @@ function describeChange(operations: readonly OperationInit[], view: View): strin
   });
   return texts.join(', ');
 }
+
+/** Marks a service whose labels a token that is limited to stacks has written. Other stacks must not rely on those, even after the token is revoked. */
+function withLabelOrigin(operation: OperationInit, caller: Caller, view: View): OperationInit {
+  const { Service } = operation;
+  if (!Service) return operation;
+  const before = view.get('Service', operation.ID || Service.ID || '');
+  const isWritten = caller.stack !== '' && (!before || !isDeepStrictEqual(labelsOf(before), labelsOf(Service)));
+  if (!isWritten && !before?.HasLabelsOfStackToken) return operation;
+  return { ...operation, Service: { ...Service, HasLabelsOfStackToken: true } };
+}
+
+/** Without the one that changes with each new image. */
+const labelsOf = ({ Spec }: ServiceInit) => [
+  { ...Spec?.Labels, [imageLabel]: '' },
+  { ...Spec?.TaskTemplate?.ContainerSpec?.Labels },
+];

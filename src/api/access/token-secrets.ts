@@ -34,7 +34,7 @@ export interface DashboardSession {
 
 export function createSession(token: AccessToken, end_ms: number, random: Random): string {
   const content = `${token.ID}.${end_ms.toString(36)}.${newID(random)}`;
-  return `${content}.${macOf(token, content).toString('base64url')}`;
+  return `${content}.${hmacSHA256(token.SecretHash, content).toString('base64url')}`;
 }
 
 /** What a session's text says; it is true only if `isSessionOf` says so. */
@@ -46,12 +46,8 @@ export function parseSession(text: string): DashboardSession | undefined {
 export function isSessionOf(token: AccessToken, text: string): boolean {
   const at = text.lastIndexOf('.');
   const mac = Buffer.from(text.slice(at + 1), 'base64url');
-  const expected = macOf(token, text.slice(0, at));
+  const expected = hmacSHA256(token.SecretHash, text.slice(0, at));
   return mac.length === expected.length && timingSafeEqual(mac, expected);
-}
-
-function macOf(token: AccessToken, content: string): Buffer {
-  return hmacSHA256(token.SecretHash, content);
 }
 
 function hashOf(secret: string): Buffer {

@@ -51,7 +51,7 @@ export class ClusterFeed {
     private readonly sources: FeedSources,
     private readonly manager: ManagerBackend,
     /** Whose pages they are. */
-    private readonly caller: Pick<Caller, 'stack'> = { stack: '' },
+    private readonly caller: Pick<Caller, 'stack'>,
   ) {}
 
   get isUsed(): boolean {
@@ -111,7 +111,7 @@ export class ClusterFeed {
   }
 
   private noteChange(kind: ObjectKind, id: string): void {
-    this.changed.set(kind, (this.changed.get(kind) ?? new Set<string>()).add(id));
+    this.changed.getOrInsertComputed(kind, () => new Set()).add(id);
     this.cancelFlush ??= this.sources.clock.after(batch_ms, () => this.flush());
   }
 

@@ -3,7 +3,9 @@ import { waitForDrain } from '../../model/async/wait-for-drain.js';
 import type { Task } from '../../model/types.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, type RequestContext, requireManager } from '../http/request-context.js';
+import { sendJSON } from '../http/response.js';
 import type { Route } from '../http/router.js';
+import { resolveReference } from '../objects/resolve-reference.js';
 import type { EventLog } from '../system/event-log.js';
 import { ClusterFeed } from './cluster-feed.js';
 import type { LoadRow, LoadUpdate } from './live-data.js';
@@ -11,6 +13,7 @@ import type { LoadRow, LoadUpdate } from './live-data.js';
 export const liveRoutes: readonly Route[] = [
   { method: 'GET', pattern: '/shoal/live', access: 'viewers', handle: live },
   { method: 'GET', pattern: '/shoal/live/load', access: 'viewers', handle: load },
+  { method: 'GET', pattern: '/shoal/services/{id}/replicas', access: 'viewers', handle: replicas },
 ];
 
 /** Bytes that may wait for a page that does not read; beyond it the page is cut off, and begins anew when it reads again. */
@@ -69,6 +72,11 @@ async function load(api: Api, context: RequestContext): Promise<void> {
     },
   });
   closed.addEventListener('abort', stop);
+}
+
+async function replicas(api: Api, context: RequestContext): Promise<void> {
+  const { ID } = resolveReference(await requireManager(api).read(), 'Service', context.params.id!);
+  sendJSON(context, 200, api.replicas.read(ID));
 }
 
 function toLoadUpdate(round: UsageRound, isShown: (taskID: string) => boolean): LoadUpdate {

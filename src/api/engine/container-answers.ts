@@ -1,6 +1,7 @@
-import { parseJSON, stringifyJSON } from '../../model/encoding/exact-json.js';
+import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import type { RequestContext } from '../http/request-context.js';
 import type { ClusterBridges } from './cluster-bridges.js';
+import { tryParseExactJSON } from './engine-request.js';
 import { changeFilter } from './query-filters.js';
 
 // An engine knows an overlay network as a bridge with an ID of its own. Clients compare what a container names with what /networks lists, so the
@@ -29,12 +30,8 @@ export function withBridgeFilter(target: string, bridges: ClusterBridges): Promi
 
 /** The body of the engine's answer with the cluster's networks in place of bridges; the same bytes if it names none. */
 export async function withClusterNetworks(body: Buffer, bridges: ClusterBridges): Promise<Buffer> {
-  let answer: unknown;
-  try {
-    answer = parseJSON(body.toString('utf8'));
-  } catch {
-    return body; // the client says what is wrong with it
-  }
+  const answer = tryParseExactJSON(body.toString('utf8'));
+  if (answer === undefined) return body; // the client says what is wrong with it
   const containers: ShownContainer[] = (Array.isArray(answer) ? answer : [answer]).filter(Boolean);
   const ids = [...new Set(containers.flatMap(networkIDsOf))];
   await bridges.learn(ids).catch(() => {}); // the answer is still of use; the next request asks again

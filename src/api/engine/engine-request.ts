@@ -1,5 +1,6 @@
 import http from 'node:http';
 import type { Duplex } from 'node:stream';
+import { parseJSON } from '../../model/encoding/exact-json.js';
 import { messageOf, ShoalError } from '../../model/errors.js';
 import { KeepAliveAgent } from './keep-alive-agent.js';
 
@@ -118,6 +119,15 @@ export async function readResponse(response: http.IncomingMessage): Promise<Buff
     throw engineUnavailable(thrown);
   }
   return Buffer.concat(chunks);
+}
+
+/** JSON from or for an engine, whose large integers stay exact. Undefined for what is no JSON. */
+export function tryParseExactJSON(text: string): unknown {
+  try {
+    return parseJSON(text);
+  } catch {
+    return undefined;
+  }
 }
 
 function engineUnavailable(thrown: unknown): ShoalError {

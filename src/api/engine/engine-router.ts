@@ -159,23 +159,20 @@ export class EngineRouter {
   }
 
   /** The engines that claim the exec. After the first claim, the others have `remoteLookup_ms` to respond. */
-  private enginesClaimingExec(id: string, nodes: ReadonlySet<string>): Promise<EngineConnections[]> {
+  private async enginesClaimingExec(id: string, nodes: ReadonlySet<string>): Promise<EngineConnections[]> {
     const limiter = new Limiter(concurrentLookupsMax);
     const claimants: EngineConnections[] = [];
-    return new Promise((resolve) => {
-      let timer: NodeJS.Timeout | undefined;
-      const finish = () => {
-        clearTimeout(timer);
-        resolve(claimants);
-      };
-      const lookups = [...nodes].map(async (nodeID) => {
-        const engine = this.engineOfNode(nodeID);
-        if (!(await limiter.run(() => this.hasObject(engine, `/exec/${id}/json`)))) return;
-        claimants.push(engine);
-        timer ??= setTimeout(finish, remoteLookup_ms);
-      });
-      void Promise.all(lookups).then(finish);
+    const { promise: isDue, resolve } = Promise.withResolvers<void>();
+    let timer: NodeJS.Timeout | undefined;
+    const lookups = [...nodes].map(async (nodeID) => {
+      const engine = this.engineOfNode(nodeID);
+      if (!(await limiter.run(() => this.hasObject(engine, `/exec/${id}/json`)))) return;
+      claimants.push(engine);
+      timer ??= setTimeout(resolve, remoteLookup_ms);
     });
+    await Promise.race([Promise.all(lookups), isDue]);
+    clearTimeout(timer);
+    return claimants;
   }
 
   /** Whether the engine has an object at the path. */
@@ -190,25 +187,19 @@ export class EngineRouter {
   /** Remembers which engine created an exec. */
   rememberExec(id: string, engine: EngineConnections): void {
     this.nodeOfExec.set(id, engine.nodeID);
-    if (this.nodeOfExec.size > execsMax) {
-      const [oldest] = this.nodeOfExec.keys();
-      this.nodeOfExec.delete(oldest!);
-    }
+    if (this.nodeOfExec.size > execsMax) this.nodeOfExec.delete(this.nodeOfExec.keys().next().value!);
   }
 
   private engineOfNode(nodeID: string): EngineConnections {
-    let engine = this.remote.get(nodeID);
-    if (engine === undefined) {
+    return this.remote.getOrInsertComputed(nodeID, () => {
       const connect: Connect = async () => {
         const manager = this.manager;
         const node = manager && (await manager.read()).get('Node', nodeID);
         if (!manager || !node) throw new Error(`node ${nodeID} is no longer in the cluster`);
         return manager.nodes.connectEngineOf(node);
       };
-      engine = openConnections(nodeID, connect, connect, this.clock); // the tunnel's other end reads in large pieces
-      this.remote.set(nodeID, engine);
-    }
-    return engine;
+      return openConnections(nodeID, connect, connect, this.clock); // the tunnel's other end reads in large pieces
+    });
   }
 
   /** The other node that has a task's container, by the container's id (or the beginning of it) or its name. */

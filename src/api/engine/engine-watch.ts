@@ -27,7 +27,7 @@ export class EngineWatch {
   constructor(
     private readonly connect: Connect,
     private readonly clock: Clock,
-    private readonly nodeID = '',
+    private readonly nodeID: string,
   ) {}
 
   /** The outcome of `call`. Throws EngineSilence once the engine hangs, or after `limit_ms`; the caller then has to end the call. */

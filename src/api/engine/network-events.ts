@@ -1,6 +1,7 @@
-import { parseJSON, stringifyJSON } from '../../model/encoding/exact-json.js';
+import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import type { Filters } from '../http/filters.js';
 import type { ClusterBridges } from './cluster-bridges.js';
+import { tryParseExactJSON } from './engine-request.js';
 
 interface EngineEvent {
   Type?: unknown;
@@ -19,7 +20,7 @@ export async function withClusterNetworkEvents(
   if (!filters.has('network') && !lines.includes('"Type":"network"')) return lines;
   let shown = '';
   for (const line of lines.toString('utf8').split(/(?<=\n)/)) {
-    const event = parseEvent(line);
+    const event = tryParseExactJSON(line) as EngineEvent | null | undefined;
     const { ID, Attributes } = event?.Actor ?? {};
     if (event?.Type === 'network' && typeof ID === 'string') await bridges.learn([ID]).catch(() => {}); // the engine stops
     const network = event?.Type === 'network' ? bridges.get(ID)?.network : undefined;
@@ -32,12 +33,4 @@ export async function withClusterNetworkEvents(
     shown += Actor === undefined ? line : `${stringifyJSON({ ...event, Actor })}\n`;
   }
   return shown;
-}
-
-function parseEvent(line: string): EngineEvent | undefined {
-  try {
-    return (parseJSON(line) as EngineEvent | null) ?? undefined;
-  } catch {
-    return undefined;
-  }
 }

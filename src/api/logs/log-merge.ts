@@ -31,30 +31,25 @@ export class LogMerge<S> {
   ) {}
 
   /** Adds a log; resolves when it has ended. `batches` must not throw. */
-  add(source: S, batches: AsyncIterable<readonly LogMessage[]>): Promise<void> {
+  async add(source: S, batches: AsyncIterable<readonly LogMessage[]>): Promise<void> {
     const slot: MergeInput<S> = { source, queue: [], since_ms: 0, drained: undefined };
     this.inputs.add(slot);
-    return this.pump(slot, batches);
+    for await (const batch of batches) {
+      if (batch.length === 0) continue;
+      slot.queue = [...batch];
+      slot.since_ms = this.clock.monotonic();
+      const { promise: drained, resolve } = Promise.withResolvers<void>();
+      slot.drained = resolve;
+      this.wake();
+      await drained;
+    }
+    this.inputs.delete(slot);
+    this.wake();
   }
 
   /** No more logs will be added: the merged log ends with the last of them. */
   close(): void {
     this.isClosed = true;
-    this.wake();
-  }
-
-  private async pump(slot: MergeInput<S>, batches: AsyncIterable<readonly LogMessage[]>): Promise<void> {
-    for await (const batch of batches) {
-      if (batch.length === 0) continue;
-      slot.queue = [...batch];
-      slot.since_ms = this.clock.monotonic();
-      const drained = new Promise<void>((resolve) => {
-        slot.drained = resolve;
-      });
-      this.wake();
-      await drained;
-    }
-    this.inputs.delete(slot);
     this.wake();
   }
 

@@ -55,7 +55,7 @@ export class LogResponse {
     const format = context.minor >= 42 && !isRaw ? 'multiplexed' : 'raw';
     context.response.writeHead(200, {
       'Content-Type': `application/vnd.docker.${format}-stream`,
-      [logSearchHeader]: '1',
+      [logSearchHeader]: '1', // without it, a client of 0.5.0 takes the daemon for one that cannot search
     });
     context.response.flushHeaders();
   }

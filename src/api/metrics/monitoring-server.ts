@@ -1,6 +1,7 @@
 import http from 'node:http';
 import { messageOf } from '../../model/errors.js';
 import type { Api } from '../http/request-context.js';
+import { plainAnswer } from './monitoring.js';
 import { monitoringPaths, sendMonitoringAnswer } from './monitoring-routes.js';
 
 const limits = { maxHeaderSize: 16 * 1024, headersTimeout: 10_000, requestTimeout: 10_000, keepAliveTimeout: 65_000 };
@@ -18,8 +19,7 @@ export function createMonitoringServer(api: Api): http.Server {
 }
 
 async function respond(api: Api, request: http.IncomingMessage, response: http.ServerResponse): Promise<void> {
-  const refuse = (status: number, text: string) =>
-    sendMonitoringAnswer(request, response, { status, contentType: 'text/plain; charset=utf-8', text: `${text}\n` });
+  const refuse = (status: number, text: string) => sendMonitoringAnswer(request, response, plainAnswer(status, text));
   const path = (request.url ?? '').replace(/\?.*$/s, '');
   const answer = Object.hasOwn(monitoringPaths, path) ? monitoringPaths[path] : undefined;
   if (answer === undefined) return refuse(404, `page not found; there are ${Object.keys(monitoringPaths).join(', ')}`);

@@ -18,7 +18,7 @@ export interface MonitoringAnswer {
 
 const engineTimeout_ms = 1_000;
 
-const plainText = (status: number, text: string): MonitoringAnswer => ({
+export const plainAnswer = (status: number, text: string): MonitoringAnswer => ({
   status,
   contentType: 'text/plain; charset=utf-8',
   text: `${text}\n`,
@@ -50,13 +50,13 @@ export class Monitoring {
 
   /** Whether the process works: one that does not answer is to be restarted. */
   health(): MonitoringAnswer {
-    return plainText(200, 'ok');
+    return plainAnswer(200, 'ok');
   }
 
   /** Whether the node takes part in its cluster: 503 with what keeps it from that, a line each. */
   async readiness(): Promise<MonitoringAnswer> {
     const problems = (await Promise.all([this.clusterProblems(), this.engineProblems()])).flat();
-    return problems.length === 0 ? plainText(200, 'ok') : plainText(503, problems.join('\n'));
+    return problems.length === 0 ? plainAnswer(200, 'ok') : plainAnswer(503, problems.join('\n'));
   }
 
   private async scrape(): Promise<MonitoringAnswer> {

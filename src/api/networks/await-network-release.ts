@@ -29,13 +29,12 @@ export async function awaitNetworkRelease(
   try {
     for (;;) {
       // Made before the look: what is committed during it must not be missed.
-      const changed = new Promise<void>((resolve) => {
-        wake = resolve;
-      });
+      const changed = Promise.withResolvers<void>();
+      wake = changed.resolve;
       const view = await manager.read();
       const waited_ms = api.clock.monotonic() - start_ms;
       if (response.destroyed || waited_ms >= releaseTimeout(network.ID, view)) return;
-      await changed;
+      await changed.promise;
     }
   } finally {
     for (const cancel of cancels) cancel();

@@ -1,9 +1,10 @@
-import { parseJSON, stringifyJSON } from '../../model/encoding/exact-json.js';
+import { stringifyJSON } from '../../model/encoding/exact-json.js';
 import { ShoalError } from '../../model/errors.js';
 import { formatIP, parseIP } from '../../model/network/ip.js';
 import type { Network } from '../../model/types.js';
 import { addressesLabel, nameserversLabel, resolversLabel } from '../../worker/networks/network-labels.js';
 import type { ContainerNetworks } from '../backend.js';
+import { tryParseExactJSON } from '../engine/engine-request.js';
 import { proxyRequest } from '../engine/proxy.js';
 import { readBody } from '../http/request-body.js';
 import type { Api, RequestContext } from '../http/request-context.js';
@@ -136,12 +137,8 @@ function normalizedIP(text: string): string {
 
 /** The body's object; undefined of anything else, of which the engine says what is wrong with it. */
 function parseObject(body: Buffer): JSONObject | undefined {
-  try {
-    const value = parseJSON(body.toString('utf8'));
-    return isObject(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = tryParseExactJSON(body.toString('utf8'));
+  return isObject(value) ? value : undefined;
 }
 
 function copyObject(value: unknown): JSONObject {

@@ -140,15 +140,14 @@ export function verboseNetworkJSON(
     const vips = (service?.Endpoint?.VirtualIPs ?? []).filter((one) => one.NetworkID === network.ID);
     const vip = (isOne: (address: string) => boolean) => addressPart(vips.find(({ Addr }) => isOne(Addr))?.Addr ?? '');
     const name = task.OneOff ? '' : task.ServiceName; // it is no backend, like an unmanaged container
-    const shown = services.get(name) ?? {
+    const shown = services.getOrInsertComputed(name, () => ({
       VIP: vip((address) => !looksLikeIPv6(address)),
       // Docker shows but one; what it has not is not there on a network without IPv6 either.
       ...(hasIPv6(network) && { VIPv6: vip(looksLikeIPv6) }),
       Ports: [],
       LocalLBIndex: 0,
       Tasks: [],
-    };
-    services.set(name, shown);
+    }));
     shown.Tasks.push({
       Name: isNetworkAttachment(task) ? task.Name : `${task.Name}.${task.ID}`,
       EndpointID: task.ID,

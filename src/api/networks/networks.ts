@@ -109,7 +109,11 @@ export function newNetwork(view: View, ID: string, spec: NetworkSpec): NetworkIn
     throw new ShoalError('name-conflict', `network with name ${spec.Name} already exists`);
   }
   checkProxyOverlap(spec.IPAMOptions?.Configs ?? [], view.cluster());
-  if (isPerNode({ Spec: spec })) return newPerNodeNetwork(ID, spec);
+  if (isPerNode({ Spec: spec })) {
+    // Its subnets are the nodes' business: the cluster allocates none, and several networks may have the same.
+    const DriverState = { Name: driverOf({ Spec: spec }) };
+    return { ID, Spec: spec, DriverState, IPAMOptions: { Driver: null, Configs: [] } };
+  }
   checkEncryption(spec, view);
   checkTunnelOverlap('IPAM.Config', spec.IPAMOptions?.Configs ?? [], view.cluster());
   const IPAMOptions = allocateSubnets(spec, view);
@@ -120,12 +124,6 @@ export function newNetwork(view: View, ID: string, spec: NetworkSpec): NetworkIn
     );
   }
   return { ID, Spec: spec, DriverState: { Name: 'overlay' }, IPAMOptions };
-}
-
-/** Its subnets are the nodes' business: the cluster allocates none, and several networks may have the same. */
-function newPerNodeNetwork(ID: string, spec: NetworkSpec): NetworkInit & { IPAMOptions: IPAMOptions } {
-  const Name = driverOf({ Spec: spec });
-  return { ID, Spec: spec, DriverState: { Name }, IPAMOptions: { Driver: null, Configs: [] } };
 }
 
 function sharedSubnetWarning(spec: NetworkSpec): string {

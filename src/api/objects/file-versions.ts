@@ -1,5 +1,5 @@
 import { complete } from '../../model/encoding/codec.js';
-import { ShoalError } from '../../model/errors.js';
+import { codeOf } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import type { Random } from '../../model/random.js';
 import { versionOfLabel } from '../../model/service/stack-label.js';
@@ -61,7 +61,7 @@ export async function removeUnusedVersions(api: Api, manager: ManagerBackend, ki
     if (used.has(ID)) continue;
     // A service may have begun to use it, or another deployment removed it: then it is not ours to remove.
     await propose(api, manager, [{ Action: 'remove', Kind: kind, ID }]).catch((thrown: unknown) => {
-      if (!(thrown instanceof ShoalError) || !['invalid-argument', 'not-found'].includes(thrown.code)) throw thrown;
+      if (!['invalid-argument', 'not-found'].includes(codeOf(thrown))) throw thrown;
     });
   }
 }

@@ -63,19 +63,18 @@ async function inspect(kind: Kind, api: Api, context: RequestContext): Promise<v
   sendJSON(context, 200, toShownJSON(kind, resolveReference(await manager.read(), kind, context.params.id!)));
 }
 
+function validateSpec(kind: Kind, spec: SecretSpec | ConfigSpec): void {
+  if (kind === 'Secret') validateSecretSpec(spec as SecretSpec);
+  else validateConfigSpec(spec as ConfigSpec);
+}
+
 async function create(kind: Kind, api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   const body = await readRequiredJSON(api, context);
   const ID = newID(api.random);
-  if (kind === 'Secret') {
-    const spec = fromJSON('SecretSpec', body, 'Spec');
-    validateSecretSpec(spec);
-    await propose(api, manager, [{ Action: 'create', ID, Secret: { ID, Spec: spec } }]);
-  } else {
-    const spec = fromJSON('ConfigSpec', body, 'Spec');
-    validateConfigSpec(spec);
-    await propose(api, manager, [{ Action: 'create', ID, Config: { ID, Spec: spec } }]);
-  }
+  const spec = fromJSON(`${kind}Spec`, body, 'Spec');
+  validateSpec(kind, spec);
+  await propose(api, manager, [{ Action: 'create', ID, [kind]: { ID, Spec: spec } }]);
   sendJSON(context, 201, { ID });
 }
 
@@ -83,7 +82,7 @@ async function update(kind: Kind, api: Api, context: RequestContext): Promise<vo
   const manager = requireManager(api);
   const body = await readRequiredJSON(api, context);
   const version = versionParameter(context, kind.toLowerCase());
-  const spec = kind === 'Secret' ? fromJSON('SecretSpec', body, 'Spec') : fromJSON('ConfigSpec', body, 'Spec');
+  const spec = fromJSON(`${kind}Spec`, body, 'Spec');
   checkObjectLabels('Spec', spec.Labels);
   const file = resolveReference(await manager.read(), kind, context.params.id!);
   if (file.Version?.Index !== version) throw outOfSequenceError();
@@ -103,7 +102,7 @@ async function update(kind: Kind, api: Api, context: RequestContext): Promise<vo
   const operations: OperationInit[] = isNewVersion
     ? newVersion(await manager.read(), api.random, kind, file, spec)
     : [{ Action: 'update', ID: file.ID, ExpectedVersion: version, [kind]: changed }];
-  if (isNewVersion) (kind === 'Secret' ? validateSecretSpec : validateConfigSpec)(spec as SecretSpec & ConfigSpec);
+  if (isNewVersion) validateSpec(kind, spec);
   if (isDryRun(context)) {
     const changes = isNewVersion ? [{ Field: 'Data', Before: '"earlier content"', After: '"new content"' }] : [];
     return sendDryRun(api, context, manager, operations, changes);

@@ -14,7 +14,7 @@ import { giveUpVolumes } from '../../manager/volumes/give-up.js';
 import { overlapWarnings } from '../../manager/volumes/overlap.js';
 import { timestamp } from '../../model/async/clock.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
-import { ShoalError } from '../../model/errors.js';
+import { codeOf, ShoalError } from '../../model/errors.js';
 import { newID } from '../../model/ids.js';
 import { serviceLabelWarnings } from '../../model/labels/label-warnings.js';
 import { isUpToDate } from '../../model/service/background-writes.js';
@@ -145,7 +145,7 @@ async function create(api: Api, context: RequestContext): Promise<void> {
       await propose(api, manager, [...operations, ...checks]);
       break;
     } catch (thrown) {
-      const isGeneratedNameTaken = errorCode(thrown) === 'name-conflict' && !isNamed;
+      const isGeneratedNameTaken = codeOf(thrown) === 'name-conflict' && !isNamed;
       if (attemptsLeft <= 1 || !(isGeneratedNameTaken || isReferenceRemoved(thrown, checks))) throw thrown;
     }
   }
@@ -294,9 +294,5 @@ async function readSpec(api: Api, context: RequestContext): Promise<ServiceSpec>
 
 /** Whether a write may have failed because a secret or config was removed concurrently; the retry reports it by name. */
 function isReferenceRemoved(thrown: unknown, checks: readonly unknown[]): boolean {
-  return checks.length > 0 && errorCode(thrown) === 'not-found';
-}
-
-function errorCode(thrown: unknown): string {
-  return thrown instanceof ShoalError ? thrown.code : '';
+  return checks.length > 0 && codeOf(thrown) === 'not-found';
 }

@@ -1,7 +1,7 @@
 import { judgeRollout } from '../../manager/status/judge-service.js';
 import { judgeRelease } from '../../manager/status/release-progress.js';
 import { pause } from '../../model/async/pause.js';
-import { ShoalError } from '../../model/errors.js';
+import { codeOf, ShoalError } from '../../model/errors.js';
 import { stackLabel } from '../../model/service/stack-label.js';
 import type { ManagerBackend } from '../backend.js';
 import { type Api, booleanParameter, type RequestContext, requireManager } from '../http/request-context.js';
@@ -23,8 +23,7 @@ async function status(api: Api, context: RequestContext): Promise<void> {
   const manager = requireManager(api);
   await awaitConfirmations(api, manager, context.closed);
   const current = await manager.read().catch((thrown: unknown) => {
-    if (!(thrown instanceof ShoalError && ['no-leader', 'unavailable', 'overloaded'].includes(thrown.code)))
-      throw thrown;
+    if (!['no-leader', 'unavailable', 'overloaded'].includes(codeOf(thrown))) throw thrown;
     return undefined;
   });
   const now_ms = api.clock.now();

@@ -1,8 +1,7 @@
 import { type LabelDescription, labelGroup, labelRow } from '../../model/labels/label-row.js';
-import { oneOf } from '../../model/labels/label-values.js';
+import { integerFrom, oneOf } from '../../model/labels/label-values.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { ServiceSpec } from '../../model/types.js';
-import { ordersPerTokenLabel } from './admission/labels.js';
 import {
   namedRouteForm,
   namedRoutesPrefix,
@@ -85,7 +84,12 @@ export const httpClusterLabels = {
     help: 'Subnets that may send PROXY protocol headers, or "off" (default: all trusted proxies)',
     example: '10.0.0.0/24',
   }),
-  ordersPerToken: ordersPerTokenLabel,
+  ordersPerToken: labelRow('shoal.http.orders-per-token', integerFrom(0, 10_000), {
+    ...onCluster,
+    flag: 'http-orders-per-token',
+    default: '20',
+    help: 'Maximum number of new ACME certificates per week for each access token without the admin role (0: no limit)',
+  }),
   internalDNS: labelRow('shoal.http.internal-dns', oneOf('on', 'off'), {
     ...ofInternalDNS,
     flag: 'http-internal-dns',

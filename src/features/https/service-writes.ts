@@ -1,10 +1,14 @@
 import type { ServiceRules } from '../../manager/services/service-rules.js';
 import { ShoalError } from '../../model/errors.js';
+import { dataPathAddressOf } from '../../model/network/data-path.js';
+import { isPublicAddress } from '../../model/network/node-encryption.js';
+import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { Service, ServiceSpec } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { refuseMovingPort } from './admission/moving-ports.js';
 import { routeRemovalWarnings } from './admission/outages.js';
 import { literalHttpAddressesOf, takenAddressText, takenHttpAddress, traefikHostsOf } from './routes/claims.js';
+import { sourcesOfNode } from './routes/cluster-sources.js';
 import { declaredRoutes, hostsWithPaths } from './routes/declared-routes.js';
 import { httpRoutesOf, readsTraefikLabels } from './routes/http-routes.js';
 import { missingSecretWarnings, unusableSecretWarnings } from './routes/missing-secrets.js';
@@ -12,7 +16,8 @@ import { targetPortOfRoute } from './routes/own-routes.js';
 import { routeLabels } from './routes/route-labels.js';
 import { failsRequests } from './status/failing-routes.js';
 import { isTraefik } from './traefik/record.js';
-import { clearTextWarnings } from './upstreams/clear-text.js';
+import { labelledUrlsOf } from './upstreams/authors.js';
+import { parseUpstreamURL } from './upstreams/url-backend.js';
 
 export const httpRules: ServiceRules = {
   created: (service, { view }) => withEntranceFree(view, undefined, withAddressesFree(view, undefined, service)),
@@ -97,4 +102,16 @@ function passwordWarnings(spec: ServiceSpec): string[] {
     ];
   });
   return [...new Set(warnings.filter((warning) => warning !== false))];
+}
+
+/** Node encryption covers a node's address only at published ports, and only while they are published. */
+function clearTextWarnings(spec: ServiceSpec, view: View): string[] {
+  const urls = [...labelledUrlsOf(spec).values()].flatMap((url) => parseUpstreamURL(url) ?? []);
+  const hosts = urls.filter(({ protocol }) => protocol !== 'https').map(({ host }) => host.replace(/[[\]]/g, ''));
+  return [...new Set(hosts)].filter(isPublicAddress).flatMap((host) => {
+    const nodes = [...view.list('Node')];
+    const node = nodes.find((one) => [dataPathAddressOf(one), ...sourcesOfNode(one)].includes(host));
+    if (node === undefined || nodes.length === 1) return [];
+    return `${spec.Name} has a URL without TLS at ${host}, the public address of ${nodeDisplayName(node)}, so other nodes may send its requests in clear text, even with node encryption: use http://SERVICE:PORT or https`;
+  });
 }

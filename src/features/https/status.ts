@@ -4,13 +4,12 @@ import { visibleRoutes } from './api/route-rows.js';
 import type {} from './problem-codes.js';
 import { httpRoutesOf } from './routes/http-routes.js';
 import { certificateMetrics } from './status/certificate-metrics.js';
-import { certificateProblems } from './status/certificate-problems.js';
+import { certificateProblems, rootRotationProblems } from './status/certificate-problems.js';
 import { entranceProblems } from './status/entrance-problems.js';
 import { BackendFailures } from './status/failing-backends.js';
 import { failsRequests, RouteFailures } from './status/failing-routes.js';
 import { missingPortProblems } from './status/missing-ports.js';
 import { networkProblems } from './status/network-problems.js';
-import { rootRotationProblems } from './status/root-rotation.js';
 import { bypassProblems, refusedRouteProblems, unreachableTaskProblems } from './status/route-problems.js';
 import { traefikFileProblems } from './status/traefik-problems.js';
 

@@ -1,6 +1,6 @@
 import * as grpc from '@grpc/grpc-js';
 import type { Clock } from '../../model/async/clock.js';
-import { messageOf, ShoalError } from '../../model/errors.js';
+import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { describePeriod } from '../certificates/validity.js';
 import type { Credentials } from '../credentials.js';
 import { grpcStatusOf } from '../grpc-calls.js';
@@ -48,7 +48,7 @@ export class CallAuthorization {
               ended = () => managerCalls.delete(call);
             } catch (error) {
               // Temporary: the node is renewing its certificate, and the authority logs the outcome.
-              const isPassing = error instanceof ShoalError && error.code === 'unavailable';
+              const isPassing = codeOf(error) === 'unavailable';
               if (!isPassing)
                 this.warnings.warn('call refused', { from: call.getPeer(), path, reason: messageOf(error) });
               call.sendStatus(grpcStatusOf(error));

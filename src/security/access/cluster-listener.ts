@@ -17,15 +17,14 @@ export interface ListenerOptions {
   clock: Clock;
   log: Logger;
   handshakeTimeout_ms?: number;
-  /** Maximum number of connections. Further ones wait in the system's accept queue. */
-  connections_max?: number;
   /** Maximum number of TLS handshakes in progress. Above it the oldest is aborted. */
   handshakes_max?: number;
-  /** Limits for connections without a client certificate: their number, and the lifetime of each. */
+  /** Maximum number of connections without a client certificate. */
   anonymous_max?: number;
-  anonymousTimeout_ms?: number;
-  connectionsPerWorker_max?: number;
 }
+
+/** Further connections wait in the system's accept queue. */
+const connections_max = 4_096;
 
 // Maximum message size and concurrent calls per connection. Messages are buffered until they are complete, so a worker, with its 32
 // connections, can use at most half a gigabyte of another node's memory.
@@ -55,20 +54,10 @@ export class ClusterListener implements ServiceHost {
   readonly #stopWatching: () => void;
 
   constructor(options: ListenerOptions) {
-    this.#options = {
-      handshakeTimeout_ms: 5_000,
-      handshakes_max: 512,
-      connections_max: 4_096,
-      anonymous_max: 128,
-      anonymousTimeout_ms: 30_000,
-      connectionsPerWorker_max: 32,
-      ...options,
-    };
-    const { credentials, clock, log } = options;
-    const { anonymous_max, anonymousTimeout_ms, connectionsPerWorker_max } = this.#options;
+    this.#options = { handshakeTimeout_ms: 5_000, handshakes_max: 512, anonymous_max: 128, ...options };
+    const { credentials, clock, log, anonymous_max } = this.#options;
     this.#warnings = new RateLimitedLog(log, clock);
-    const limits = { anonymous_max, anonymousTimeout_ms, connectionsPerWorker_max };
-    this.#connections = new PeerConnections({ credentials, clock, warnings: this.#warnings, ...limits });
+    this.#connections = new PeerConnections({ credentials, clock, warnings: this.#warnings, anonymous_max });
     this.#authorization = new CallAuthorization(this.#connections, credentials, this.#warnings, clock);
     this.#servers = {
       manager: this.#server({ ...managerLimits, pingTimeout_ms: 10_000 }),
@@ -85,7 +74,7 @@ export class ClusterListener implements ServiceHost {
       ALPNProtocols: ['h2'],
       handshakeTimeout: this.#options.handshakeTimeout_ms,
     });
-    this.#tls.maxConnections = this.#options.connections_max;
+    this.#tls.maxConnections = connections_max;
     this.#tls.on('connection', (socket) => {
       this.#sockets.add(socket);
       const key = connectionKey(socket);
@@ -112,15 +101,7 @@ export class ClusterListener implements ServiceHost {
     this.#stopWatching = credentials.onSwap(() => this.#tls.setSecureContext(this.#tlsOptions()));
   }
 
-  #server({
-    bytes,
-    streams,
-    pingTimeout_ms,
-  }: {
-    bytes: number;
-    streams: number;
-    pingTimeout_ms?: number;
-  }): grpc.Server {
+  #server({ bytes, streams, pingTimeout_ms }: typeof anonymousLimits & { pingTimeout_ms?: number }): grpc.Server {
     return new grpc.Server({
       interceptors: [this.#authorization.intercept],
       'grpc.enable_channelz': 0, // statistics of every message, which nothing reads

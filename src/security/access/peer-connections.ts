@@ -19,12 +19,14 @@ export interface PeerConnectionsOptions {
   credentials: Credentials;
   clock: Clock;
   warnings: RateLimitedLog;
-  /** Limits for connections without a client certificate: their number, and the lifetime of each. */
+  /** Maximum number of connections without a client certificate. */
   anonymous_max: number;
-  anonymousTimeout_ms: number;
-  /** A worker needs only a few. Limits the damage if its key is stolen. */
-  connectionsPerWorker_max: number;
 }
+
+/** The lifetime of a connection without a valid client certificate. */
+const anonymousTimeout_ms = 30_000;
+/** A worker needs only a few. Limits the damage if its key is stolen. */
+const connectionsPerWorker_max = 32;
 
 /** Identifies a connection; available from sockets and from gRPC calls. */
 export interface SocketAddresses {
@@ -79,13 +81,10 @@ export class PeerConnections {
     }
     const isBrief = isOutside || credentials.authorizer.removalReason(identity) !== undefined;
     if (isBrief) this.#checkCapacity();
-    if (
-      identity.role === 'worker' &&
-      (this.#workerConnections.get(identity.nodeID) ?? 0) >= this.#options.connectionsPerWorker_max
-    ) {
+    if (identity.role === 'worker' && (this.#workerConnections.get(identity.nodeID) ?? 0) >= connectionsPerWorker_max) {
       throw new ShoalError(
         'unauthorized',
-        `node ${identity.nodeID} has ${this.#options.connectionsPerWorker_max} connections already`,
+        `node ${identity.nodeID} has ${connectionsPerWorker_max} connections already`,
       );
     }
     return { socket, identity, isShortLived: isBrief, expires_ms: validity.to_ms, managerCalls: new Set() };
@@ -105,7 +104,7 @@ export class PeerConnections {
     let cancel = () => {};
     if (isBrief) {
       this.#shortLivedCount += 1;
-      cancel = this.#options.clock.after(this.#options.anonymousTimeout_ms, () => socket.destroy());
+      cancel = this.#options.clock.after(anonymousTimeout_ms, () => socket.destroy());
     }
     socket.once('close', () => {
       cancel();

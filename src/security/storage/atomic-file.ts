@@ -1,4 +1,4 @@
-import { mkdir, open, rename, rm } from 'node:fs/promises';
+import { mkdir, open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { messageOf, ShoalError } from '../../model/errors.js';
 
@@ -7,12 +7,8 @@ export const lostFileAdvice =
   'Restore it from a backup, or remove this node from the cluster ("docker swarm leave --force" here, "docker node rm --force" on a manager) and join again.';
 
 export async function syncDirectory(directory: string): Promise<void> {
-  const handle = await open(directory, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await using handle = await open(directory, 'r');
+  await handle.sync();
 }
 
 /**
@@ -32,13 +28,7 @@ async function replace(path: string, content: string | Uint8Array, mode: number)
   const draft = `${path}.new`;
   await rm(draft, { force: true });
   try {
-    const handle = await open(draft, 'wx', mode);
-    try {
-      await handle.writeFile(content);
-      await handle.sync();
-    } finally {
-      await handle.close();
-    }
+    await writeFile(draft, content, { flag: 'wx', mode, flush: true });
     await rename(draft, path);
   } catch (error) {
     await rm(draft, { force: true });

@@ -1,4 +1,5 @@
 import { RunningSteps } from '../../../manager/controllers/running-steps.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import type { AcmeOutcome, AcmeSettings, AcmeSteps } from '../../../model/certificates/acme-steps.js';
 import type { AcmeAccount, HttpKeys, OperationInit } from '../../../model/types.js';
 import { nextAttempt_ms } from './attempts.js';
@@ -29,7 +30,7 @@ export class AccountPlanner {
     const version = keys.Version?.Index ?? 0;
     const replace = (former: AcmeAccount | undefined, ...next: AcmeAccount[]): OperationInit[] => {
       const Accounts = [...keys.Accounts.filter((one) => one !== former), ...next];
-      return [{ Action: 'update', ID: keys.ID, ExpectedVersion: version, HttpKeys: { ...keys, Accounts } }];
+      return [updateIfUnchanged('HttpKeys', { ...keys, Accounts })];
     };
     for (const { url, isDeactivated } of lost) {
       const account = keys.Accounts.find(({ URL }) => URL === url);

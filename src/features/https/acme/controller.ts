@@ -224,8 +224,7 @@ class AcmeController implements Controller {
     const unanswered = certificate.Challenge ? unansweredBy(round.view, certificate.Challenge) : '';
     if (unanswered !== '') {
       this.#awaitsProxies = true;
-      const since_ms = this.#unansweredSince.get(certificate) ?? round.now;
-      this.#unansweredSince.set(certificate, since_ms);
+      const since_ms = this.#unansweredSince.getOrInsert(certificate, round.now);
       return round.hasCome(since_ms + proxiesPatience_ms) ? { Err: unanswered } : undefined;
     }
     const lock = dnsLockOf(Name, settings);

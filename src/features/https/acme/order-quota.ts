@@ -2,8 +2,8 @@ import { clusterSetting } from '../../../model/labels/cluster-setting.js';
 import type { HttpCertificate } from '../../../model/types.js';
 import { countOf, shortTime } from '../../../model/wording.js';
 import type { View } from '../../../store/view.js';
-import { ordersPerTokenLabel } from '../admission/labels.js';
 import { wantedCertificates } from '../certificates/wanted.js';
+import { httpClusterLabels } from '../labels.js';
 import { hour_ms, stored_ms, storedTime } from './attempts.js';
 
 /** The period of Let's Encrypt's limit for a domain, which all stacks share. */
@@ -47,7 +47,7 @@ export class OrderQuota {
   /** What to store before the first order may be placed; undefined once it may. */
   admit({ Quota, ChainPEM }: HttpCertificate, wakeAt: (time_ms: number) => void): Partial<HttpCertificate> | undefined {
     if (!Quota || Quota.AdmittedAt || ChainPEM) return undefined;
-    const limit = clusterSetting(ordersPerTokenLabel, this.view.cluster());
+    const limit = clusterSetting(httpClusterLabels.ordersPerToken, this.view.cluster());
     const used = this.#used.get(Quota.Token) ?? [];
     if (limit === 0 || used.length < limit) {
       this.#used.set(Quota.Token, [...used, this.now + period_ms]);
@@ -56,7 +56,7 @@ export class OrderQuota {
     const free_ms = Math.min(...used);
     wakeAt(free_ms);
     return {
-      Err: `its access token has reached the limit of ${countOf(limit, 'new name')} a week (--${ordersPerTokenLabel.flag}) until ${shortTime(storedTime(free_ms))}; a renewal by an admin bypasses the limit`,
+      Err: `its access token has reached the limit of ${countOf(limit, 'new name')} a week (--${httpClusterLabels.ordersPerToken.flag}) until ${shortTime(storedTime(free_ms))}; a renewal by an admin bypasses the limit`,
     };
   }
 }

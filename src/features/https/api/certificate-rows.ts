@@ -1,4 +1,3 @@
-import type { ServerChain } from '../../../model/certificates/pem.js';
 import { compareCodeUnits } from '../../../model/text.js';
 import type { HttpCertificate, WantedCertificate } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
@@ -80,8 +79,6 @@ function stateOf(facts: Facts, now_ms: number): CertificateRow['State'] {
   if (facts.NotAfter === '') return facts.Err === '' ? 'pending' : 'failed';
   const left_ms = Date.parse(facts.NotAfter) - now_ms;
   if (left_ms <= 0) return 'expired';
-  return left_ms < Math.min(notice_ms, lifeOf(facts) * noticeShare) ? 'expiring' : 'valid';
+  const life_ms = Date.parse(facts.NotAfter) - Date.parse(facts.NotBefore);
+  return left_ms < Math.min(notice_ms, life_ms * noticeShare) ? 'expiring' : 'valid';
 }
-
-const lifeOf = ({ NotBefore, NotAfter }: Pick<ServerChain, 'NotBefore' | 'NotAfter'>) =>
-  Date.parse(NotAfter) - Date.parse(NotBefore);

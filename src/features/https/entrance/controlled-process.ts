@@ -120,14 +120,13 @@ export class ControlledProcess {
     if (this.socket.destroyed) throw new ShoalError('unavailable', 'it has exited');
     const { clock, answer_ms } = this.options;
     const number = ++this.#requests;
-    let cancelTimer = () => {};
-    const { error } = await new Promise<ControlReport>((resolve) => {
-      this.#awaited.set(number, resolve);
-      cancelTimer = clock.after(answer_ms, () =>
-        resolve({ error: `it has not responded within ${answer_ms / 1000} s` }),
-      );
-      writeControlLine(this.socket, { ...request, number });
-    });
+    const { promise: answer, resolve } = Promise.withResolvers<ControlReport>();
+    this.#awaited.set(number, resolve);
+    const cancelTimer = clock.after(answer_ms, () =>
+      resolve({ error: `it has not responded within ${answer_ms / 1000} s` }),
+    );
+    writeControlLine(this.socket, { ...request, number });
+    const { error } = await answer;
     cancelTimer();
     this.#awaited.delete(number);
     if (error === undefined) return;

@@ -159,11 +159,8 @@ export class ProcessEntrance implements HostEntrance {
     await this.#processes.converge(this.#identityFor(http.settings), configuration);
   }
 
-  #identityFor({
-    Role: role,
-    PlainPort: plainPort,
-    SecurePort: securePort,
-  }: HttpSettings): EntranceIdentity | undefined {
+  #identityFor(settings: HttpSettings): EntranceIdentity | undefined {
+    const { Role: role, PlainPort: plainPort, SecurePort: securePort } = settings;
     if (plainPort === 0 && securePort === 0) return undefined;
     return { build: this.#build, role, address: this.options.publishAddress, plainPort, securePort };
   }
@@ -201,9 +198,7 @@ export class ProcessEntrance implements HostEntrance {
     const taskIDs = new Set(counted.flatMap(({ Endpoints }) => Endpoints.map(({ TaskID }) => TaskID)));
     this.#traffic.beginReading((id) => taskIDs.has(id));
     const results = await Promise.allSettled(proxies.map((one) => one.request({ kind: 'traffic' })));
-    return results.every(
-      ({ status }, at) => status === 'fulfilled' || ![...this.#processes.all].includes(proxies[at]!),
-    );
+    return results.every(({ status }, at) => status === 'fulfilled' || !this.#processes.all.has(proxies[at]!));
   }
 
   #receive({ status, traffic, log, webhookID }: ControlReport): void {

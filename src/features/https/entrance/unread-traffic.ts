@@ -20,11 +20,10 @@ export class UnreadTraffic {
   add({ tasks, awaited }: RecentTraffic): void {
     for (const id of awaited) this.#awaited.add(id);
     for (const { ServiceID, TaskID, Requests, Failed, OpenConnections } of tasks) {
-      const sum = this.#tasks.get(TaskID) ?? { ServiceID, TaskID, Requests: 0, Failed: 0, OpenConnections: 0 };
+      const sum = this.#tasks.getOrInsert(TaskID, { ServiceID, TaskID, Requests: 0, Failed: 0, OpenConnections: 0 });
       sum.Requests += Requests;
       sum.Failed += Failed;
       sum.OpenConnections += OpenConnections;
-      this.#tasks.set(TaskID, sum);
     }
   }
 

@@ -1,5 +1,6 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
+import { addressBytes } from '../../../model/certificates/x509.js';
 import { unmappedIPv4 } from '../../../model/network/ip.js';
 
 // The PROXY protocol of HAProxy, versions 1 and 2. Nodes that forward send version 2, with a last field that signs all before it and the
@@ -28,7 +29,7 @@ export interface ProxyHeader {
 
 /** The header with which a node vouches for a client. It says nothing of ports and of the destination. */
 export function signedProxyHeader(clientAddress: string, hops: number, key: Uint8Array, nonce: Buffer): Buffer {
-  const address = addressBytes(clientAddress);
+  const address = addressBytes(clientAddress.split('%')[0]!); // without a zone
   const header = Buffer.alloc(fixed_bytes + 2 * address.length + 4 + signature_bytes);
   binaryStart.copy(header);
   header[12] = command.proxy;
@@ -83,15 +84,6 @@ function parseBinary(bytes: Buffer, key: Uint8Array, nonce?: Buffer): ProxyHeade
 
 function hmacOf(header: Buffer, key: Uint8Array, nonce: Buffer): Buffer {
   return createHmac('sha256', key).update(header.subarray(0, -hmac_bytes)).update(nonce).digest();
-}
-
-/** Of a valid address; a zone is left out. */
-function addressBytes(address: string): Buffer {
-  if (!address.includes(':')) return Buffer.from(address.split('.').map(Number));
-  const canonical = new URL(`http://[${address.split('%')[0]}]`).hostname.slice(1, -1);
-  const [head = [], tail = []] = canonical.split('::').map((part) => part.split(':').filter(Boolean));
-  const groups = [...head, ...Array<string>(8 - head.length - tail.length).fill(''), ...tail];
-  return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex');
 }
 
 function addressText(bytes: Buffer): string {

@@ -37,8 +37,7 @@ export class ProxyWatch {
   /** Watches the proxy until `socket` closes. The caller must begin to read from it in the same turn. */
   add(socket: Socket, host: string, port: number): void {
     const { clock } = this.options;
-    const proxy = this.#proxies.get(host) ?? { host, port, connections: 0, heardAt_ms: 0, cancel() {} };
-    this.#proxies.set(host, proxy);
+    const proxy = this.#proxies.getOrInsert(host, { host, port, connections: 0, heardAt_ms: 0, cancel() {} });
     proxy.heardAt_ms = clock.monotonic();
     if (proxy.connections++ === 0) this.#awaitSilence(proxy);
     socket.on('data', ({ length }) => {

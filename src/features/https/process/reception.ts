@@ -1,14 +1,8 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../model/async/clock.js';
-import {
-  type AddressBlock,
-  blockContaining,
-  contains,
-  parseCIDR,
-  parseIP,
-  unmappedIPv4,
-} from '../../../model/network/ip.js';
+import { type AddressBlock, contains, parseIP, unmappedIPv4 } from '../../../model/network/ip.js';
 import type { HttpSettings } from '../../../model/types.js';
+import { blocksOf } from '../proxy/routing/subnets.js';
 import { nonceRequest, sendNonce } from './nonce-exchange.js';
 import { type ProxyHeader, parseProxyHeader } from './proxy-header.js';
 
@@ -48,10 +42,7 @@ export class Reception {
   configure({ ForwardingKey, TrustedProxies, ProxyProtocol, TunnelClients }: ReceptionSettings): void {
     this.#nodeAddresses = TunnelClients?.NodeAddresses ?? {};
     this.#key = ForwardingKey;
-    this.#trusted = (ProxyProtocol?.Subnets ?? TrustedProxies).flatMap((text) => {
-      const address = parseIP(text);
-      return address === undefined ? (parseCIDR(text)?.block ?? []) : blockContaining(address, 128);
-    });
+    this.#trusted = blocksOf(ProxyProtocol?.Subnets ?? TrustedProxies);
   }
 
   receive(socket: Socket, isSecure: boolean): void {

@@ -1,8 +1,8 @@
+import { drainLimits } from '../../../model/task/draining.js';
 import type { HttpBackend } from '../../../model/types.js';
 import { headerValueOf, withChanges } from './forwarded-headers.js';
-import { cookieIn, type HeaderList } from './header-lists.js';
+import { cookieIn, type HeaderList, headerIn } from './header-lists.js';
 import type { Reply, ReplySource, ResponseSink } from './reply.js';
-import { responseLimit_ms } from './stream-draining.js';
 import type { CallFailure, CallListener, TaskCall, TaskRequest } from './tasks/call.js';
 import { ConnectPatience } from './tasks/connect-patience.js';
 import { usesHttp2 } from './tasks/connection-pool.js';
@@ -273,4 +273,17 @@ export class Exchange implements CallListener, ReplySource {
     this.endpoint = this.call = undefined;
     if (endpoint) this.reply.state.backends.release(endpoint);
   }
+}
+
+const streamTypes = /^(?:text\/event-stream|multipart\/x-mixed-replace|application\/(?:grpc|x-ndjson|stream\+json))/i;
+
+/**
+ * How long a response may go on after its task has left rotation. The proxy has to end streams itself: a server that shuts down gracefully would wait
+ * for them for its whole stop grace period. Any response without a length may be endless.
+ */
+function responseLimit_ms(status: number, headers: HeaderList, isServedByOthers: boolean): number {
+  const { streams_ms, requests_ms } = isServedByOthers ? drainLimits.served : drainLimits.held;
+  if (status === 101) return streams_ms;
+  if (headerIn(headers, 'content-length') !== undefined) return Number.POSITIVE_INFINITY;
+  return streamTypes.test(headerIn(headers, 'content-type') ?? '') ? streams_ms : requests_ms;
 }

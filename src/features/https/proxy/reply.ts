@@ -5,7 +5,6 @@ import type { ClientRequest } from './clients/client-request.js';
 import type { ClientConnection, OpenRequest } from './clients/connection.js';
 import { allowanceOf, heldCeilingOf } from './clients/shares.js';
 import type { HeaderList } from './header-lists.js';
-import { holdChunk, releaseChunk } from './held-chunks.js';
 import type { ProxyState } from './proxy-state.js';
 
 /** Where an answer comes from. */
@@ -244,4 +243,22 @@ export class Reply implements OpenRequest, ResponseSink {
       error: this.error,
     });
   }
+}
+
+/** A new buffer for each read of a large answer costs more, in page faults and collections, than encrypting it. So blocks are used again. */
+const block_bytes = 256 * 1024;
+const spare_max = 32;
+const spare: Buffer[] = [];
+
+/** A copy of `chunk`, at the start of a buffer that may be longer. */
+function holdChunk(chunk: Buffer): Buffer {
+  if (chunk.length < block_bytes / 8 || chunk.length > block_bytes) return Buffer.from(chunk);
+  const block = spare.pop() ?? Buffer.allocUnsafeSlow(block_bytes);
+  chunk.copy(block);
+  return block;
+}
+
+/** Only once nothing reads it any more. */
+function releaseChunk(block: Buffer): void {
+  if (block.length === block_bytes && spare.length < spare_max) spare.push(block);
 }

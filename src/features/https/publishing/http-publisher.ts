@@ -60,9 +60,7 @@ export class HttpPublisher implements DispatcherFeature {
     const after = this.#desired[role];
     if (after === before) return undefined;
     this.#sent.set(session, after);
-    const update = this.#updates[role].get(before) ?? { Http: updateBetween(before, after) };
-    this.#updates[role].set(before, update);
-    return update;
+    return this.#updates[role].getOrInsertComputed(before, () => ({ Http: updateBetween(before, after) }));
   }
 
   #refresh(): void {

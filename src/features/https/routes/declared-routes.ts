@@ -38,8 +38,7 @@ const cache = new WeakMap<Labels, readonly DeclaredRoute[]>();
 
 export function declaredRoutes(labels: LabelMap | undefined): readonly DeclaredRoute[] {
   if (labels?.[routeLabels.host.name] === undefined) return none;
-  if (!cache.has(labels)) cache.set(labels, readRoutes(labels));
-  return cache.get(labels)!;
+  return cache.getOrInsertComputed(labels, readRoutes);
 }
 
 /** As `declaredRoutes`, of labels that may still change. */
@@ -56,8 +55,7 @@ function readRoutes(all: LabelMap): DeclaredRoute[] {
       unknown ??= `the label ${label} is not known`;
       continue;
     }
-    const labels = byName.get(name) ?? { ...inherited };
-    byName.set(name, labels);
+    const labels = byName.getOrInsertComputed(name, () => ({ ...inherited }));
     if (all[label] === '') delete labels[prefix + key];
     else labels[prefix + key] = all[label]!;
   }

@@ -5,7 +5,7 @@ import { withDefaultRules } from '../traefik/default-rule.js';
 import { definitionsOf } from '../traefik/definitions.js';
 import { traefikPortsOf } from '../traefik/ports.js';
 import { type TraefikMemory, translateTraefik } from '../traefik/translate.js';
-import { resolveUpstreams } from '../upstreams/resolve.js';
+import { UpstreamResolver } from '../upstreams/resolve.js';
 import { declaredRoutes } from './declared-routes.js';
 import { ownRoutesOf, targetPortOfRoute } from './own-routes.js';
 
@@ -16,7 +16,7 @@ export const readsTraefikLabels = (cluster: Cluster | undefined): boolean =>
 export function httpRoutesOf(view: View, memory: TraefikMemory = new Map()): readonly HttpRoute[] {
   // Secrets and middlewares may be among what the view hides.
   const whole = view.all ?? view;
-  const routes = resolveUpstreams(whole, unresolvedRoutesOf(whole, memory));
+  const routes = new UpstreamResolver(whole, unresolvedRoutesOf(whole, memory)).resolveAll();
   return view.stackLimit ? routes.filter(({ ServiceID }) => view.get('Service', ServiceID)) : routes;
 }
 
@@ -45,13 +45,8 @@ const mayHaveRoutes = (spec: ServiceSpec) =>
 
 /** The ports of a service's tasks to which its routes lead, ascending. Also those of refused routes, so that no task is replaced when a secret comes. */
 export function httpPortsOf(spec: ServiceSpec, cluster: Cluster | undefined): number[] {
-  const own = ownPortsOf(spec);
-  return [
-    ...new Set([
-      ...own,
-      ...(readsTraefikLabels(cluster) ? traefikPortsOf(withDefaultRules(spec, cluster?.Traefik)) : []),
-    ]),
-  ].sort((a, b) => a - b);
+  const ofTraefik = readsTraefikLabels(cluster) ? traefikPortsOf(withDefaultRules(spec, cluster?.Traefik)) : [];
+  return [...new Set([...ownPortsOf(spec), ...ofTraefik])].sort((a, b) => a - b);
 }
 
 export const ownPortsOf = (spec: ServiceSpec) =>

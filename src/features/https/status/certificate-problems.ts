@@ -7,6 +7,7 @@ import { resolverNames } from '../acme/labels.js';
 import { chooseResolver, resolverSourceOf } from '../acme/settings.js';
 import type { CertificateRow } from '../api/answers.js';
 import { certificateRows } from '../api/certificate-rows.js';
+import { httpKeysOf } from '../certificates/served.js';
 import { wantedCertificates } from '../certificates/wanted.js';
 
 /** An order takes seconds, but many new names wait for each other. */
@@ -86,4 +87,17 @@ function remedyOf({ Name, Issuer, Err }: CertificateRow, hint: string): Pick<Pro
     Remedy: `${hint}Fix the cause; Shoal retries automatically. To retry now:`,
     Command: `shoal certificate renew ${Name.startsWith('*') ? `'${Name}'` : Name}`,
   };
+}
+
+export function rootRotationProblems(view: View): Problem[] {
+  if (view.stackLimit || !httpKeysOf(wholeView(view))?.NextRoot) return [];
+  return [
+    newProblem('private-ca-rotating', '', {
+      Severity: 'warning',
+      Message: 'The rotation of the private CA is not finished',
+      Details: 'Certificates are still signed by the old root.',
+      Remedy: 'Once your clients trust both roots that "shoal certificate authority" prints, switch to the new one:',
+      Command: 'shoal certificate rotate-ca --finish',
+    }),
+  ];
 }

@@ -12,8 +12,8 @@ import { targetServicesOf } from './backend-targets.js';
 
 /** One for each service. */
 export function refusedRouteProblems(routes: readonly HttpRoute[]): Problem[] {
-  const byService = new Map<string, HttpRoute[]>();
-  for (const route of routes) if (route.Refusal !== '') byService.getOrInsert(route.ServiceID, []).push(route);
+  const refusedRoutes = routes.filter(({ Refusal }) => Refusal !== '');
+  const byService = Map.groupBy(refusedRoutes, ({ ServiceID }) => ServiceID);
   return Array.from(byService, ([serviceID, refused]) => {
     const service = refused[0]!.ServiceName;
     const hosts = [...new Set(refused.flatMap(({ Hosts }) => Hosts))];

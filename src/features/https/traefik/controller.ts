@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FeatureController } from '../../../manager/controllers/controller.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import type { Service } from '../../../model/types.js';
 import { readsTraefikLabels } from '../routes/http-routes.js';
 import { traefikRecordOf } from './record.js';
@@ -23,12 +24,7 @@ export const createTraefikController: FeatureController = () => ({
     // It is kept while the labels are off: without it, routes would come back without the guards of their entry points.
     const Traefik = readsTraefikLabels(cluster) ? traefikRecordOf(view) : stored && { ...stored, IsPinned: false };
     if (isDeepStrictEqual(structuredClone(Traefik), structuredClone(stored))) return { transactions: [] };
-    const update = {
-      Action: 'update',
-      ID: cluster.ID,
-      ExpectedVersion: cluster.Version!.Index,
-      Cluster: { ...cluster, Traefik },
-    };
+    const update = updateIfUnchanged('Cluster', { ...cluster, Traefik });
     return { transactions: [{ Operations: [update], Origin: 'traefik', Time: new Date(now).toISOString() }] };
   },
 });

@@ -25,13 +25,8 @@ export function definitionsOf(spec: ServiceSpec): Definitions | undefined {
 
 /** The same object for the same two objects. */
 export function definitionsIn(ofService: Labels, ofContainer = noLabels): Definitions | undefined {
-  let byContainer = known.get(ofService);
-  if (!byContainer) {
-    byContainer = new WeakMap();
-    known.set(ofService, byContainer);
-  }
-  if (!byContainer.has(ofContainer)) byContainer.set(ofContainer, read([ofContainer, ofService]));
-  return byContainer.get(ofContainer);
+  const byContainer = known.getOrInsertComputed(ofService, () => new WeakMap());
+  return byContainer.getOrInsertComputed(ofContainer, () => read([ofContainer, ofService]));
 }
 
 /** Traefik reads the labels of containers under Compose, and those of services under Swarm. Both count, and the service's win. */

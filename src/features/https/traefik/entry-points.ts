@@ -1,7 +1,7 @@
 import type { HttpRedirect, HttpStep, TraefikRecord } from '../../../model/types.js';
 import { domainsOf } from './hosts.js';
 import { traefikEntryPointsLabel } from './labels.js';
-import { below, grouped, keyOf, listOf, meansTrue, type Options, unknownOf } from './options.js';
+import { below, grouped, hasSection, keyOf, listOf, meansTrue, type Options, unknownOf } from './options.js';
 
 export interface Tls {
   /** '' for none. */
@@ -125,8 +125,7 @@ export function entryPointsOfRouter(router: Options, all: readonly EntryPoint[])
 
 /** Of a router, or of an entry point's `http`. */
 export function tlsOf(options: Options): Tls | undefined {
-  const isOn = options.has('tls') ? meansTrue(options.get('tls') || 'true') : below(options, 'tls').size > 0;
-  if (!isOn) return undefined;
+  if (!hasSection(options, 'tls')) return undefined;
   return {
     resolver: options.get('tls.certresolver')?.toLowerCase() ?? '',
     domains: domainsOf(options),

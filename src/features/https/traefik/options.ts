@@ -27,6 +27,10 @@ export const keyOf = (reference: string) => reference.toLowerCase().replaceAll('
 
 export const meansTrue = (value: string | undefined) => /^(?:1|t|true)$/i.test(value ?? '');
 
+/** Whether a section such as `api` or `dnschallenge` is switched on. */
+export const hasSection = (options: Options, name: string) =>
+  options.has(name) ? meansTrue(options.get(name) || 'true') : below(options, name).size > 0;
+
 /** A list, which is written with commas or as `name[0]`, `name[1]`. In the second form, a pattern keeps its commas. */
 export function listOf(options: Options, name: string): string[] {
   return [...options]

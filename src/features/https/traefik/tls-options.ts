@@ -58,8 +58,7 @@ function contestedHostsOf(sources: readonly Source[], entryPoints: readonly Entr
     if (!tls && !entryPointsOfRouter(router, entryPoints).some((one) => one.tls)) continue;
     const name = tls?.options ?? 'default';
     for (const host of namedHostsOf(router.get('rule') ?? '')) {
-      if (!first.has(host)) first.set(host, name);
-      else if (first.get(host) !== name) contested.add(host);
+      if (first.getOrInsert(host, name) !== name) contested.add(host);
     }
   }
   return [...contested];

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { stackOf } from '../../../model/service/stack-label.js';
-import type { Cluster, HttpRoute, TraefikRecord } from '../../../model/types.js';
+import type { HttpRoute, TraefikRecord } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { httpClusterLabels } from '../labels.js';
 import { guardMissingFrom } from '../routes/bypassed-guards.js';
@@ -40,8 +40,6 @@ export type TraefikMemory = Map<string, Remembered>;
 interface TranslateOptions {
   /** The routes of Shoal's labels, whose hosts Traefik's catch-all routers leave alone. */
   own?: readonly HttpRoute[];
-  /** Instead of the view's. */
-  cluster?: Cluster | undefined;
   memory?: TraefikMemory;
 }
 
@@ -49,10 +47,11 @@ interface TranslateOptions {
  * The routes of Traefik's labels and files, whether or not they are switched on. A view that hides objects would give other routes, so it must be the whole one.
  */
 export function translateTraefik(view: View, options: TranslateOptions = {}): Translation {
-  const { own = [], cluster = view.cluster(), memory = new Map<string, Remembered>() } = options;
+  const { own = [], memory = new Map<string, Remembered>() } = options;
+  const labels = view.cluster()?.Spec?.Labels;
   const ownHosts = [...new Set(own.flatMap(({ Hosts }) => Hosts))];
   const record = traefikRecordOf(view);
-  const stated = traefikEntryPointsLabel.read(cluster?.Spec?.Labels);
+  const stated = traefikEntryPointsLabel.read(labels);
   const entryPoints = entryPointsOf(record, stated);
   const notes = [...remarksOnSettings(record, entryPoints), ...remarksOnTlsOptions(record)].map(([label, text]) => ({
     serviceID: record.ServiceID,
@@ -63,7 +62,7 @@ export function translateTraefik(view: View, options: TranslateOptions = {}): Tr
   const tlsPolicy = tlsPolicyOf(record, sources, entryPoints, stated !== undefined);
   const certificates = new CertificateStore(view, record, sources, entryPoints);
   // Without trusted proxies the peer is the client.
-  const checksPeer = record.ChecksPeerAddress && !!httpClusterLabels.trustedProxies.read(cluster?.Spec?.Labels);
+  const checksPeer = record.ChecksPeerAddress && !!httpClusterLabels.trustedProxies.read(labels);
   const context = { record, checksPeer, entryPoints, tlsPolicy, certificates, find: directoryOf(sources, record) };
   const settings = JSON.stringify([
     record.ServiceID,

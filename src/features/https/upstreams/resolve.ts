@@ -40,9 +40,6 @@ const usesOfToken_max = 1000;
 const servicesOfName_max = 10;
 
 /** Gives the backends of URLs their servers. A route with a URL that leads nowhere is refused. `routes`: all of the cluster. */
-export const resolveUpstreams = (view: View, routes: readonly HttpRoute[]): HttpRoute[] =>
-  new UpstreamResolver(view, routes).resolveAll();
-
 export class UpstreamResolver {
   readonly bindings: NameBindings;
   #servicesByName: ReturnType<typeof servicesByNetworkName> | undefined;

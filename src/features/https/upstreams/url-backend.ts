@@ -26,7 +26,7 @@ export function parseUpstreamURL(text: string): UpstreamURL | undefined {
 }
 
 /**
- * The backend that balances among these URLs; `resolveUpstreams` finds out what their hosts mean. A string says what is wrong with them, without
+ * The backend that balances among these URLs; `UpstreamResolver` finds out what their hosts mean. A string says what is wrong with them, without
  * repeating one: they may contain credentials.
  */
 export function backendAt(

@@ -7,7 +7,6 @@ import { askWeb } from '../../../../security/ask-web.js';
 import { orderWithLego, type StartLego } from '../lego/run-lego.js';
 import { letsEncrypt } from '../settings.js';
 import type { AcmeAccess, AcmeRequest } from './access.js';
-import { acmeStepsWith } from './authority-steps.js';
 import { checkPublicName } from './name-check.js';
 
 const request_ms_max = 30_000;
@@ -24,8 +23,6 @@ export interface MachineAccessOptions {
   startLego: StartLego;
   log: Logger;
 }
-
-export const machineAcmeSteps = (options: MachineAccessOptions) => acmeStepsWith(machineAcmeAccess(options));
 
 /** Throws `invalid-argument` for a `directory` that is neither `off` nor an https:// URL. */
 export function machineAcmeAccess({ directory, dnsCommand, startLego, log }: MachineAccessOptions): AcmeAccess {

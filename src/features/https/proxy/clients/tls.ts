@@ -93,7 +93,8 @@ export class TlsTerminator {
     if (hello === undefined) return this.serverFor(undefined);
     const { serverName, isValidation } = hello;
     const challenge = this.challenges.get(serverName);
-    if (isValidation && challenge?.Type === 'tls-alpn-01') return this.validationServer(challenge);
+    if (isValidation && challenge?.Type === 'tls-alpn-01')
+      return this.validationServers.getOrInsertComputed(challenge, createValidationServer);
     // A CDN that redirects to HTTPS passes on the CA's request only after a handshake.
     const takesAny = serverName === '' || challenge?.Type === 'http-01' || isIP(serverName) !== 0;
     if (!takesAny || this.contextFor(serverName)) return this.serverFor(undefined);
@@ -101,18 +102,6 @@ export class TlsTerminator {
     const ofAddress = this.certificates.get(unmappedIPv4(socket.localAddress ?? '')) ?? this.ofAddresses[0];
     this.fallback ??= fallbackCertificate();
     return this.serverFor(this.contextOf(ofAddress) ? ofAddress : this.fallback);
-  }
-
-  /** Its connections carry no request. */
-  private validationServer(challenge: HttpChallenge): Server {
-    let server = this.validationServers.get(challenge);
-    if (server) return server;
-    const { ChainPEM: cert, KeyPEM: key } = challengeCertificate(challenge);
-    server = createServer({ ...tlsOptions, cert, key, ALPNProtocols: [validationProtocol] });
-    server.on('tlsClientError', (_, socket) => socket.destroy());
-    server.on('secureConnection', (socket) => socket.on('error', () => socket.destroy()).destroySoon());
-    this.validationServers.set(challenge, server);
-    return server;
   }
 
   private serverFor(unnamed: ServedCertificate | undefined): Server {
@@ -157,4 +146,13 @@ export class TlsTerminator {
     }
     return (certificate && this.contexts.get(certificate)) ?? undefined;
   }
+}
+
+/** Its connections carry no request. */
+function createValidationServer(challenge: HttpChallenge): Server {
+  const { ChainPEM: cert, KeyPEM: key } = challengeCertificate(challenge);
+  const server = createServer({ ...tlsOptions, cert, key, ALPNProtocols: [validationProtocol] });
+  server.on('tlsClientError', (_, socket) => socket.destroy());
+  server.on('secureConnection', (socket) => socket.on('error', () => socket.destroy()).destroySoon());
+  return server;
 }

@@ -52,7 +52,7 @@ export class GivenFiles {
     for (const file of this.#files.toReversed()) {
       const target = targetFor(file, path);
       if (target === undefined || !Object.hasOwn(file.Contents, posix.relative(target, path))) continue;
-      this.#use(file, target);
+      this.#uses.getOrInsertComputed(file, () => new Set()).add(target);
       return Buffer.from(file.Contents[posix.relative(target, path)]!, 'base64');
     }
     return undefined;
@@ -86,10 +86,6 @@ export class GivenFiles {
         `--${traefikFileFlagName} ${file.Name}: ${why}. Add its path in Traefik's container after a colon`,
       );
     }
-  }
-
-  #use(file: GivenFile, target: string): void {
-    this.#uses.set(file, (this.#uses.get(file) ?? new Set<string>()).add(target));
   }
 }
 

@@ -8,8 +8,7 @@ import { networkAttachmentsOf } from '../../../../model/service/service-networks
 import type { ServiceSpec, TraefikRecord } from '../../../../model/types.js';
 import type { View } from '../../../../store/view.js';
 import { healthPath } from '../../proxy/health-path.js';
-import { below, grouped, type Options } from '../options.js';
-import { hasSection } from './resolvers.js';
+import { below, grouped, hasSection, type Options } from '../options.js';
 
 const lostSections = {
   api: `Traefik's dashboard and API go away. To list routes: shoal route ls`,

@@ -17,8 +17,7 @@ export class PlannedSecrets {
 
   /** Returns the secret's name. Secrets never change, so new content gets a new one. */
   put(purpose: string, content: Buffer | string): string {
-    if (!this.#names.has(purpose)) this.#names.set(purpose, this.#reuseOrCreate(purpose, Buffer.from(content)));
-    return this.#names.get(purpose)!;
+    return this.#names.getOrInsertComputed(purpose, () => this.#reuseOrCreate(purpose, Buffer.from(content)));
   }
 
   /** The IDs of the secrets from the last time that were not put again. One comes before those that it names. */

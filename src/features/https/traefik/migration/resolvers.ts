@@ -3,7 +3,7 @@ import type { LabelMap } from '../../../../model/labels/label-row.js';
 import { formatDNSCredentials, secretsDirectory } from '../../acme/dns-credentials.js';
 import { resolverLabels, resolverRows } from '../../acme/labels.js';
 import { configurationText } from '../file-options.js';
-import { below, grouped, listOf, meansTrue, type Options } from '../options.js';
+import { below, grouped, hasSection, listOf, meansTrue, type Options } from '../options.js';
 import type { ContainerFiles } from './container-files.js';
 import type { PlannedSecrets } from './planned-secrets.js';
 
@@ -20,10 +20,6 @@ interface ResolverContext {
 /** lego's providers have hundreds of variables, so all are passed on except those that are known to be for something else. */
 const unrelatedVariable = /^(?:PATH|HOME|HOSTNAME|TZ|LANG|TERM|P[UG]ID|(?:TRAEFIK|DOCKER|OTEL|LEGO_CA)_.*)$/;
 const fileVariable = /_(?:FILE|PATH|CREDENTIALS)$/;
-
-/** Whether a section such as `api` or `dnschallenge` is switched on. */
-export const hasSection = (options: Options, name: string) =>
-  options.has(name) ? meansTrue(options.get(name) || 'true') : below(options, name).size > 0;
 
 /** The options below `acme`, by the resolver's name. */
 export const traefikResolversOf = (settings: Options): [string, Options][] =>

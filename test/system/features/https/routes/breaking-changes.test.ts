@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { routesBlockRollback } from '../../../../../src/features/https/admission/rollback.js';
+import { routesBlockRollback } from '../../../../../src/features/https/planning.js';
 import { httpRoutesOf } from '../../../../../src/features/https/routes/http-routes.js';
 import type { TaskStatusInit, TransactionInit } from '../../../../../src/model/types.js';
 import { buyCertificate } from '../../../../helpers/https/bought-certificates.js';
