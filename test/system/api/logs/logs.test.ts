@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http from 'node:http';
 import { LogMerge } from '../../../../src/api/logs/log-merge.js';
+import { updateIfUnchanged } from '../../../../src/manager/replicated-store/optimistic-updates.js';
 import { encodeLogFrame, stderrStream, stdoutStream } from '../../../../src/model/encoding/log-frames.js';
 import { type LogMessage, LogParser } from '../../../../src/model/encoding/log-parser.js';
 import type { TaskState } from '../../../../src/model/types.js';
@@ -279,7 +280,10 @@ describe('the logs endpoints', () => {
     assert.equal(since, String(Date.parse(at(7)) / 1000));
   });
 
-  it('pass over containers that are gone, and tasks that never had one', async () => {
+  it('pass over containers that are gone while the log archive is off, and tasks that never had one', async () => {
+    const cluster = api.backend.view.cluster()!;
+    const Spec = { ...cluster.Spec, Labels: { 'shoal.log-archive': 'off' } };
+    api.backend.commit({ Operations: [updateIfUnchanged('Cluster', { ...cluster, Spec })] });
     task('t1', localNodeID);
     api.backend.addTask({ ID: 't2', ServiceID: service, NodeID: 'node2', Status: { State: 'preparing' } });
     here.handle = (_request, response) => {
