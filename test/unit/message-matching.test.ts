@@ -29,6 +29,7 @@ const readersOfOthers: Readonly<Record<string, string>> = {
   'features/volume-data/restic/program/save-job.ts': 'restic',
   'features/volume-data/restic/restic-machine.ts': 'the engine',
   'manager/event-store/redis-event-store.ts': 'Redis',
+  'migrations/steps/services.ts': 'state without reasons',
   'model/service/registry-failure.ts': 'the engine',
   'network/tools/iptables.ts': 'iptables',
   'worker/disk-watch.ts': 'the engine',

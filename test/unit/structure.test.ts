@@ -177,6 +177,9 @@ describe('the structure of the sources', () => {
   it('reaches the migrations only where state is opened, replayed or upgraded', () => {
     const entries = files.filter((file) => !isMigration(file) && importsOf(file).some(isMigration));
     assert.deepEqual(entries.map(fromRoot).sort(), [
+      'src/cli/lab/hosts.ts',
+      'src/cli/upgrade/upgrade.ts',
+      'src/features/cluster-upgrade/cli/upgrade-command.ts',
       'src/manager/backup/open-backup.ts',
       'src/manager/controllers/feature-level.ts',
       'src/manager/runtime/manager-runtime.ts',
@@ -354,6 +357,7 @@ describe('the structure of the sources', () => {
       'features/volume-data/copier/copier-program',
       'features/volume-data/machine/swap-program',
       'features/volume-data/restic/program/restic-program',
+      'migrations/check/preinst-program',
       'network/dns/interim-program',
     ].map((name) => `src/${name}.ts`);
     programs.push('src/dashboard/main.tsx');

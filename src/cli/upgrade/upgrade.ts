@@ -1,5 +1,10 @@
 import { tryRun } from '../../lab/run.js';
-import { checkUpgrade, describeCheck, upgradeRefusal } from '../../migrations/check/check-upgrade.js';
+import {
+  checkUpgrade,
+  describeCheck,
+  describeMigration,
+  upgradeRefusal,
+} from '../../migrations/check/check-upgrade.js';
 import { type Build, installedBuild } from '../../model/build.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues, valueFlag } from '../base/command-line/flag.js';
@@ -128,6 +133,7 @@ export const upgrade: CommandSpec = {
     finish();
     const tasks = ready.Tasks.Adopted === 1 ? '1 task' : `${ready.Tasks.Adopted} tasks`;
     print(`${Name} runs ${describe(ready)}: ready after ${Seconds} s, with ${tasks} still running.`);
+    context.err.write(await describeMigration(context, safety));
   },
 };
 

@@ -2,6 +2,7 @@
 import { CliError, DaemonError } from '../../cli/base/errors.js';
 import type { SwarmInfo } from '../../cli/system/swarm-info.js';
 import type { ServerVersion } from '../../cli/system/version.js';
+import type { EventPage } from '../../model/events/cluster-event.js';
 import { checkSettings, obstacle, rewriteRules } from './check-settings.js';
 import { type CheckContext, type CheckedCluster, inspectThisNode } from './inspect-nodes.js';
 import { askDoctor, unknownSourcesIn } from './tunnel-sources.js';
@@ -94,4 +95,16 @@ export function describeCheck({ obstacles, changes }: UpgradeCheck): string {
   const lines = obstacles.map((text) => `WARNING: ignored because of --force: ${text}\n`);
   if (changes.length > 0) lines.push(`The upgrade changes these settings (see the changelog): ${changes.join(', ')}\n`);
   return lines.join('');
+}
+
+/** What to print after the upgrade: the notes of the migration. '' if there are none, or the daemon cannot tell, as a worker cannot. */
+export async function describeMigration(
+  { client }: Pick<CheckContext, 'client'>,
+  { running }: UpgradeCheck,
+): Promise<string> {
+  if (!isPrevious(running)) return '';
+  const query = { filters: JSON.stringify({ type: ['cluster'] }) };
+  const page = await client.get<EventPage>('/shoal/events', { query }).catch(() => undefined);
+  const notes = page?.Events.findLast(({ Action }) => Action === 'migrate')?.Actor.Attributes.message?.split('\n');
+  return notes ? `The upgrade has changed the cluster:\n${notes.map((note) => `- ${note}\n`).join('')}` : '';
 }

@@ -51,6 +51,6 @@ export interface EventPage {
   Warnings: string[];
   /** In the first line: how many older events `tail` leaves out. */
   Omitted?: number;
-  /** In the first line: whether all managers are new enough to store events and messages. */
+  /** In the first line: always true. */
   IsDurable?: boolean;
 }

@@ -172,3 +172,20 @@ describe('the check before an upgrade', () => {
     assert.match(describeCheck(found), /^WARNING: .*--force: An obstacle\.\n$/);
   });
 });
+
+describe('the report after an upgrade', () => {
+  const event = (Action: string, message: string) => ({ Action, Actor: { Attributes: { message } } });
+  const report = (running: string, get: () => Promise<unknown>) =>
+    describeMigration({ client: { get } as unknown as Client }, { running, obstacles: [], changes: [] });
+  const migrated = async () => ({ Events: [event('migrate', 'One.\nTwo.'), event('update', 'Other.')] });
+
+  it('lists the notes of the migration', async () => {
+    assert.equal(await report('0.5.0', migrated), 'The upgrade has changed the cluster:\n- One.\n- Two.\n');
+  });
+
+  it('is empty without notes, on a worker, and for a daemon that was upgraded before', async () => {
+    assert.equal(await report('0.5.0', async () => ({ Events: [] })), '');
+    assert.equal(await report('0.5.0', () => Promise.reject(new Error('not a manager'))), '');
+    assert.equal(await report('0.6.0', migrated), '');
+  });
+});

@@ -6,7 +6,12 @@ import { requireLinux } from '../../../cli/base/require-linux.js';
 import { localSocket } from '../../../cli/upgrade/daemon-process.js';
 import { upgrade, upgradeFlags, upgradeTimeout_ms } from '../../../cli/upgrade/upgrade.js';
 import { tryRun } from '../../../lab/run.js';
-import { checkUpgrade, describeCheck, upgradeRefusal } from '../../../migrations/check/check-upgrade.js';
+import {
+  checkUpgrade,
+  describeCheck,
+  describeMigration,
+  upgradeRefusal,
+} from '../../../migrations/check/check-upgrade.js';
 import { installedBuild } from '../../../model/build.js';
 import { newestLevel } from '../../../model/feature-level.js';
 import { thisInstallation } from '../package/installation.js';
@@ -78,6 +83,7 @@ export const upgradeCommand: CommandSpec = {
         force: values.get(force) ?? false,
         timeout_ms: upgradeTimeout_ms(values),
       });
+      if (!values.get(check)) context.err.write(await describeMigration(context, safety));
     } finally {
       await means.removePackage();
     }

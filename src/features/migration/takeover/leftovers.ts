@@ -1,6 +1,5 @@
 import { defaultHost } from '../../../cli/base/client/host-address.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { DaemonError } from '../../../cli/base/errors.js';
 import type { TakeoverSurvey } from '../../../model/api-types.js';
 import { quoteShellWord } from '../../../model/shell-words.js';
 import { mountsIn } from '../../../model/volume/spec-mounts.js';
@@ -9,15 +8,7 @@ import { type Side, sideNames } from './record.js';
 
 // What does not move with a service. A sentence for each, with what to do.
 
-export async function readSurvey({ client, err }: CommandContext): Promise<TakeoverSurvey> {
-  return client.get<TakeoverSurvey>('/shoal/import/survey').catch((thrown: unknown) => {
-    if (!(thrown instanceof DaemonError && thrown.status === 404)) throw thrown;
-    err.write(
-      'warning: the daemon is too old to look for standalone containers and anonymous volumes, which are not migrated\n',
-    );
-    return {};
-  });
-}
+export const readSurvey = ({ client }: CommandContext): Promise<TakeoverSurvey> => client.get('/shoal/import/survey');
 
 /** The containers that would stay behind on the networks of `from`. */
 export function standaloneProblems(
