@@ -7,7 +7,7 @@ type StackAction = 'deploy' | 'rollback' | 'image-update' | 'outcome';
 /** A swarm-scope event in the shape of the Engine API's `GET /events`, which leaves out the optional fields. */
 export interface ClusterEvent {
   Type: (typeof eventTypes)[number];
-  Action: 'create' | 'update' | 'remove' | 'move' | 'promote' | 'restore' | StackAction | ActivityAction;
+  Action: 'create' | 'update' | 'remove' | 'move' | 'promote' | 'restore' | 'migrate' | StackAction | ActivityAction;
   Actor: { ID: string; Attributes: Record<string, string> };
   scope: 'swarm';
   /** Unix time in seconds. `timeNano` is in nanoseconds. */

@@ -3,7 +3,12 @@ import { Readable } from 'node:stream';
 import type { Client, RequestOptions } from '../../../src/cli/base/client/client.js';
 import { DaemonError } from '../../../src/cli/base/errors.js';
 import type { FormerPlan } from '../../../src/migrations/check/check-settings.js';
-import { checkUpgrade, describeCheck, upgradeRefusal } from '../../../src/migrations/check/check-upgrade.js';
+import {
+  checkUpgrade,
+  describeCheck,
+  describeMigration,
+  upgradeRefusal,
+} from '../../../src/migrations/check/check-upgrade.js';
 import { systemClock } from '../../../src/model/async/clock.js';
 
 const clean = '-A DOCKER-USER -j RETURN\r\nrules=listed\r\nproxy=no\r\n';
