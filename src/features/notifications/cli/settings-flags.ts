@@ -41,7 +41,7 @@ const intervalFlag = valueFlag(
 );
 const logsFlag = booleanFlag(
   'logs',
-  'Include log lines and health check output of failed tasks (default in new clusters); --logs=false omits them',
+  'Include log lines and health check output of failed tasks (default); --logs=false omits them',
 );
 const deploymentsFlag = booleanFlag('deployments', 'Send the outcome of each stack deployment and rollback');
 const imageUpdatesFlag = booleanFlag('image-updates', 'Send the outcome of each automatic image update');

@@ -13,7 +13,7 @@ import { printObjects } from './diff.js';
 const toFlag = integerFlag('to', 'Number of the deployment in "shoal stack history"', {
   kind: 'uint',
   min: 1,
-  defaultText: 'the last different deployment that "swarm update --rollback-target" allows',
+  defaultText: 'the last different deployment that has not failed',
 });
 const runJobsFlag = booleanFlag('run-jobs', "Run the earlier deployment's jobs, such as migrations, and wait for them");
 
