@@ -1,6 +1,6 @@
 import type { PortConfig } from '../model/api-types.js';
 import { formatDuration } from '../model/units.js';
-import { errorAt } from './document.js';
+import { errorAt, errorIn } from './document.js';
 import { noteDifference, type Project, resolveNodePath } from './project.js';
 import type { ComposeVolume, Model } from './schema.js';
 import { type ComposeService, startedFirst, type WrittenService } from './schema-service.js';
@@ -81,7 +81,7 @@ function checkMergedPorts({ documents }: Project, name: string, { ports = [] }: 
     if (other !== undefined && !(other.HostIPs && port.HostIPs && other.TargetPort === port.TargetPort)) {
       const remedy =
         'ports are added to earlier or inherited ones, as in Docker Compose; write ports: !override to replace them';
-      throw errorAt(documents, keys, `${keys.join('.')}: ${published} is published twice: ${remedy}`);
+      throw errorIn(documents, keys, `${published} is published twice: ${remedy}`);
     }
     seen.set(published, port);
   }

@@ -268,17 +268,14 @@ function checkSize(root: object, file: string): void {
   const measure = (value: unknown): Size => {
     if (typeof value !== 'object' || value === null)
       return { values: 1, characters: typeof value === 'string' ? value.length : 0, depth: 0 };
-    let known = measured.get(value);
-    if (known === undefined) {
+    return measured.getOrInsertComputed(value, () => {
       const parts = Object.values(value).map(measure);
-      known = {
+      return {
         values: parts.reduce((sum, { values }) => sum + values, 1),
         characters: parts.reduce((sum, { characters }) => sum + characters, 0),
         depth: parts.reduce((most, { depth }) => Math.max(most, depth), 0) + 1,
       };
-      measured.set(value, known);
-    }
-    return known;
+    });
   };
   const { values, characters, depth } = measure(root);
   if (depth > depth_max) throw depthError(file);
@@ -290,4 +287,9 @@ function checkSize(root: object, file: string): void {
       `yaml: aliases expand to ${characters} characters, the maximum is ${characters_max} (${file})`,
     );
   }
+}
+
+/** As `errorAt`, with the path of the part before the message. */
+export function errorIn(documents: readonly ComposeDocument[], keys: readonly string[], what: string): ComposeError {
+  return errorAt(documents, keys, `${keys.join('.')}: ${what}`);
 }

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { splitPair } from '../model/text.js';
 import { fileErrorMessage } from '../model/text-files.js';
 import { differences } from './differences.js';
 import { type EnvFileContext, readDotenv } from './dotenv.js';
@@ -76,8 +77,7 @@ async function resolveEnvironment(
     const note = (text: string) => (line: number) => project.notes.add(text, keys, { file, line });
     if (isRaw) {
       for (const line of await readEnvFile({ env, readFile: (one) => context.readFile(one) }, file, isRequired)) {
-        const at = line.indexOf('=');
-        found.set(line.slice(0, at), line.slice(at + 1));
+        found.set(...splitPair(line));
       }
     } else {
       found = await readDotenv(context, file, env, {

@@ -65,7 +65,7 @@ class Template {
         from = at + 2;
       } else if (next === '{') {
         const end = closingBrace(text, at + 1);
-        if (end < 0) throw this.#refusal(this.text);
+        if (end < 0) throw this.#refusal();
         result += this.#braced(text.slice(at + 2, end));
         from = end + 1;
       } else {
@@ -81,8 +81,7 @@ class Template {
   #braced(inner: string): string {
     const variable = match(name, inner, 0);
     const mark = match(operator, inner, variable.length);
-    if (variable === '' || variable.length + mark.length < (mark === '' ? inner.length : 0))
-      throw this.#refusal(this.text);
+    if (variable === '' || variable.length + mark.length < (mark === '' ? inner.length : 0)) throw this.#refusal();
     const value = this.variables.lookUp(variable, this.keys ?? []);
     if (mark === '') return value ?? this.#missing(variable);
     const rest = inner.slice(variable.length + mark.length);
@@ -105,11 +104,11 @@ class Template {
     return '';
   }
 
-  #refusal(shown: string): ComposeError {
-    if (this.keys === undefined) return new ComposeError(`invalid variable: ${shown}`);
+  #refusal(): ComposeError {
+    if (this.keys === undefined) return new ComposeError(`invalid variable: ${this.text}`);
     return new FieldError(
       this.keys,
-      `invalid interpolation format for ${this.keys.join('.')}: ${JSON.stringify(shown)}; you may need to escape any $ with another $`,
+      `invalid interpolation format for ${this.keys.join('.')}: ${JSON.stringify(this.text)}; you may need to escape any $ with another $`,
     );
   }
 }

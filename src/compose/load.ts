@@ -131,7 +131,7 @@ class ProjectLoader implements ServiceFileContext {
   }
 
   missing(file: string, variable: string): void {
-    this.#missing.set(file, (this.#missing.get(file) ?? new Set()).add(variable));
+    this.#missing.getOrInsert(file, new Set()).add(variable);
   }
 
   /** `including`: the files that include these, from the outermost on. */
@@ -224,8 +224,7 @@ class ProjectLoader implements ServiceFileContext {
 
   /** Reads a file of which single services are extended: the others need not be valid. */
   async #open(path: string, environment: Environment): Promise<ServiceSource> {
-    if (!this.#opened.has(path)) this.#opened.set(path, this.parse([path]));
-    const [document] = await this.#opened.get(path)!;
+    const [document] = await this.#opened.getOrInsertComputed(path, () => this.parse([path]));
     if (document === undefined) throw new ComposeError(`top-level object must be a mapping (${path})`);
     const services = (document.root.services ?? {}) as Record<string, unknown>;
     const read = (name: string) => {
@@ -282,9 +281,7 @@ class ProjectLoader implements ServiceFileContext {
 
 async function readComposeFile(context: Surroundings, file: string): Promise<Buffer> {
   if (file !== '-') return readReferencedFile(context, resolve(context.directory, file));
-  const chunks: Buffer[] = [];
-  for await (const chunk of context.input) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks);
+  return Buffer.concat(await Array.fromAsync(context.input, (chunk) => Buffer.from(chunk)));
 }
 
 /** Compose ignores the version. One of `docker stack` is kept, for `stack config`. */

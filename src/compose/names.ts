@@ -1,11 +1,6 @@
 import { stackLabel } from '../model/service/stack-label.js';
 import { ComposeError } from './errors.js';
 
-/** The name in the cluster of a stack's object: `STACK_NAME`. */
-function scopedName(stack: string, name: string): string {
-  return `${stack}_${name}`;
-}
-
 /** The image that is built for a service without a name for it. */
 export function builtImageName(stack: string, service: string): string {
   const valid = (name: string) =>
@@ -34,7 +29,7 @@ export function isExternal(declared: { external?: boolean | { name?: string | un
   return declared.external !== undefined && declared.external !== false;
 }
 
-/** The name in the cluster of a declared object, which may set its own name. */
+/** The name in the cluster of a declared object: `STACK_KEY`, unless it sets its own name. */
 export function objectName(
   stack: string,
   key: string,
@@ -43,5 +38,5 @@ export function objectName(
   const { external } = declared;
   if (typeof external === 'object' && external.name) return external.name;
   if (declared.name) return declared.name;
-  return isExternal(declared) ? key : scopedName(stack, key);
+  return isExternal(declared) ? key : `${stack}_${key}`;
 }

@@ -11,9 +11,8 @@ export class Notes {
   readonly #notes = new Map<string, Note[]>();
 
   add(text: string, keys: readonly string[], { file, line }: Place): void {
-    const known = this.#notes.get(text) ?? [];
+    const known = this.#notes.getOrInsert(text, []);
     if (!known.some((note) => file === note.file && line === note.line)) known.push({ keys, file, line });
-    this.#notes.set(text, known);
   }
 
   /** Leaves out what is about services that are not in `services`: those of a profile that is not enabled. */

@@ -2,7 +2,7 @@ import { relativeDeviceOf } from './complete.js';
 import { withoutBuildSecrets } from './convert/files.js';
 import { planStack, type StackPlan } from './convert/plan.js';
 import { keysWithPreStartJobs, withPreStartJobs } from './convert/pre-start.js';
-import { type ComposeDocument, errorAt, locate } from './document.js';
+import { errorIn, locate } from './document.js';
 import { parseDotenv } from './dotenv.js';
 import { seccompFileOf } from './environment.js';
 import { ComposeError } from './errors.js';
@@ -69,10 +69,6 @@ function withoutBuilds(project: Project): Project {
   return { ...withoutBuildSecrets(project, project), services: new Map(services) };
 }
 
-function refusal(documents: readonly ComposeDocument[], keys: readonly string[], what: string): ComposeError {
-  return errorAt(documents, keys, `${keys.join('.')}: ${what}`);
-}
-
 const readsNoFile = (remedy: string) => `pasted text cannot refer to a file; ${remedy}, ${useClient}`;
 const hasNoFolder = (path: string) =>
   `pasted text has no directory that ${path} could be relative to; write the absolute path on the node, ${useClient}`;
@@ -93,10 +89,10 @@ const restrictions: Restrictions = {
 
   checkFile(document, { include = [], services = new Map<string, WrittenService>() }) {
     if (include.length > 0)
-      throw refusal([document], ['include'], readsNoFile('paste what "shoal stack config" prints'));
+      throw errorIn([document], ['include'], readsNoFile('paste what "shoal stack config" prints'));
     for (const [name, service] of services) {
       if (service.extends?.file !== undefined)
-        throw refusal(
+        throw errorIn(
           [document],
           ['services', name, 'extends', 'file'],
           readsNoFile('copy that service into the text'),
@@ -110,7 +106,7 @@ const restrictions: Restrictions = {
     for (const [name, volume] of project.volumes) {
       const device = relativeDeviceOf(volume);
       if (device !== undefined)
-        throw refusal(project.documents, ['volumes', name, 'driver_opts', 'device'], hasNoFolder(device));
+        throw errorIn(project.documents, ['volumes', name, 'driver_opts', 'device'], hasNoFolder(device));
     }
     for (const section of ['secrets', 'configs'] as const) {
       const used = deployed.flatMap(([, service]) => service[section] ?? []);
@@ -121,7 +117,7 @@ const restrictions: Restrictions = {
 
 function checkService(project: Project, name: string, service: WrittenService): void {
   const at = (key: string) => ['services', name, key];
-  const refuse = (key: string, what: string) => refusal(project.documents, at(key), what);
+  const refuse = (key: string, what: string) => errorIn(project.documents, at(key), what);
   if (service.env_file?.length) throw refuse('env_file', readsNoFile('write its variables under environment'));
   if (service.label_file?.length) throw refuse('label_file', readsNoFile('write its labels under labels'));
   if (service.security_opt?.some(seccompFileOf))
@@ -151,7 +147,7 @@ function checkStoredFiles(project: Project, section: 'secrets' | 'configs', used
     const what = path
       ? readsNoFile(`write environment: NAME and ${giveVariable}, or external: true for one that exists`)
       : `${variable} is not set; ${giveVariable}`;
-    if (used.has(name)) throw refusal(project.documents, keys, what);
+    if (used.has(name)) throw errorIn(project.documents, keys, what);
     noteDifference(project, keys, `${section}.${name} is skipped because no service uses it`);
     project[section].delete(name);
   }

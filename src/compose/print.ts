@@ -3,11 +3,10 @@ import { Document, isPair, Scalar, visit } from 'yaml';
 import type { PortConfig } from '../model/api-types.js';
 import { labelledComposeKeys } from '../model/service/container-options/compose-labels.js';
 import { formatDuration } from '../model/units.js';
-import type { Project } from './project.js';
-import { resolveBindSource, resolveProjectPath } from './project.js';
+import { type Project, resolveBindSource, resolveProjectPath } from './project.js';
 import { resolveScalar, TypedScalar } from './scalars.js';
 import { type ComposeBuild, isRemoteContext } from './schema-build.js';
-import { startedFirst } from './schema-service.js';
+import { type ComposeService, startedFirst } from './schema-service.js';
 import type { ComposeMount } from './short-syntax.js';
 import { InterpolatedText } from './validators.js';
 
@@ -90,9 +89,7 @@ function isAmbiguous(text: string): boolean {
   );
 }
 
-type Service = Project['services'] extends Map<string, infer S> ? S : never;
-
-function toComposeService(service: Service, project: Project): unknown {
+function toComposeService(service: ComposeService, project: Project): unknown {
   const {
     ports,
     volumes,

@@ -1,6 +1,6 @@
 import { composeOptionLabels, labelledComposeKeys } from '../../model/service/container-options/compose-labels.js';
 import { composeNetworkLabels } from '../../model/service/container-options/network-options.js';
-import { errorAt } from '../document.js';
+import { errorIn } from '../document.js';
 import { objectName } from '../names.js';
 import { formatTmpfs } from '../print.js';
 import { noteDifference, type Project } from '../project.js';
@@ -18,11 +18,10 @@ export function convertOptions(
 ): Record<string, string> {
   const labels: Record<string, string> = {};
   const add = (path: readonly string[], convert: () => Record<string, string>) => {
-    const keys = ['services', name, ...path];
     try {
       Object.assign(labels, convert());
     } catch (thrown) {
-      throw errorAt(project.documents, keys, `${keys.join('.')}: ${(thrown as Error).message}`);
+      throw errorIn(project.documents, ['services', name, ...path], (thrown as Error).message);
     }
   };
   const options = { ...optionsOf(project, name, service), ...convertSharedNamespaces(stack, project, name, service) };

@@ -1,4 +1,4 @@
-import { errorAt } from '../document.js';
+import { errorIn } from '../document.js';
 import { noteDifference, type Project } from '../project.js';
 import type { ComposePreStartHook, ComposeService, Dependency } from '../schema-service.js';
 
@@ -40,7 +40,7 @@ export function isPreStartJob({ documents }: Project, key: string): boolean {
 
 function checkStep(project: Project, name: string, at: number, key: string, service: ComposeService): void {
   const keys = ['services', name, 'pre_start', String(at)];
-  const refuse = (what: string) => errorAt(project.documents, keys, `${keys.join('.')}: ${what}`);
+  const refuse = (what: string) => errorIn(project.documents, keys, what);
   if (project.services.get(name)!.pre_start![at]!.per_replica)
     throw refuse('per_replica is not supported, as in Docker Compose; remove it, or do the step in the entrypoint');
   if (project.services.has(key)) throw refuse(`the step becomes the job ${key}; give that service another name`);

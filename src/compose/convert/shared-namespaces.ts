@@ -1,5 +1,5 @@
 import { stackServiceName } from '../../model/service/stack-service-name.js';
-import { errorAt } from '../document.js';
+import { errorIn } from '../document.js';
 import type { Project } from '../project.js';
 import type { ComposeService } from '../schema-service.js';
 
@@ -51,10 +51,7 @@ export function convertSharedNamespaces(
   for (const key of modeKeys) {
     const mode = sharedMode(service, key);
     if (mode === null) continue;
-    const refuse = (path: string, what: string) => {
-      const keys = ['services', name, path];
-      return errorAt(project.documents, keys, `${keys.join('.')}: ${what}`);
-    };
+    const refuse = (path: string, what: string) => errorIn(project.documents, ['services', name, path], what);
     if (key === 'volumes_from' && service.volumes_from!.length > 1) {
       throw refuse(key, 'a task can have the volumes of one other service; mount the volumes of the others by name');
     }
