@@ -6,6 +6,11 @@ import { withDataGuard } from './base/data-loss.js';
 
 // The commands that use the API, by group, as listed in help. The module of a command is loaded when it runs and exports a `CommandSpec`: its flags, operands and action.
 
+const secrets = () => import('./secrets-and-configs/secret.js');
+const configs = () => import('./secrets-and-configs/config.js');
+const tokens = () => import('./token/tokens.js');
+const contexts = () => import('./context/contexts.js');
+
 export const topCommands: readonly CommandEntry[] = [
   shoalEntry('daemon', 'Run the Shoal daemon', () => import('./daemon.js').then((m) => m.daemon)),
   shoalEntry('dashboard', 'Open the web dashboard in a browser', () =>
@@ -94,16 +99,10 @@ export const serviceCommands: readonly CommandEntry[] = [
 ];
 
 export const secretCommands: readonly CommandEntry[] = [
-  entry('create', 'Create a secret from a file or STDIN as content', () =>
-    import('./secrets-and-configs/secret.js').then((m) => m.secretCreate),
-  ),
-  entry('inspect', 'Display detailed information on one or more secrets', () =>
-    import('./secrets-and-configs/secret.js').then((m) => m.secretInspect),
-  ),
-  entry(['ls', 'list'], 'List secrets', () => import('./secrets-and-configs/secret.js').then((m) => m.secretLs)),
-  entry(['rm', 'remove'], 'Remove one or more secrets', () =>
-    import('./secrets-and-configs/secret.js').then((m) => m.secretRm),
-  ),
+  entry('create', 'Create a secret from a file or STDIN as content', () => secrets().then((m) => m.secretCreate)),
+  entry('inspect', 'Display detailed information on one or more secrets', () => secrets().then((m) => m.secretInspect)),
+  entry(['ls', 'list'], 'List secrets', () => secrets().then((m) => m.secretLs)),
+  entry(['rm', 'remove'], 'Remove one or more secrets', () => secrets().then((m) => m.secretRm)),
 ];
 
 export const tokenCommands: readonly CommandEntry[] = [
@@ -111,12 +110,10 @@ export const tokenCommands: readonly CommandEntry[] = [
     import('./token/create.js').then((m) => m.tokenCreate),
   ),
   entry('inspect', 'Display detailed information on one or more access tokens', () =>
-    import('./token/tokens.js').then((m) => m.tokenInspect),
+    tokens().then((m) => m.tokenInspect),
   ),
-  entry(['ls', 'list'], 'List access tokens', () => import('./token/tokens.js').then((m) => m.tokenLs)),
-  entry(['rm', 'remove', 'revoke'], 'Revoke one or more access tokens', () =>
-    import('./token/tokens.js').then((m) => m.tokenRm),
-  ),
+  entry(['ls', 'list'], 'List access tokens', () => tokens().then((m) => m.tokenLs)),
+  entry(['rm', 'remove', 'revoke'], 'Revoke one or more access tokens', () => tokens().then((m) => m.tokenRm)),
 ];
 
 export const volumeCommands: readonly CommandEntry[] = [
@@ -129,16 +126,10 @@ export const volumeCommands: readonly CommandEntry[] = [
 ];
 
 export const configCommands: readonly CommandEntry[] = [
-  entry('create', 'Create a config from a file or STDIN', () =>
-    import('./secrets-and-configs/config.js').then((m) => m.configCreate),
-  ),
-  entry('inspect', 'Display detailed information on one or more configs', () =>
-    import('./secrets-and-configs/config.js').then((m) => m.configInspect),
-  ),
-  entry(['ls', 'list'], 'List configs', () => import('./secrets-and-configs/config.js').then((m) => m.configLs)),
-  entry(['rm', 'remove'], 'Remove one or more configs', () =>
-    import('./secrets-and-configs/config.js').then((m) => m.configRm),
-  ),
+  entry('create', 'Create a config from a file or STDIN', () => configs().then((m) => m.configCreate)),
+  entry('inspect', 'Display detailed information on one or more configs', () => configs().then((m) => m.configInspect)),
+  entry(['ls', 'list'], 'List configs', () => configs().then((m) => m.configLs)),
+  entry(['rm', 'remove'], 'Remove one or more configs', () => configs().then((m) => m.configRm)),
 ];
 
 export const systemCommands: readonly CommandEntry[] = [
@@ -157,11 +148,9 @@ export const contextCommands: readonly CommandEntry[] = [
   entry('create', 'Save the address of a cluster as a context', () =>
     import('./context/create.js').then((m) => m.contextCreate),
   ),
-  entry(['ls', 'list'], 'List contexts', () => import('./context/contexts.js').then((m) => m.contextLs)),
+  entry(['ls', 'list'], 'List contexts', () => contexts().then((m) => m.contextLs)),
   entry(['rm', 'remove'], 'Remove one or more contexts; their clusters keep running', () =>
-    import('./context/contexts.js').then((m) => m.contextRm),
+    contexts().then((m) => m.contextRm),
   ),
-  entry('use', 'Set the current context of shoal, but not of docker', () =>
-    import('./context/contexts.js').then((m) => m.contextUse),
-  ),
+  entry('use', 'Set the current context of shoal, but not of docker', () => contexts().then((m) => m.contextUse)),
 ];

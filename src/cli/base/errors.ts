@@ -43,19 +43,32 @@ export class DaemonError extends CliError {
 /** The daemon is not running or refuses access. */
 export class DaemonUnreachableError extends CliError {}
 
-/** Runs `act` for each reference, continues after errors and throws them together at the end. */
-export async function forEachReference(
-  references: readonly string[],
-  act: (reference: string) => Promise<void>,
-): Promise<void> {
+export const isNotFound = (thrown: unknown): boolean => thrown instanceof DaemonError && thrown.status === 404;
+
+/** No answer, no leader, or a proxy's word that it got none. */
+export function leavesOutcomeOpen(thrown: unknown): boolean {
+  return thrown instanceof DaemonError ? [502, 503, 504].includes(thrown.status) : thrown instanceof CliError;
+}
+
+/** Runs `act` for each item, continues after errors and returns their messages. */
+export async function collectFailures<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<string[]> {
   const failures: string[] = [];
-  for (const reference of references) {
+  for (const item of items) {
     try {
-      await act(reference);
+      await act(item);
     } catch (thrown) {
       if (!(thrown instanceof CliError)) throw thrown;
       failures.push(thrown.message);
     }
   }
+  return failures;
+}
+
+/** Runs `act` for each reference, continues after errors and throws them together at the end. */
+export async function forEachReference(
+  references: readonly string[],
+  act: (reference: string) => Promise<void>,
+): Promise<void> {
+  const failures = await collectFailures(references, act);
   if (failures.length > 0) throw new CliError(failures.join('\n'));
 }

@@ -1,4 +1,7 @@
-import { hostname, userInfo } from 'node:os';
+import { spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { hostname, tmpdir, userInfo } from 'node:os';
+import { join } from 'node:path';
 import type { Node } from '../../model/api-types.js';
 import { joinHostPort } from '../../model/network/host-port.js';
 import { type Client, createClient } from '../base/client/client.js';
@@ -9,7 +12,6 @@ import { booleanFlag, integerFlag, listFlag } from '../base/command-line/flag.js
 import { CliError } from '../base/errors.js';
 import { ManagerConnections } from './connection.js';
 import { startLocalServer } from './local-server.js';
-import { hasScreen, openBrowser } from './open-browser.js';
 
 const portFlag = integerFlag('port', 'Port to listen on at 127.0.0.1 (default any free port)', {
   min: 1,
@@ -44,9 +46,7 @@ export const dashboard: CommandSpec = {
     }
     out.write(`${lines.join('\n')}\n`); // at once: a script may close the pipe when it has the address, and a further write would end the command
     const removePage = hasScreen(env) && !values.get(noOpenFlag) ? openBrowser(server.url) : () => {};
-    await new Promise<void>((resolve) => {
-      context.onInterrupt(resolve);
-    });
+    await new Promise<void>((resolve) => context.onInterrupt(resolve));
     removePage();
     await server.close();
     for (const other of others) other.close();
@@ -62,4 +62,30 @@ async function otherManagers(client: Client): Promise<string[]> {
     .flatMap(({ Spec, Status }) => (Spec?.Role === 'manager' && Status?.Addr ? [Status.Addr] : []))
     .filter((ip) => ip !== address.host)
     .map((host) => `tcp://${joinHostPort({ host, port: address.port })}`);
+}
+
+type Env = Readonly<Record<string, string | undefined>>;
+
+/** Of the systems that always have a desktop. */
+const openers: Partial<Record<NodeJS.Platform, string>> = { darwin: 'open', win32: 'explorer.exe' };
+
+/** Whether this session has a screen, and is not one over ssh whose screen is elsewhere. */
+function hasScreen(env: Env): boolean {
+  return Boolean(process.platform in openers || env.DISPLAY || env.WAYLAND_DISPLAY) && !env.SSH_CONNECTION;
+}
+
+/**
+ * Opens the address in the user's browser, if there is one. It is passed in a file that only this user can read: everyone can see arguments.
+ * Returns a function that removes the file.
+ */
+function openBrowser(url: string): () => void {
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-dashboard-'));
+  const page = join(folder, 'open.html');
+  writeFileSync(page, `<!doctype html><meta http-equiv="refresh" content="0;url=${url}"><title>Shoal</title>`, {
+    mode: 0o600,
+  });
+  const opener = spawn(openers[process.platform] ?? 'xdg-open', [page], { detached: true, stdio: 'ignore' });
+  opener.on('error', () => {}); // the address is printed as well
+  opener.unref();
+  return () => rmSync(folder, { recursive: true, force: true });
 }

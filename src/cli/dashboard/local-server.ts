@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { isFromOwnPage } from '../../model/access/own-page.js';
 import { messageOf } from '../../model/errors.js';
 import { withRawUpgrades } from '../../model/network/raw-upgrades.js';
@@ -243,18 +244,14 @@ async function forwardUpgrade(
     socket.once('close', () => stream.destroy());
     socket.pipe(stream).pipe(socket);
   });
-  upstream.once('response', (answer) => {
-    const status = answer.statusCode ?? 502;
-    const chunks: Buffer[] = [];
-    answer.on('data', (chunk: Buffer) => chunks.push(chunk));
-    answer.on('error', () => socket.destroy());
-    answer.on('end', () => {
-      const body = Buffer.concat(chunks);
-      const type = answer.headers['content-type'] ?? 'text/plain';
-      socket.write(`HTTP/1.1 ${status} ${answer.statusMessage}\r\nConnection: close\r\nContent-Type: ${type}\r\n`);
-      socket.write(`Content-Length: ${body.length}\r\n\r\n`);
-      socket.end(body);
-    });
+  upstream.once('response', async (answer) => {
+    const body = await buffer(answer).catch(() => undefined);
+    if (body === undefined) return socket.destroy();
+    const { statusCode = 502, statusMessage, headers } = answer;
+    const type = headers['content-type'] ?? 'text/plain';
+    socket.write(`HTTP/1.1 ${statusCode} ${statusMessage}\r\nConnection: close\r\nContent-Type: ${type}\r\n`);
+    socket.write(`Content-Length: ${body.length}\r\n\r\n`);
+    socket.end(body);
   });
   upstream.once('error', (error) => endUpgrade(socket, unreachable(error)));
   upstream.end();

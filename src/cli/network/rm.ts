@@ -1,7 +1,7 @@
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
-import { DaemonError, forEachReference } from '../base/errors.js';
+import { forEachReference, isNotFound } from '../base/errors.js';
 
 const force = booleanFlag('force', 'Do not error if the network does not exist', { short: 'f' });
 
@@ -13,7 +13,7 @@ export const networkRm: CommandSpec = {
       try {
         await context.client.delete(objectPath('networks', reference));
       } catch (thrown) {
-        if (values.get(force) && thrown instanceof DaemonError && thrown.status === 404) return;
+        if (values.get(force) && isNotFound(thrown)) return;
         throw thrown;
       }
       context.out.write(`${reference}\n`);

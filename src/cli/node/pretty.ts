@@ -1,7 +1,8 @@
 import type { Node } from '../../model/api-types.js';
 import { limitationRow } from '../../model/node/limitations.js';
 import { capital } from '../../model/text.js';
-import { sortedLabels } from '../base/output/labels.js';
+import { labelLines } from '../base/output/labels.js';
+import { section } from '../base/output/section.js';
 import { formatBytes, formatCpus, formatTime } from '../base/output/units.js';
 
 /** Formats a node as `docker node inspect --pretty` does. */
@@ -50,18 +51,11 @@ export function describeNode(node: Node): string {
   return `${lines.join('\n')}\n`;
 }
 
-function labelLines(title: string, labels: Readonly<Record<string, string>> | null | undefined): string[] {
-  const entries = sortedLabels(labels);
-  return entries.length === 0 ? [] : [title, ...entries.map(([key, value]) => ` - ${key}=${value}`)];
-}
-
 function pluginLines(node: Node): string[] {
-  const byType = new Map<string, string[]>();
-  for (const { Type = '', Name = '' } of node.Description?.Engine?.Plugins ?? []) {
-    byType.set(Type, [...(byType.get(Type) ?? []), Name]);
-  }
-  const types = [...byType].sort(([a], [b]) => (a < b ? -1 : 1));
-  return types.length === 0 ? [] : ['Plugins:', ...types.map(([type, names]) => ` ${type}:\t\t${names.join(', ')}`)];
+  const byType = Map.groupBy(node.Description?.Engine?.Plugins ?? [], ({ Type = '' }) => Type);
+  const namesOf = (type: string) => byType.get(type)!.map(({ Name }) => Name);
+  const lines = [...byType.keys()].sort().map((type) => `${type}:\t\t${namesOf(type).join(', ')}`);
+  return section('Plugins:', lines);
 }
 
 function limitationLines(node: Node): string[] {

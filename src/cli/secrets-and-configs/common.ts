@@ -5,11 +5,12 @@ import { fileErrorMessage } from '../../model/text-files.js';
 import { objectPath } from '../base/client/client.js';
 import { encodeFilters, filterFlag } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
+import { commandForEach } from '../base/command-line/command.js';
 import { listFlag, textFlag } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, forEachReference } from '../base/errors.js';
+import { CliError } from '../base/errors.js';
 import { inspectFormatFlag, inspectObjects, prettyFlag } from '../base/output/inspect.js';
-import { labelColumns, parseLabel, sortedLabels } from '../base/output/labels.js';
+import { labelColumns, labelLines, parseLabel } from '../base/output/labels.js';
 import { type Column, formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';
 import { compareNames } from '../base/output/name-order.js';
 import { ago, formatTime } from '../base/output/units.js';
@@ -90,9 +91,8 @@ export function createInspectCommand(kind: 'secret' | 'config', message: Message
 }
 
 function describe(object: SecretOrConfig, kind: 'secret' | 'config'): string {
-  const labels = sortedLabels(object.Spec?.Labels).map(([key, value]) => ` - ${key}=${value}`);
   const lines = [`ID:\t\t\t${object.ID ?? ''}`, `Name:\t\t\t${object.Spec?.Name ?? ''}`];
-  if (labels.length > 0) lines.push('Labels:', ...labels);
+  lines.push(...labelLines('Labels:', object.Spec?.Labels));
   if (object.Spec?.Driver?.Name) lines.push(`Driver:\t\t\t${object.Spec.Driver.Name}`);
   lines.push(
     `Created at:            \t${formatTime(object.CreatedAt)}`,
@@ -103,13 +103,5 @@ function describe(object: SecretOrConfig, kind: 'secret' | 'config'): string {
 }
 
 export function createRmCommand(kind: 'secret' | 'config'): CommandSpec {
-  return {
-    usage: `${kind.toUpperCase()} [${kind.toUpperCase()}...]`,
-    flags: [],
-    run: (context, _values, references) =>
-      forEachReference(references, async (reference) => {
-        await context.client.delete(objectPath(`${kind}s`, reference));
-        context.out.write(`${reference}\n`);
-      }),
-  };
+  return commandForEach(kind.toUpperCase(), ({ client }, name) => client.delete(objectPath(`${kind}s`, name)));
 }

@@ -2,7 +2,7 @@ import type { Service } from '../../model/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, DaemonError } from '../base/errors.js';
+import { CliError, DaemonError, isNotFound } from '../base/errors.js';
 import { inspectFormatFlag, inspectObjects, prettyFlag } from '../base/output/inspect.js';
 
 export const serviceInspect: CommandSpec = {
@@ -11,15 +11,14 @@ export const serviceInspect: CommandSpec = {
   run: (context, values, references) =>
     inspectObjects<Service>(context, values, references, {
       message: 'Service',
-      async get(reference) {
-        const query = { insertDefaults: true };
-        try {
-          return await context.client.get<Service>(objectPath('services', reference), { query });
-        } catch (thrown) {
-          if (!(thrown instanceof DaemonError) || thrown.status !== 404) throw thrown;
-          throw new DaemonError(404, thrown.message, `Error: no such service: ${reference}`);
-        }
-      },
+      get: (reference) =>
+        context.client
+          .get<Service>(objectPath('services', reference), { query: { insertDefaults: true } })
+          .catch((thrown) => {
+            throw isNotFound(thrown)
+              ? new DaemonError(404, thrown.message, `Error: no such service: ${reference}`)
+              : thrown;
+          }),
       async pretty(service) {
         const { describeService } = await import('./output/pretty.js');
         return describeService(service, context.clock.now(), await networkNames(context, service));

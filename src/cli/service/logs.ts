@@ -5,7 +5,7 @@ import { encodeFilters } from '../base/client/filter.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag, type FlagValues } from '../base/command-line/flag.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError, DaemonError } from '../base/errors.js';
+import { CliError, isNotFound } from '../base/errors.js';
 import { logFilterFlags, logFilterQuery } from './log-filters.js';
 import { readLogFrames } from './output/log-frames.js';
 import { formatLogLine, type LogNames, parseLogLine } from './output/log-lines.js';
@@ -73,27 +73,19 @@ interface Source {
 
 /** Finds a service by name or ID, or else a task by ID. */
 async function findLogSource(context: CommandContext, reference: string): Promise<Source> {
-  try {
-    const service = await context.client.get<Service>(objectPath('services', reference));
-    return {
-      path: objectPath('services', service.ID ?? reference, 'logs'),
-      serviceID: service.ID ?? reference,
-      slotDigits: String(service.Spec?.Mode?.Replicated?.Replicas ?? 1).length,
-    };
-  } catch (thrown) {
-    if (!(thrown instanceof DaemonError) || thrown.status !== 404) throw thrown;
+  const find = <T>(collection: string) =>
+    context.client.get<T>(objectPath(collection, reference)).catch((thrown: unknown) => {
+      if (!isNotFound(thrown)) throw thrown;
+    });
+  const service = await find<Service>('services');
+  if (service) {
+    const { ID = reference, Spec } = service;
+    const slotDigits = String(Spec?.Mode?.Replicated?.Replicas ?? 1).length;
+    return { path: objectPath('services', ID, 'logs'), serviceID: ID, slotDigits };
   }
-  try {
-    const task = await context.client.get<Task>(objectPath('tasks', reference));
-    return {
-      path: objectPath('tasks', task.ID ?? reference, 'logs'),
-      serviceID: task.ServiceID ?? '',
-      slotDigits: 1,
-    };
-  } catch (thrown) {
-    if (!(thrown instanceof DaemonError) || thrown.status !== 404) throw thrown;
-    throw new CliError(`no such task or service: ${reference}`);
-  }
+  const task = await find<Task>('tasks');
+  if (!task) throw new CliError(`no such task or service: ${reference}`);
+  return { path: objectPath('tasks', task.ID ?? reference, 'logs'), serviceID: task.ServiceID ?? '', slotDigits: 1 };
 }
 
 const noNames: LogNames = { task: () => undefined, node: () => undefined };

@@ -54,6 +54,12 @@ export function imageWithoutDigest(image: string): string {
   return /:[^/]*$/.test(name) ? name : image;
 }
 
+/** As `docker ps` does, for each host IP. */
+export function formatPort(port: PortConfig): string[] {
+  const { PublishedPort = 0, TargetPort = 0, Protocol = 'tcp' } = port;
+  return formatHostIPs(port).map((host) => `${host}:${PublishedPort}->${TargetPort}/${Protocol}`);
+}
+
 /** Formats ingress ports, consecutive ones as a range: `*:8080->80/tcp`, `127.0.0.1:5432->5432/tcp`, `*:8000-8002->80-82/tcp`. */
 export function formatPorts(ports: readonly PortConfig[]): string {
   const ingress = ports.filter((port) => (port.PublishMode || 'ingress') === 'ingress');

@@ -4,7 +4,7 @@ import { messageOf } from '../../model/errors.js';
 import { isAutoscaled, replicasFollowLoad } from '../../model/service/autoscaling.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import type { CommandContext } from '../base/context.js';
-import { CliError } from '../base/errors.js';
+import { CliError, collectFailures } from '../base/errors.js';
 import { dryRunFlag, printPreview } from '../base/output/dry-run.js';
 import { parseInteger } from '../base/output/units.js';
 import { detach } from './flags/scalar-flags.js';
@@ -30,34 +30,21 @@ export const serviceScale: CommandSpec = {
   usage: 'SERVICE=REPLICAS [SERVICE=REPLICAS...]',
   flags: [detach, dryRunFlag],
   async run(context, values, words) {
-    const failures: string[] = [];
     const scaled: Service[] = [];
     const dryRun = values.get(dryRunFlag);
-    for (const word of words) {
-      try {
-        const { reference, replicas } = parseScale(word);
-        const { service, spec } = await scaledSpec(context, reference, replicas);
-        if (dryRun !== undefined) {
-          printPreview(context, await previewUpdate(context, service, spec), dryRun);
-          continue;
-        }
-        await postUpdate(context, service, spec);
-        scaled.push(service);
-        context.out.write(`${reference} scaled to ${replicas}\n`);
-      } catch (thrown) {
+    const failures = await collectFailures(words, async (word) => {
+      const { reference, replicas } = parseScale(word);
+      const { service, spec } = await scaledSpec(context, reference, replicas);
+      if (dryRun !== undefined) return printPreview(context, await previewUpdate(context, service, spec), dryRun);
+      await postUpdate(context, service, spec);
+      scaled.push(service);
+      context.out.write(`${reference} scaled to ${replicas}\n`);
+    });
+    for (const { ID, Spec } of values.get(detach) ? [] : scaled) {
+      await waitForService(context, ID ?? '', false).catch((thrown: unknown) => {
         if (!(thrown instanceof CliError)) throw thrown;
-        failures.push(thrown.message);
-      }
-    }
-    if (!values.get(detach)) {
-      for (const { ID, Spec } of scaled) {
-        try {
-          await waitForService(context, ID ?? '', false);
-        } catch (thrown) {
-          if (!(thrown instanceof CliError)) throw thrown;
-          failures.push(`${Spec?.Name ?? ID}: ${thrown.message}`);
-        }
-      }
+        failures.push(`${Spec?.Name ?? ID}: ${thrown.message}`);
+      });
     }
     if (failures.length > 0) throw new CliError(failures.join('\n'));
   },

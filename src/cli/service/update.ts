@@ -29,10 +29,7 @@ const startEmptyFlag = booleanFlag(
 );
 
 /** Flags that are not given keep their value in an update, so help shows no default. */
-function withoutDefault(flag: Flag<unknown>): Flag<unknown> {
-  const { defaultText: _shown, ...rest } = flag;
-  return rest;
-}
+const withoutDefault = ({ defaultText: _shown, ...flag }: Flag<unknown>): Flag<unknown> => flag;
 
 export const serviceUpdate: CommandSpec = {
   usage: '[OPTIONS] SERVICE',

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Node, Swarm } from '../../model/api-types.js';
 import type { CommandContext } from '../base/context.js';
 import { interruptible } from '../base/interrupt.js';
@@ -44,10 +44,7 @@ function showProgress(lines: ProgressLines, swarm: Swarm, nodes: Node[]): boolea
   const isOver = swarm.RootRotationInProgress !== true;
   const hasMoved = ({ Description }: Node) => Description?.TLSInfo?.CertIssuerPublicKey === target.CertIssuerPublicKey;
   const trusts = ({ Description }: Node) => Description?.TLSInfo?.TrustRoot === target.TrustRoot;
-  const digest = createHash('sha256')
-    .update(target.TrustRoot ?? '')
-    .digest('hex');
-  lines.show({ id: ids.root, text: `sha256:${digest}` });
+  lines.show({ id: ids.root, text: `sha256:${hash('sha256', target.TrustRoot ?? '')}` });
   const bar = (at: number) => ({ at, of: nodes.length, unit: 'nodes' });
   lines.show({ id: ids.certificates, text: '', bar: bar(nodes.filter(hasMoved).length) });
   // All nodes trust the old root too until the last one has a new certificate.

@@ -1,8 +1,8 @@
 import { shoalVersion } from '../../model/version.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { inspectFormatFlag } from '../base/output/inspect.js';
-import { parseTemplate } from '../base/output/list-format.js';
+import { inspectFormatFlag, rendererOf } from '../base/output/inspect.js';
 import { formatBytes } from '../base/output/units.js';
+import { printWarnings } from '../base/output/warnings.js';
 import { describeSwarm, type SwarmInfo } from './swarm-info.js';
 
 /** The response of GET /info, with the fields that are used here. */
@@ -33,14 +33,10 @@ export const info: CommandSpec = {
   usage: '[OPTIONS]',
   flags: [inspectFormatFlag],
   async run(context, values) {
-    const format = values.get(inspectFormatFlag) ?? '';
     const answer = await context.client.get<Info>('/info');
-    if (format === 'json') context.out.write(`${JSON.stringify(answer)}\n`);
-    else if (format !== '') context.out.write(`${(await parseTemplate(format))(answer)}\n`);
-    else {
-      context.out.write(describe(answer));
-      for (const warning of answer.Warnings ?? []) context.err.write(`${warning}\n`);
-    }
+    const render = await rendererOf(values, describe);
+    context.out.write(`${render(answer)}\n`);
+    if (!values.get(inspectFormatFlag)) printWarnings(context, answer);
   },
 };
 
@@ -68,5 +64,5 @@ function describe(answer: Info): string {
   add('ID', answer.ID);
   add('Docker Root Dir', answer.DockerRootDir);
   if ((answer.Labels ?? []).length > 0) lines.push(' Labels:', ...answer.Labels!.map((label) => `  ${label}`));
-  return `${lines.join('\n')}\n`;
+  return lines.join('\n');
 }

@@ -4,8 +4,7 @@ import { countOf } from '../../model/wording.js';
 import type { CommandSpec } from '../base/command-line/command.js';
 import { booleanFlag } from '../base/command-line/flag.js';
 import { CliError, DaemonError } from '../base/errors.js';
-import { inspectFormatFlag } from '../base/output/inspect.js';
-import { parseTemplate } from '../base/output/list-format.js';
+import { inspectFormatFlag, rendererOf } from '../base/output/inspect.js';
 import { describeProblem } from '../base/output/problem.js';
 import { oneLine } from '../base/output/table.js';
 import { ago } from '../base/output/units.js';
@@ -22,12 +21,7 @@ export const status: CommandSpec = {
   flags: [inspectFormatFlag, singlePointsFlag],
   async run(context, values) {
     const format = values.get(inspectFormatFlag) ?? '';
-    const render =
-      format === ''
-        ? (report: StatusReport) => describe(report, context.clock.now())
-        : format === 'json'
-          ? JSON.stringify
-          : await parseTemplate(format);
+    const render = await rendererOf(values, (report: StatusReport) => describe(report, context.clock.now()));
     const query = { singlePointsOfFailure: values.get(singlePointsFlag) || undefined };
     const report = await context.client.get<StatusReport>('/shoal/status', { query }).catch(async (thrown: unknown) => {
       const isWorker = thrown instanceof DaemonError && thrown.code === 'not-a-manager';

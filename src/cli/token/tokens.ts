@@ -1,7 +1,7 @@
 import type { AccessToken } from '../../model/api-types.js';
 import { objectPath } from '../base/client/client.js';
 import type { CommandSpec } from '../base/command-line/command.js';
-import { forEachReference } from '../base/errors.js';
+import { commandForEach } from '../base/command-line/command.js';
 import { inspectFormatFlag, inspectObjects } from '../base/output/inspect.js';
 import { formatList, type ListFormat, listFormatFlag, quietFlag } from '../base/output/list-format.js';
 import { compareNames } from '../base/output/name-order.js';
@@ -58,12 +58,4 @@ export const tokenInspect: CommandSpec = {
     }),
 };
 
-export const tokenRm: CommandSpec = {
-  usage: 'TOKEN [TOKEN...]',
-  flags: [],
-  run: (context, _values, references) =>
-    forEachReference(references, async (reference) => {
-      await context.client.delete(objectPath('shoal/tokens', reference));
-      context.out.write(`${reference}\n`);
-    }),
-};
+export const tokenRm = commandForEach('TOKEN', ({ client }, token) => client.delete(objectPath('shoal/tokens', token)));

@@ -1,4 +1,3 @@
-import { ShoalError } from '../../model/errors.js';
 import type { PruneReport, PruneRequest } from '../../model/types.js';
 import { type EngineDisk, totalSize } from '../../worker/images/engine-disk.js';
 import { planImageRemovals } from '../../worker/images/expiry/removal-rule.js';
@@ -17,8 +16,6 @@ export function pruneNode(
   { DryRun, Untagged }: PruneRequest,
 ): Promise<PruneReport> {
   return unused.withSurvey(async (survey) => {
-    if (survey.expiry === '')
-      throw new ShoalError('not-supported', 'its manager cannot tell which images are needed: upgrade all managers');
     const plan = await unused.planEarly(survey, Untagged ? 'untagged' : 'all');
     const planned = plan.images.map(({ image }) => image);
     const layers = await readLayerSizes(disk, survey.images, planned);

@@ -68,7 +68,7 @@ async function askNodes(
   const results = nodes.map(async (node): Promise<NodeResult<object>> => {
     const report = limiter.run(async () => {
       context.closed.throwIfAborted();
-      requireDiskService(node);
+      if (node.Status?.State === 'down') throw new Error('the node is down');
       return unlessNodeFails(manager, node.ID, ask(node));
     });
     return {
@@ -80,18 +80,12 @@ async function askNodes(
   sendJSON(context, 200, await Promise.all(results));
 }
 
-function requireDiskService(node: Node): void {
-  if (node.Status?.State === 'down') throw new Error('the node is down');
-}
-
 /** A call may rightly take minutes, so its timeout is no way to notice a lost node. */
 function unlessNodeFails<T>(manager: ManagerBackend, nodeID: string, call: Promise<T>): Promise<T> {
-  let unwatch = () => {};
-  const failed = new Promise<never>((_resolve, reject) => {
-    unwatch = manager.watch(() => {
-      if (manager.view.get('Node', nodeID)?.Status?.State === 'down')
-        reject(new Error('the node went down before it responded'));
-    });
+  const failed = Promise.withResolvers<never>();
+  const unwatch = manager.watch(() => {
+    if (manager.view.get('Node', nodeID)?.Status?.State === 'down')
+      failed.reject(new Error('the node went down before it responded'));
   });
-  return Promise.race([call, failed]).finally(unwatch);
+  return Promise.race([call, failed.promise]).finally(unwatch);
 }

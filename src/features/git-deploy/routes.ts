@@ -8,6 +8,7 @@ import { retryOnConflict, updateIfUnchanged } from '../../manager/replicated-sto
 import { timestamp } from '../../model/async/clock.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { ShoalError } from '../../model/errors.js';
+import type { GitSource } from '../../model/types.js';
 import { parseUnsignedInteger } from '../../model/unsigned-integer.js';
 import { fail } from '../../model/validate/check.js';
 import { describeGitSource, requireSource, summarizeSource } from './api/describe-source.js';
@@ -44,12 +45,8 @@ function attachWatcher(manager: ManagerBackend | undefined, api: Api): void {
 
 async function listSources(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
-  const statuses = Array.from(view.list('GitSource'), (source) => summarizeSource(view, source, api.clock.now()));
-  sendJSON(
-    context,
-    200,
-    statuses.map((status) => toJSON('GitStatus', status)),
-  );
+  const statusOf = (source: GitSource) => toJSON('GitStatus', summarizeSource(view, source, api.clock.now()));
+  sendJSON(context, 200, Array.from(view.list('GitSource'), statusOf));
 }
 
 async function inspectSource(api: Api, context: RequestContext): Promise<void> {

@@ -51,8 +51,7 @@ class NotificationController implements Controller {
         Operations.push({ Action: 'create', Delivery: { ID } });
         continue;
       }
-      const courier = this.#couriers.get(ID) ?? new Courier(this.askWeb);
-      this.#couriers.set(ID, courier);
+      const courier = this.#couriers.getOrInsertComputed(ID, () => new Courier(this.askWeb));
       const { changed, wakeAt } = courier.plan(receiver, stored, { view, now_ms, random, outlook });
       const ExpectedVersion = stored.Version?.Index ?? 0;
       if (changed !== undefined) Operations.push({ Action: 'update', ID, ExpectedVersion, Delivery: changed });

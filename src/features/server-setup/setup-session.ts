@@ -46,14 +46,12 @@ export class SetupSession {
 
   /** Ends the logins and removes the packages afterwards, also after Ctrl-C. */
   async run(work: () => Promise<void>): Promise<void> {
-    let stopListening = () => {};
+    const { promise: interrupted, reject } = Promise.withResolvers<never>();
+    const message =
+      'interrupted; an installation that has already started will continue. Repeat the command to continue.';
+    const stopListening = this.context.onInterrupt(() => reject(new CliError(message, { exitCode: 130 })));
     try {
-      await new Promise<void>((resolve, reject) => {
-        const message =
-          'interrupted; an installation that has already started will continue. Repeat the command to continue.';
-        stopListening = this.context.onInterrupt(() => reject(new CliError(message, { exitCode: 130 })));
-        work().then(resolve, reject);
-      });
+      await Promise.race([work(), interrupted]);
     } finally {
       this.#isOver = true;
       stopListening();

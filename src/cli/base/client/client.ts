@@ -203,12 +203,9 @@ export function queryString(query: Query = {}): string {
 }
 
 async function readBody(response: IncomingMessage, host: string): Promise<string> {
-  const chunks: Buffer[] = [];
-  try {
-    for await (const chunk of response) chunks.push(chunk as Buffer);
-  } catch (thrown) {
-    throw connectionError(host, thrown as NodeJS.ErrnoException);
-  }
+  const chunks = await response.toArray().catch((thrown) => {
+    throw connectionError(host, thrown);
+  });
   return Buffer.concat(chunks).toString('utf8');
 }
 

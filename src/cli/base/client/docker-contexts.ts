@@ -27,7 +27,7 @@ export interface StoredContext {
 const choicePath = (folder: string) => join(folder, 'shoal', 'current-context');
 
 function contextDirectory(folder: string, part: 'meta' | 'tls', name: string): string {
-  const id = process.getBuiltinModule('node:crypto').createHash('sha256').update(name).digest('hex');
+  const id = process.getBuiltinModule('node:crypto').hash('sha256', name);
   return join(folder, 'contexts', part, id);
 }
 

@@ -1,5 +1,5 @@
 import type { CommandContext } from '../context.js';
-import { CliError, DaemonError } from '../errors.js';
+import { CliError, leavesOutcomeOpen } from '../errors.js';
 
 /** Enough for an election, and for a restart of the daemon. */
 const patience_ms = 60_000;
@@ -16,8 +16,7 @@ export async function patiently<T>(
     try {
       return await request();
     } catch (thrown) {
-      if (!(thrown instanceof CliError)) throw thrown;
-      if (thrown instanceof DaemonError && ![502, 503, 504].includes(thrown.status)) throw thrown;
+      if (!(thrown instanceof CliError && leavesOutcomeOpen(thrown))) throw thrown;
       if (context.clock.monotonic() >= end_ms)
         throw new CliError(
           `${thrown.message}\nThe operation continues in the background: run this command again to follow it.`,

@@ -1,7 +1,7 @@
 import { Command, type ParseOptionsResult } from 'commander';
 import { suggest } from '../../../model/suggestions.js';
 import type { CommandContext } from '../context.js';
-import { CliError } from '../errors.js';
+import { CliError, forEachReference } from '../errors.js';
 import { describeComposeEquivalents } from './compose-equivalents.js';
 import { type Flag, FlagValues } from './flag.js';
 import { parseArguments } from './parser.js';
@@ -218,4 +218,20 @@ export interface FeatureCommands {
   /** Of a group that the feature adds. */
   summary?: string;
   commands: readonly CommandEntry[];
+}
+
+/** A command without flags that acts on each of its operands, such as `SECRET`, and prints those that it has done. */
+export function commandForEach(
+  operand: string,
+  act: (context: CommandContext, reference: string) => Promise<unknown>,
+): CommandSpec {
+  return {
+    usage: `${operand} [${operand}...]`,
+    flags: [],
+    run: (context, _values, references) =>
+      forEachReference(references, async (reference) => {
+        await act(context, reference);
+        context.out.write(`${reference}\n`);
+      }),
+  };
 }

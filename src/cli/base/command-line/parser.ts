@@ -21,19 +21,11 @@ export function parseArguments(
   const parsed: ParsedArguments = { values: new FlagValues(), operands: [], isHelp: false };
   const rest = [...args];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
-    if (word === '--') {
-      parsed.operands.push(...rest);
-      break;
-    }
-    if (word.startsWith('--')) parseLongFlag(word, rest, flags, parsed);
+    if (word === '--') parsed.operands.push(...rest.splice(0));
+    else if (word.startsWith('--')) parseLongFlag(word, rest, flags, parsed);
     else if (word.startsWith('-') && word !== '-') parseShortFlags(word, rest, flags, parsed);
-    else {
-      parsed.operands.push(word);
-      if (!allowsMixed) {
-        parsed.operands.push(...rest);
-        break;
-      }
-    }
+    else if (allowsMixed) parsed.operands.push(word);
+    else parsed.operands.push(word, ...rest.splice(0));
   }
   return parsed;
 }

@@ -15,6 +15,16 @@ export const inspectFormatFlag = textFlag(
 );
 export const prettyFlag = booleanFlag('pretty', 'Print the information in a human friendly format');
 
+/** How `--format` prints a single response: as `describe` does, as JSON, or by a template. */
+export async function rendererOf<T>(
+  values: FlagValues,
+  describe: (response: T) => string,
+): Promise<(response: T) => string> {
+  const format = values.get(inspectFormatFlag) ?? '';
+  if (format === '') return describe;
+  return format === 'json' ? JSON.stringify : parseTemplate(format);
+}
+
 export interface InspectOptions<T> {
   /** The type of the objects, to fill absent fields with zero values in templates, as in Go. */
   readonly message: MessageName;
@@ -62,9 +72,7 @@ export async function inspectObjects<T>(
 
 /** A template for API objects whose absent fields are zero values. */
 async function objectTemplate(format: string, message: MessageName): Promise<(object: unknown) => string> {
-  const [template, { fillZeroValues: withDefaults }] = await Promise.all([
-    parseTemplate(format),
-    import('./zero-values.js'),
-  ]);
-  return (object) => template(withDefaults(message, object));
+  const template = await parseTemplate(format);
+  const { fillZeroValues } = await import('./zero-values.js');
+  return (object) => template(fillZeroValues(message, object));
 }

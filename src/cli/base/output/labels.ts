@@ -7,6 +7,12 @@ export function sortedLabels(labels: Labels | null | undefined): [string, string
   return Object.entries(labels ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
+/** Labels as `inspect --pretty` lists them; nothing without labels. */
+export function labelLines(title: string, labels: Labels | null | undefined): string[] {
+  const entries = sortedLabels(labels);
+  return entries.length === 0 ? [] : [title, ...entries.map(([key, value]) => ` - ${key}=${value}`)];
+}
+
 /** The fields `.Labels` and `.Label "key"` of lists. */
 export function labelColumns<Row>(labelsOf: (row: Row) => Labels | null | undefined): Column<Row>[] {
   return [

@@ -1,4 +1,5 @@
 import type { ContainerSpec } from '../../../model/api-types.js';
+import { type ConfigReference, type SecretReference } from '../../../model/api-types.js';
 import { messageOf } from '../../../model/errors.js';
 import { mergeCapabilities } from '../../../model/service/capabilities.js';
 import { splitWords } from '../../../model/shell-words.js';
@@ -65,7 +66,7 @@ function applyHealth(spec: ContainerSpec, values: FlagValues): void {
     return;
   }
   if (!changed) return;
-  const { cmd, interval, timeout, startPeriod, startInterval, retries } = scalars.health;
+  const { cmd, ...numbers } = scalars.health;
   const check = { ...spec.Healthcheck };
   if (check.Test?.[0] === disabledHealthcheck) delete check.Test;
   const line = values.get(cmd);
@@ -73,17 +74,7 @@ function applyHealth(spec: ContainerSpec, values: FlagValues): void {
     if (line === '') delete check.Test;
     else check.Test = ['CMD-SHELL', line];
   }
-  const numbers = {
-    Interval: values.get(interval),
-    Timeout: values.get(timeout),
-    StartPeriod: values.get(startPeriod),
-    StartInterval: values.get(startInterval),
-    Retries: values.get(retries),
-  };
-  spec.Healthcheck = {
-    ...check,
-    ...Object.fromEntries(Object.entries(numbers).filter(([, value]) => value !== undefined)),
-  };
+  spec.Healthcheck = { ...check, ...scalars.fieldsFromFlags(values, numbers) };
 }
 
 async function applyEnv(context: CommandContext, spec: ContainerSpec, values: FlagValues): Promise<void> {
@@ -188,8 +179,8 @@ async function applyFiles(context: CommandContext, spec: ContainerSpec, values: 
   };
 }
 
-const secretKey = (each: NonNullable<ContainerSpec['Secrets']>[number]) => `${each.SecretName} ${each.File?.Name}`;
-const configKey = (each: NonNullable<ContainerSpec['Configs']>[number]) => `${each.ConfigName} ${each.File?.Name}`;
+const secretKey = ({ SecretName, File }: SecretReference) => `${SecretName} ${File?.Name}`;
+const configKey = ({ ConfigName, File }: ConfigReference) => `${ConfigName} ${File?.Name}`;
 
 /** Sets a list, or deletes the field when the list is empty. */
 export function setList<Holder extends object, Key extends keyof Holder>(

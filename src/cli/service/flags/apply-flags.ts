@@ -11,7 +11,7 @@ import {
 import { isJob } from '../../../model/service/service-mode.js';
 import { publishedAddresses } from '../../../model/service/shoal-labels.js';
 import { splitPair } from '../../../model/text.js';
-import type { Flag, FlagValues } from '../../base/command-line/flag.js';
+import type { FlagValues } from '../../base/command-line/flag.js';
 import type { CommandContext } from '../../base/context.js';
 import { CliError } from '../../base/errors.js';
 import { applyContainerFlags, setList } from './apply-container-flags.js';
@@ -56,20 +56,11 @@ export async function applyFlags(
   applyEndpoint(spec, values);
 }
 
-/** The values of the given flags, by field of the API. */
-function fieldsFromFlags(values: FlagValues, group: Readonly<Record<string, Flag<unknown>>>): Record<string, unknown> {
-  return Object.fromEntries(
-    Object.entries(group)
-      .filter(([, flag]) => values.has(flag))
-      .map(([key, flag]) => [key, values.get(flag)]),
-  );
-}
-
 const hasFields = (fields: Record<string, unknown>) => Object.keys(fields).length > 0;
 
 function applyResources(task: TaskSpec, values: FlagValues): void {
-  const limits = fieldsFromFlags(values, scalars.limits);
-  const reservations = fieldsFromFlags(values, scalars.reservations);
+  const limits = scalars.fieldsFromFlags(values, scalars.limits);
+  const reservations = scalars.fieldsFromFlags(values, scalars.reservations);
   if (hasFields(limits)) task.Resources = { ...task.Resources, Limits: { ...task.Resources?.Limits, ...limits } };
   if (hasFields(reservations)) {
     task.Resources = { ...task.Resources, Reservations: { ...task.Resources?.Reservations, ...reservations } };
@@ -88,9 +79,9 @@ function applyResources(task: TaskSpec, values: FlagValues): void {
 
 function applyPolicies(spec: ServiceSpec, values: FlagValues, firstConfig: UpdateConfig): void {
   const task = spec.TaskTemplate!;
-  const restart = fieldsFromFlags(values, scalars.restart);
-  const update = fieldsFromFlags(values, scalars.update);
-  const rollback = fieldsFromFlags(values, scalars.rollback);
+  const restart = scalars.fieldsFromFlags(values, scalars.restart);
+  const update = scalars.fieldsFromFlags(values, scalars.update);
+  const rollback = scalars.fieldsFromFlags(values, scalars.rollback);
   if (isJob(spec.Mode) && (hasFields(update) || hasFields(rollback))) {
     throw new CliError('update and rollback configuration is not supported for jobs');
   }

@@ -2,6 +2,7 @@ import {
   booleanFlag,
   choiceFlag,
   type Flag,
+  type FlagValues,
   integerFlag,
   listFlag,
   textFlag,
@@ -86,21 +87,21 @@ export const logOpt = listFlag('log-opt', 'Logging driver options', (word) => wo
 
 export const health = {
   cmd: textFlag('health-cmd', 'Command to run to check health'),
-  interval: durationFlag('health-interval', 'Time between running the check (ms|s|m|h)', undefined, health_ns_min),
-  retries: integerFlag('health-retries', 'Consecutive failures needed to report unhealthy', { max: 2 ** 31 - 1 }),
-  startInterval: durationFlag(
+  Interval: durationFlag('health-interval', 'Time between running the check (ms|s|m|h)', undefined, health_ns_min),
+  Retries: integerFlag('health-retries', 'Consecutive failures needed to report unhealthy', { max: 2 ** 31 - 1 }),
+  StartInterval: durationFlag(
     'health-start-interval',
     'Time between running the check during the start period (ms|s|m|h)',
     undefined,
     health_ns_min,
   ),
-  startPeriod: durationFlag(
+  StartPeriod: durationFlag(
     'health-start-period',
     'Start period for the container to initialize before counting retries towards unstable (ms|s|m|h)',
     undefined,
     health_ns_min,
   ),
-  timeout: durationFlag(
+  Timeout: durationFlag(
     'health-timeout',
     'Maximum time to allow one check to run (ms|s|m|h)',
     undefined,
@@ -236,3 +237,15 @@ export const scalarFlags: readonly Flag<unknown>[] = [
   withRegistryAuth,
   noResolveImage,
 ];
+
+/** The values of the given flags, by field of the API. */
+export function fieldsFromFlags(
+  values: FlagValues,
+  group: Readonly<Record<string, Flag<unknown>>>,
+): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(group)
+      .filter(([, flag]) => values.has(flag))
+      .map(([key, flag]) => [key, values.get(flag)]),
+  );
+}

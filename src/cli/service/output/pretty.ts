@@ -9,11 +9,10 @@ import type {
 } from '../../../model/api-types.js';
 import { containerOptionOf } from '../../../model/service/container-options/container-options.js';
 import { priorityLabel, strategyLabel } from '../../../model/service/placement-labels.js';
-import { formatHostIPs } from '../../../model/service/port-syntax.js';
 import { sortedLabels } from '../../base/output/labels.js';
 import { section } from '../../base/output/section.js';
 import { ago, formatBytes, formatCpus, formatDuration } from '../../base/output/units.js';
-import { imageWithoutDigest } from '../ls.js';
+import { formatPort, imageWithoutDigest } from '../ls.js';
 
 /** Formats a service as `docker service inspect --pretty` does. */
 export function describeService(
@@ -182,17 +181,13 @@ function describeResources({ Resources: resources }: TaskSpec): string[] {
   ]);
 }
 
-/** In the format of `docker ps`. */
-const shownPort = (port: PortConfig) =>
-  formatHostIPs(port).map((host) => `${host}:${port.PublishedPort ?? 0}->${port.TargetPort ?? 0}/${port.Protocol}`);
-
 function describePort(port: PortConfig): string[] {
   return [
     `PublishedPort = ${port.PublishedPort ?? 0}`,
     ` Protocol = ${port.Protocol ?? ''}`,
     ` TargetPort = ${port.TargetPort ?? 0}`,
     ` PublishMode = ${port.PublishMode ?? ''}`,
-    ...(port.HostIPs?.length ? [` Addresses = ${shownPort(port).join(', ')}`] : []),
+    ...(port.HostIPs?.length ? [` Addresses = ${formatPort(port).join(', ')}`] : []),
   ];
 }
 

@@ -1,6 +1,5 @@
-import type { Node, PortConfig, Service, Task } from '../../../model/api-types.js';
+import type { Node, Service, Task } from '../../../model/api-types.js';
 import { hasReason } from '../../../model/reasons/reasons.js';
-import { formatHostIPs } from '../../../model/service/port-syntax.js';
 import { isStopRequested } from '../../../model/task/task-states.js';
 import { capital } from '../../../model/text.js';
 import { booleanFlag, type FlagValues } from '../../base/command-line/flag.js';
@@ -10,7 +9,7 @@ import { compareNames } from '../../base/output/name-order.js';
 import { shortID } from '../../base/output/short-id.js';
 import { ellipsis } from '../../base/output/table.js';
 import { ago } from '../../base/output/units.js';
-import { imageWithoutDigest } from '../ls.js';
+import { formatPort, imageWithoutDigest } from '../ls.js';
 
 export const noResolveFlag = booleanFlag('no-resolve', 'Do not map IDs to Names');
 export const noTruncFlag = booleanFlag('no-trunc', 'Do not truncate output');
@@ -57,22 +56,16 @@ export const taskListing: ListFormat<Row> = {
       value: ({ task, truncates }) => quoteError(task.Status?.Err ?? '', truncates),
       cell: ({ task: { Status }, truncates }) => quoteError(Status?.Err || Status?.Warning || '', truncates),
     },
-    { name: 'Ports', header: 'PORTS', value: ({ task }) => hostPorts(task.Status?.PortStatus?.Ports ?? []) },
+    {
+      name: 'Ports',
+      header: 'PORTS',
+      value: ({ task }) => (task.Status?.PortStatus?.Ports ?? []).flatMap(formatPort).join(),
+    },
   ],
 };
 
 function quoteError(text: string, truncates: boolean): string {
   return text === '' ? '' : `"${truncates ? ellipsis(text, error_chars) : text}"`;
-}
-
-function hostPorts(ports: readonly PortConfig[]): string {
-  return ports
-    .flatMap((port) =>
-      formatHostIPs(port).map(
-        (host) => `${host}:${port.PublishedPort ?? 0}->${port.TargetPort ?? 0}/${port.Protocol ?? 'tcp'}`,
-      ),
-    )
-    .join(',');
 }
 
 /** Sorts by name, then tasks that are to run before the others, then newest first. */

@@ -3,8 +3,7 @@ import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { type FlagValues, textFlag } from '../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../cli/base/context.js';
 import { CliError, DaemonError } from '../../../cli/base/errors.js';
-import { inspectFormatFlag } from '../../../cli/base/output/inspect.js';
-import { parseTemplate } from '../../../cli/base/output/list-format.js';
+import { inspectFormatFlag, rendererOf } from '../../../cli/base/output/inspect.js';
 import type { Diagnosis } from '../../../model/types.js';
 import { countOf } from '../../../model/wording.js';
 import { writeBugReport } from './bug-report.js';
@@ -36,8 +35,7 @@ export const doctorCommand: CommandSpec = {
   async run(context, values, [file]) {
     if (file !== undefined && !values.has(reportFlag))
       throw new CliError('a file name needs --report; to check one node, use --node', { exitCode: 125 });
-    const format = values.get(inspectFormatFlag) ?? '';
-    const render = format === '' ? formatDiagnosis : format === 'json' ? JSON.stringify : await parseTemplate(format);
+    const render = await rendererOf(values, formatDiagnosis);
     const isLocal = process.platform === 'linux' && 'socketPath' in parseHost(context.client.host);
     const diagnosis = await diagnose(context, values, isLocal);
     diagnosis.Findings.sort((a, b) => Number(b.Severity === 'error') - Number(a.Severity === 'error'));

@@ -131,16 +131,9 @@ export class PathProber {
       const { esp: kind } = probeKinds;
       try {
         await runBatch('ip', add, this.#tools);
-        return (
-          (
-            await this.#sendRounds(
-              socket,
-              run,
-              peers.map((to) => ({ kind, to })),
-              discardPort,
-            )
-          )[kind] ?? ''
-        );
+        const probes = peers.map((to) => ({ kind, to }));
+        const errors = await this.#sendRounds(socket, run, probes, discardPort);
+        return errors[kind] ?? '';
       } finally {
         await runBatch('ip', remove, this.#tools).catch(() => {}); // what is left expires
       }

@@ -1,4 +1,4 @@
-import { createHash, generateKeyPairSync, randomBytes } from 'node:crypto';
+import { generateKeyPairSync, hash, randomBytes } from 'node:crypto';
 import { ShoalError } from '../../../model/errors.js';
 import type { GitSecrets } from '../../../model/types.js';
 import { isClearTextURL, usesSSH } from '../location.js';
@@ -76,7 +76,7 @@ function generateDeployKey(comment: string): Pick<GitSecrets, 'DeployKey' | 'Dep
 /** `HOST SHA256:…` for each line, as `ssh-keygen -l` prints the key. */
 export function hostKeyFingerprints(knownHosts: string): string[] {
   return Array.from(knownHosts.matchAll(/^(\S+) \S+ (\S+)/gm), ([, host, key]) => {
-    const digest = createHash('sha256').update(Buffer.from(key!, 'base64')).digest('base64');
+    const digest = hash('sha256', Buffer.from(key!, 'base64'), 'base64');
     return `${host} SHA256:${digest.replace(/=+$/, '')}`;
   });
 }

@@ -1,7 +1,6 @@
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
+import { commandForEach } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, integerFlag } from '../../../cli/base/command-line/flag.js';
-import type { CommandContext } from '../../../cli/base/context.js';
-import { forEachReference } from '../../../cli/base/errors.js';
 import { inspectFormatFlag, inspectObjects, prettyFlag } from '../../../cli/base/output/inspect.js';
 import { formatList, type ListFormat, listFormatFlag } from '../../../cli/base/output/list-format.js';
 import { compareNames } from '../../../cli/base/output/name-order.js';
@@ -45,13 +44,8 @@ export const gitLs: CommandSpec = {
   flags: [listFormatFlag],
   async run(context, values) {
     const statuses = await context.client.get<Status[]>('/shoal/git');
-    context.out.write(
-      await formatList(
-        listing,
-        statuses.sort((a, b) => compareNames(a.Stack!, b.Stack!)),
-        values,
-      ),
-    );
+    statuses.sort((a, b) => compareNames(a.Stack!, b.Stack!));
+    context.out.write(await formatList(listing, statuses, values));
   },
 };
 
@@ -113,18 +107,8 @@ export const gitLogs: CommandSpec = {
   },
 };
 
-function forEachStack(act: (context: CommandContext, stack: string) => Promise<unknown>): CommandSpec {
-  return {
-    usage: 'STACK [STACK...]',
-    flags: [],
-    run: (context, _values, stacks) =>
-      forEachReference(stacks, async (stack) => {
-        await act(context, stack);
-        context.out.write(`${stack}\n`);
-      }),
-  };
-}
-
-export const gitPause = forEachStack(({ client }, stack) => client.post(stackEndpoint(stack, 'git/pause')));
-export const gitResume = forEachStack(({ client }, stack) => client.post(stackEndpoint(stack, 'git/resume')));
-export const gitRm = forEachStack(({ client }, stack) => client.delete(stackEndpoint(stack, 'git')));
+export const gitPause = commandForEach('STACK', ({ client }, stack) => client.post(stackEndpoint(stack, 'git/pause')));
+export const gitResume = commandForEach('STACK', ({ client }, stack) =>
+  client.post(stackEndpoint(stack, 'git/resume')),
+);
+export const gitRm = commandForEach('STACK', ({ client }, stack) => client.delete(stackEndpoint(stack, 'git')));

@@ -48,13 +48,12 @@ class PollProgram {
   hasEnded = false;
   readonly startedAt_ms: number;
   readonly #end = new AbortController();
-  #nextRefs!: Promise<string[]>;
-  #sendRefs = (_refs: string[]) => {};
+  #nextRefs = Promise.withResolvers<string[]>();
   #sendResult = (_result: ProgramResult) => {};
 
   constructor(context: GitContext, access: GitAccess, signal: AbortSignal) {
     this.startedAt_ms = context.clock.monotonic();
-    this.#expectPoll();
+
     const end = () => this.end();
     signal.addEventListener('abort', end);
     void this.#run(context, access).then((result) => {
@@ -67,7 +66,7 @@ class PollProgram {
   poll(refs: string[]): Promise<ProgramResult> {
     return new Promise((resolve) => {
       this.#sendResult = resolve;
-      this.#sendRefs(refs);
+      this.#nextRefs.resolve(refs);
     });
   }
 
@@ -75,21 +74,15 @@ class PollProgram {
     this.#end.abort();
   }
 
-  #expectPoll(): void {
-    this.#nextRefs = new Promise((resolve) => {
-      this.#sendRefs = resolve;
-    });
-  }
-
   async #run({ startGit, clock }: GitContext, access: GitAccess): Promise<ProgramResult> {
     const calls = {
       job: async () => ({ kind: 'poll' as const, access }),
       awaitPoll: (last?: ProgramResult) => {
         if (last) {
-          this.#expectPoll();
+          this.#nextRefs = Promise.withResolvers();
           this.#sendResult(last);
         }
-        return this.#nextRefs;
+        return this.#nextRefs.promise;
       },
     };
     try {

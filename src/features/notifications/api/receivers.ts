@@ -21,11 +21,8 @@ const receivers_max = 20;
 export async function listReceivers(api: Api, context: RequestContext): Promise<void> {
   const view = await requireManager(api).read();
   const receivers = [...view.list('Receiver')].map((receiver) => receiverInfo(view, receiver));
-  sendJSON(
-    context,
-    200,
-    receivers.sort((a, b) => compareCodeUnits(a.Name, b.Name)),
-  );
+  receivers.sort((a, b) => compareCodeUnits(a.Name, b.Name));
+  sendJSON(context, 200, receivers);
 }
 
 export async function inspectReceiver(api: Api, context: RequestContext): Promise<void> {

@@ -1,9 +1,8 @@
 import { compareCodeUnits } from '../../../model/text.js';
 import type { Delivery, Receiver, TrackedProblem } from '../../../model/types.js';
 import { notifiedProblem, withoutAdvice } from './notified-problem.js';
-import { toldServices, untoldShares } from './shared-problems.js';
+import { shareID, toldServices, untoldShares } from './shared-problems.js';
 import { type Outlook, quiet_ms, type Sighting, settle_ms, sightingOf } from './sightings.js';
-import { relief_ms } from './successors.js';
 
 /** A problem that comes back later than this after its end is a new one. */
 const memory_ms = 2 * 3_600_000;
@@ -93,4 +92,28 @@ function surplusOf(tracked: readonly TrackedProblem[]): TrackedProblem[] {
   return ended
     .sort((a, b) => Number(isUntold(a)) - Number(isUntold(b)) || compareCodeUnits(a.Problem!.Until, b.Problem!.Until))
     .slice(0, -ended_max);
+}
+
+/** By code: the problems of the same subject that take its place in `shoal status`, although nothing has become better. */
+const successors: Readonly<Record<string, readonly string[]>> = {
+  'replicas-missing': ['tasks-retrying', 'tasks-failing', 'service-failed', 'run-failed'],
+  'tasks-retrying': ['tasks-failing', 'service-failed', 'run-failed'],
+  'tasks-failing': ['service-failed', 'run-failed'],
+  'service-failed': ['tasks-failing', 'run-failed'],
+  'update-stalled': ['update-paused', 'update-rolled-back', 'tasks-retrying'],
+  'update-rolled-back': ['update-paused', 'image-rolled-back', 'image-pull-failed'],
+  'node-flaps': ['node-down'],
+  'node-certificate-ends': ['node-down'],
+  'certificate-not-renewed': ['certificate-ends', 'certificate-missing'],
+  'volume-copy-old': ['volume-copy-failing'],
+  'volume-retention-failed': ['volume-backup-failed'],
+};
+
+/** For how long neither the problem nor a successor has been there. A shared one goes on while all its services have it for another reason. */
+function relief_ms({ Problem, Services }: TrackedProblem, { all, shares }: Outlook): number {
+  const { ID, Code } = Problem!;
+  const subject = ID.slice(Code.length);
+  const ofSuccessors = (successors[Code] ?? []).map((code) => all.away_ms(code + subject));
+  if (Services.length > 0) ofSuccessors.push(Math.max(...Services.map((name) => shares.away_ms(shareID(Code, name)))));
+  return Math.min(all.away_ms(ID), ...ofSuccessors);
 }

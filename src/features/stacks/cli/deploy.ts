@@ -1,3 +1,4 @@
+import { devNull } from 'node:os';
 import type { CommandSpec } from '../../../cli/base/command-line/command.js';
 import { booleanFlag, type FlagValues } from '../../../cli/base/command-line/flag.js';
 import { repeatFlags } from '../../../cli/base/command-line/repeat-flags.js';
@@ -29,10 +30,10 @@ import {
 } from './apply/takeover.js';
 import { type BuiltImage, buildImages } from './build/build-images.js';
 import { type BuildMode, chooseImages } from './build/choose-images.js';
-import { sourceOf } from './deployment-source.js';
 import { printObjects } from './diff.js';
-import { gitCommitOf } from './git-commit.js';
+import { gitCommitOf, gitRepositoryOf } from './git-commit.js';
 import { imageOptionsOf, resolveImageFlag, stackAuthFlag } from './image-flags.js';
+import { relativePath } from './project/open-project.js';
 import { loadSelectedProject, type ProjectFiles, projectFilesOf, projectFlags } from './project-flags.js';
 import { checkReading, newReadingFlag } from './readings/guard.js';
 import { surroundingsOf } from './surroundings.js';
@@ -40,18 +41,15 @@ import { surroundingsOf } from './surroundings.js';
 // src/compose/ reads, validates and merges the compose files, and converts them into specifications; build/ builds images; apply/ sends it all to the
 // daemon, which decides what to change, and waits until the services run.
 
-export const buildFlag = {
-  ...booleanFlag('build', 'Build the images of all services with "build", even if the images already exist'),
+export const buildFlag = booleanFlag(
+  'build',
+  'Build the images of all services with "build", even if the images already exist',
+  { isShoalOnly: true },
+);
+const noBuildFlag = booleanFlag('no-build', 'Do not build images, even if they are missing', { isShoalOnly: true });
+export const runJobsFlag = booleanFlag('run-jobs', 'Run jobs without a schedule again, even if nothing has changed', {
   isShoalOnly: true,
-};
-const noBuildFlag = {
-  ...booleanFlag('no-build', 'Do not build images, even if they are missing'),
-  isShoalOnly: true,
-};
-export const runJobsFlag = {
-  ...booleanFlag('run-jobs', 'Run jobs without a schedule again, even if nothing has changed'),
-  isShoalOnly: true,
-};
+});
 export const pruneFlag = booleanFlag('prune', 'Prune services that are no longer referenced');
 /** Those that decide what is deployed. */
 export const lastingFlags = [...projectFlags, stackAuthFlag, buildFlag, newReadingFlag, noBuildFlag, resolveImageFlag];
@@ -166,4 +164,19 @@ function buildModeOf(values: FlagValues): BuildMode | undefined {
   const [builds, buildsNone] = [values.get(buildFlag), values.get(noBuildFlag)];
   if (builds && buildsNone) throw new CliError('--build and --no-build cannot be used together');
   return builds ? 'always' : buildsNone ? 'never' : undefined;
+}
+
+/** What the history keeps of where a deployment came from, so that `shoal deploy` notices another project or other files. */
+async function sourceOf(
+  { env }: CommandContext,
+  Directory: string,
+  { files, envFiles = [] }: ProjectFiles,
+): Promise<DeploymentSource> {
+  const variables = envFiles.filter((path) => path !== devNull).map((path) => relativePath(path, Directory));
+  return {
+    Directory,
+    Repository: await gitRepositoryOf(Directory, env),
+    Files: files.map((path) => relativePath(path, Directory)),
+    EnvFiles: variables.join() === '.env' ? [] : variables,
+  };
 }

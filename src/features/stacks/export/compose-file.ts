@@ -33,15 +33,11 @@ export function composeFileOf(view: View, stack: string): string | undefined {
   const services = [...view.list('Service')].filter(({ Spec }) => Spec?.Labels[stackLabel] === stack);
   if (services.length === 0) return undefined;
   const sections: Sections = { networks: new Map(), volumes: new Map(), secrets: new Map(), configs: new Map() };
+  const described = services.map(
+    (one) => [serviceKey(stack, one.Spec!), describe(view, stack, one, sections)] as const,
+  );
   const file = {
-    services: Object.fromEntries(
-      services
-        .map((service): [string, Fields] => [
-          serviceKey(stack, service.Spec!),
-          describe(view, stack, service, sections),
-        ])
-        .sort(([a], [b]) => (a < b ? -1 : 1)),
-    ),
+    services: Object.fromEntries(described.sort(([a], [b]) => (a < b ? -1 : 1))),
     ...Object.fromEntries(Object.entries(sections).map(([name, objects]) => [name, Object.fromEntries(objects)])),
   };
   return composeText(file);

@@ -18,31 +18,17 @@ export function composeText(file: object): string {
   return document.toString({ lineWidth: 0, directives: false });
 }
 
-/** In the largest unit that needs no fraction; undefined for 0, which means the default. */
-export function durationText(time_ns: number | undefined): string | undefined {
-  if (!time_ns) return undefined;
-  const [unit, size_ns] = (
-    [
-      ['h', 3600e9],
-      ['m', 60e9],
-      ['s', 1e9],
-      ['ms', 1e6],
-      ['us', 1e3],
-    ] as const
-  ).find(([, one]) => time_ns % one === 0) ?? ['ns', 1];
-  return `${time_ns / size_ns}${unit}`;
+function inLargestUnit(amount: number, units: Readonly<Record<string, number>>, smallest: string): string {
+  const [unit, one] = Object.entries(units).find(([, size]) => amount % size === 0) ?? [smallest, 1];
+  return `${amount / one}${unit}`;
 }
 
-export function size(bytes: number): string {
-  const [unit, one] = (
-    [
-      ['g', 2 ** 30],
-      ['m', 2 ** 20],
-      ['k', 2 ** 10],
-    ] as const
-  ).find(([, of]) => bytes % of === 0) ?? ['b', 1];
-  return `${bytes / one}${unit}`;
+/** In the largest unit that needs no fraction; undefined for 0, which means the default. */
+export function durationText(time_ns: number | undefined): string | undefined {
+  return time_ns ? inLargestUnit(time_ns, { h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3 }, 'ns') : undefined;
 }
+
+export const size = (bytes: number): string => inLargestUnit(bytes, { g: 2 ** 30, m: 2 ** 20, k: 2 ** 10 }, 'b');
 
 /** Labels or options, except `names`. */
 export function pairs(all: Readonly<Record<string, string>> = {}, ...names: readonly string[]): Map<string, string> {

@@ -72,7 +72,7 @@ class BrowserClient extends ProcessClient {
 /** A page of another site must not reach a shell with this site's session. Clients that are no browsers send no origin. */
 function rejectOtherOrigins({ headers }: IncomingMessage): void {
   if (headers.origin === undefined) return;
-  const origin = URL.canParse(headers.origin) ? new URL(headers.origin).host : '';
+  const origin = URL.parse(headers.origin)?.host ?? '';
   if (origin === '' || origin !== headers.host) {
     throw new ShoalError('forbidden', 'a shell can be opened only by a page of this daemon');
   }

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { objectPath, queryString } from '../../../cli/base/client/client.js';
 import type { CommandContext } from '../../../cli/base/context.js';
-import { CliError, DaemonError } from '../../../cli/base/errors.js';
+import { CliError, DaemonError, isNotFound } from '../../../cli/base/errors.js';
 import { oneLine } from '../../../cli/base/output/table.js';
 import { exponentialDelay } from '../../../model/async/backoff.js';
 import { messageOf } from '../../../model/errors.js';
@@ -83,10 +83,7 @@ export class PortForward {
   async #isFinal(thrown: unknown): Promise<boolean> {
     if (!(thrown instanceof DaemonError)) return false;
     if (thrown.code !== 'failed-precondition') return [401, 403, 404].includes(thrown.status);
-    return this.context.client.get(objectPath('services', this.reference.split('.')[0]!)).then(
-      () => false,
-      (error) => error instanceof DaemonError && error.status === 404,
-    );
+    return this.context.client.get(objectPath('services', this.reference.split('.')[0]!)).then(() => false, isNotFound);
   }
 
   #accept(socket: Socket, port: number): void {

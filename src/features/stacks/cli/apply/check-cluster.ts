@@ -1,6 +1,6 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
-import { CliError, DaemonError } from '../../../../cli/base/errors.js';
+import { CliError, isNotFound } from '../../../../cli/base/errors.js';
 import type { StackPlan } from '../../../../compose/convert/plan.js';
 import type { Network } from '../../../../model/api-types.js';
 import { getHistory } from './send.js';
@@ -14,7 +14,7 @@ export async function checkCluster(context: CommandContext, stack: string, { net
 async function checkExternalNetwork({ client }: CommandContext, name: string): Promise<void> {
   if (['host', 'bridge', 'none'].includes(name)) return; // exist on every node
   const found = await client.get<Network>(objectPath('networks', name)).catch((thrown: unknown) => {
-    if (!(thrown instanceof DaemonError && thrown.status === 404)) throw thrown;
+    if (!isNotFound(thrown)) throw thrown;
     throw new CliError(
       `network ${JSON.stringify(name)} is declared as external, but could not be found. You need to create a swarm-scoped network before the stack is deployed`,
     );

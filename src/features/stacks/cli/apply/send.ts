@@ -1,7 +1,7 @@
 import { objectPath } from '../../../../cli/base/client/client.js';
 import { localUser } from '../../../../cli/base/client/local-user.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
-import { CliError, DaemonError, DaemonUnreachableError } from '../../../../cli/base/errors.js';
+import { CliError, DaemonError, DaemonUnreachableError, leavesOutcomeOpen } from '../../../../cli/base/errors.js';
 import { dryRunQuery } from '../../../../cli/base/output/dry-run.js';
 import type { DeployResult, StackHistory } from '../../../../model/api-types.js';
 import { messageOf } from '../../../../model/errors.js';
@@ -29,8 +29,8 @@ export function tryDeployment(
 ): Promise<DeployResult> {
   checkSize(stack, body);
   return context.client
-    .post(stackEndpoint(stack, change), { query: dryRunQuery, body })
-    .catch(explainProxyLimit) as Promise<DeployResult>;
+    .post<DeployResult>(stackEndpoint(stack, change), { query: dryRunQuery, body })
+    .catch(explainProxyLimit);
 }
 
 /** Sends a deployment until it is known whether it was applied. The daemon tells by its ID that it has had it before. */
@@ -63,11 +63,6 @@ export async function sendDeployment(
       await context.sleep(pause_ms);
     }
   }
-}
-
-/** No answer, no leader, or a proxy's word that it got none. */
-export function leavesOutcomeOpen(thrown: unknown): boolean {
-  return thrown instanceof DaemonError ? [502, 503, 504].includes(thrown.status) : thrown instanceof CliError;
 }
 
 /** The daemon would close the connection while it is still being sent. */

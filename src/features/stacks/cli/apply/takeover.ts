@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import type { Flag } from '../../../../cli/base/command-line/flag.js';
 import type { CommandContext } from '../../../../cli/base/context.js';
-import { CliError, DaemonError } from '../../../../cli/base/errors.js';
+import { CliError, DaemonError, leavesOutcomeOpen } from '../../../../cli/base/errors.js';
 import { alignTable, oneLine } from '../../../../cli/base/output/table.js';
 import { getRollouts } from '../../../../cli/service/output/rollouts.js';
 import { deployRequestOf, type StackPlan } from '../../../../compose/convert/plan.js';
@@ -11,7 +11,7 @@ import { factsOf } from '../../../../model/reasons/reasons.js';
 import { quoteShellWord } from '../../../../model/shell-words.js';
 import type { ProjectMount } from '../../../../model/types.js';
 import { printSteps } from './follow.js';
-import { leavesOutcomeOpen, stackEndpoint } from './send.js';
+import { stackEndpoint } from './send.js';
 
 const poll_ms = 300;
 /** Time for a manager to reboot. */

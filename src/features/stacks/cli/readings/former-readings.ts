@@ -23,7 +23,7 @@ export function withRepeatableInput(context: CommandContext): CommandContext {
   }
   return Object.create(context, {
     input: { get: () => Readable.from(replay()) },
-    readFile: { value: (path: string) => files.get(path) ?? files.set(path, context.readFile(path)).get(path) },
+    readFile: { value: (path: string) => files.getOrInsertComputed(path, () => context.readFile(path)) },
   });
 }
 

@@ -22,13 +22,11 @@ import {
   narrowed,
 } from './bindings.js';
 
-export const newReadingFlag = {
-  ...booleanFlag(
-    'accept-new-reading',
-    'Deploy even if the files now resolve to different volumes, networks or secrets than with docker stack',
-  ),
-  isShoalOnly: true,
-};
+export const newReadingFlag = booleanFlag(
+  'accept-new-reading',
+  'Deploy even if the files now resolve to different volumes, networks or secrets than with docker stack',
+  { isShoalOnly: true },
+);
 
 interface Difference {
   what: string;
