@@ -1,6 +1,6 @@
 import { memoized } from '../model/collections.js';
 import { reservedGPUs } from '../model/service/container-options/gpus.js';
-import { isIngressPort } from '../model/service/published-ports.js';
+import { isIngressPort, publishedPortKey } from '../model/service/published-ports.js';
 import type { PortConfig, TaskSpec } from '../model/types.js';
 
 /** The resources that a task takes from its node until it has ended. */
@@ -10,7 +10,7 @@ export interface Demand {
   generic: readonly GenericDemand[];
   /** Taken from the nodes that announce GPUs; undefined: it needs none. */
   gpus?: number;
-  /** Ports bound on the node itself, as `hostPortKey` writes them. */
+  /** Ports bound on the node itself, as `publishedPortKey` writes them. */
   hostPorts: readonly string[];
 }
 
@@ -39,7 +39,7 @@ function readDemand(spec: TaskSpec): Demand {
     nanoCPUs: reserved?.NanoCPUs ?? 0,
     memory_bytes: reserved?.MemoryBytes ?? 0,
     generic: reserved?.GenericResources.length ? genericDemands(spec) : none,
-    hostPorts: ports.length === 0 ? none : ports.filter(bindsOnHost).map(hostPortKey),
+    hostPorts: ports.length === 0 ? none : ports.filter(bindsOnHost).map(publishedPortKey),
   };
 }
 
@@ -55,8 +55,4 @@ function genericDemands(spec: TaskSpec): GenericDemand[] {
 
 function bindsOnHost(port: PortConfig): boolean {
   return !isIngressPort(port) && port.PublishedPort > 0;
-}
-
-function hostPortKey(port: PortConfig): string {
-  return `${port.Protocol || 'tcp'}/${port.PublishedPort}`;
 }

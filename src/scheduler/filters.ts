@@ -90,7 +90,7 @@ export function capacityFilters(spec: TaskSpec): PlacementFilter[] {
 const ready: PlacementFilter = {
   isStatic: true,
   passes: (candidate) => candidate.isSchedulable,
-  text: (nodes) => (nodes === 1 ? '1 node not available for new tasks' : `${nodes} nodes not available for new tasks`),
+  text: (nodes) => `${nodesOf(nodes)} not available for new tasks`,
   reasons: (nodes) => [reason('node-unavailable', {}, nodes)],
 };
 

@@ -14,12 +14,8 @@ export class GenericResourcePool {
   constructor(resources: readonly GenericResource[]) {
     for (const { NamedResourceSpec: named } of resources) {
       if (!named) continue;
-      if (!this.#known.has(named.Kind)) {
-        this.#known.set(named.Kind, new Map());
-        this.#named.set(named.Kind, new Set());
-      }
-      this.#known.get(named.Kind)?.set(named.Value, 1);
-      this.#named.get(named.Kind)?.add(named.Value);
+      this.#known.getOrInsertComputed(named.Kind, () => new Map()).set(named.Value, 1);
+      this.#named.getOrInsertComputed(named.Kind, () => new Set()).add(named.Value);
     }
     this.add(resources.filter(({ NamedResourceSpec }) => !NamedResourceSpec));
   }

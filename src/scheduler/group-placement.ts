@@ -124,8 +124,7 @@ export class GroupPlacement implements GroupState {
     const limit = this.#group.spec.Placement?.MaxReplicas ?? 0;
     const requirements = staticRequirementsKey(this.#group.spec, this.#nodePool);
     const key = JSON.stringify([requirements, this.#demand, limit, alone, this.#group.exclusions ?? []]);
-    const common = known.get(key) ?? this.#explain(undefined);
-    known.set(key, common);
+    const common = known.getOrInsertComputed(key, () => this.#explain(undefined));
     for (const request of this.#unplaced) {
       const isFree = this.#onlyNodes(request) === undefined;
       placement.unplaced.set(request.id, isFree ? common : this.#explainRequest(request));

@@ -62,15 +62,10 @@ export class NodeClasses {
   of(spec: TaskSpec, exclusions: readonly NodeExclusion[] = []): NodeClass {
     const excluded = exclusions.flatMap(({ nodeIDs }) => [...nodeIDs]);
     const key = staticRequirementsKey(spec, this.#nodePool) + excluded.join();
-    let found = this.#classes.get(key);
-    if (found === undefined) {
-      found = new NodeClass(this.#nodePool, [
-        ...placementFilters(spec, this.#nodePool),
-        ...exclusionFilters(exclusions),
-      ]);
-      this.#classes.set(key, found);
-    }
-    return found;
+    return this.#classes.getOrInsertComputed(key, () => {
+      const filters = [...placementFilters(spec, this.#nodePool), ...exclusionFilters(exclusions)];
+      return new NodeClass(this.#nodePool, filters);
+    });
   }
 }
 

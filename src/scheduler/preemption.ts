@@ -45,8 +45,7 @@ export class Preemption {
   ): { chosen: Candidate; generic: GenericResource[]; displaces: Task[] } | undefined {
     let best: Offer | undefined;
     for (const candidate of candidates) {
-      if (!this.#offers.has(candidate)) this.#offers.set(candidate, this.#offerOf(candidate));
-      const offer = this.#offers.get(candidate);
+      const offer = this.#offers.getOrInsertComputed(candidate, () => this.#offerOf(candidate));
       if (offer !== undefined && (best === undefined || this.#compare(offer, best) < 0)) best = offer;
     }
     if (best === undefined) return undefined;

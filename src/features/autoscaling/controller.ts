@@ -1,4 +1,5 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
+import { transactionsOf } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import type { LoadExtra, LoadSource, ServiceLoad } from '../../manager/usage/service-load.js';
 import { isAutoscaled } from '../../model/service/autoscaling.js';
@@ -53,7 +54,7 @@ export class AutoscalingController implements Controller {
       ({ Spec, ScaleStatus }) => `${Spec?.Name}=${replicasOf(Spec)} (${ScaleStatus?.State})`,
     );
     return {
-      transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }],
+      transactions: transactionsOf('reconcile', now, Operations),
       outcome: { message: 'autoscaling updated services', details: { services } },
       wakeAt,
     };

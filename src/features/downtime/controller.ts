@@ -1,4 +1,5 @@
 import type { Controller, FeatureController } from '../../manager/controllers/controller.js';
+import { transactionsOf } from '../../manager/controllers/controller.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { downtimeStateOf } from '../../manager/status/downtime-state.js';
 import { judgeService } from '../../manager/status/judge-service.js';
@@ -33,7 +34,7 @@ const downtimeController: Controller = {
     const Operations = [...stacks.values()]
       .flatMap((services) => advanceStack(view, services, now))
       .map((service) => updateIfUnchanged('Service', asBackgroundWrite(service, Time)));
-    return { transactions: Operations.length > 0 ? [{ Origin: 'reconcile', Time, Operations }] : [] };
+    return { transactions: transactionsOf('reconcile', now, Operations) };
   },
 };
 

@@ -1,4 +1,5 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
+import { transactionsOf } from '../../manager/controllers/controller.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { updatedService } from '../../manager/services/write-service.js';
@@ -61,7 +62,7 @@ class ImageUpdateController implements Controller {
     Operations.push(...recordImageUpdates(view, updated, random));
     if (Operations.length === 0) return { transactions: [], wakeAt: earliestOf(times) };
     return {
-      transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }],
+      transactions: transactionsOf('reconcile', now, Operations),
       ...(services.length > 0 && { outcome: { message: 'updating services to newer images', details: { services } } }),
       wakeAt: now,
     };

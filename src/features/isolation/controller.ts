@@ -1,5 +1,6 @@
 import { claimsVersionID, reservation_days } from '../../manager/access/claims.js';
 import type { FeatureController } from '../../manager/controllers/controller.js';
+import { transactionsOf } from '../../manager/controllers/controller.js';
 import { earliestOf } from '../../manager/reconcile/plan/plan.js';
 import type { OperationInit, Reservation } from '../../model/types.js';
 
@@ -23,9 +24,8 @@ export const createReservationController: FeatureController = () => ({
     const Operations = all
       .filter((one) => !kept.has(one))
       .map(({ ID }): OperationInit => ({ Action: 'remove', Kind: 'Reservation', ID }));
-    const Time = new Date(now).toISOString();
     return {
-      transactions: Operations.length > 0 ? [{ Origin: 'reconcile', Time, Operations }] : [],
+      transactions: transactionsOf('reconcile', now, Operations),
       wakeAt: earliestOf(Array.from(kept, expiryOf)),
     };
   },

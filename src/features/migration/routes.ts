@@ -5,10 +5,13 @@ import type { Route } from '../../api/http/router.js';
 import { isDryRun } from '../../api/objects/dry-run.js';
 import { removeUnusedVersions } from '../../api/objects/file-versions.js';
 import { propose } from '../../api/objects/propose.js';
+import { resolveReference } from '../../api/objects/resolve-reference.js';
 import { createBackup } from '../../manager/backup/create-backup.js';
+import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { complete } from '../../model/encoding/codec.js';
 import { fromJSON, toJSON } from '../../model/encoding/message-json.js';
 import { codeOf, ShoalError } from '../../model/errors.js';
+import { isFinal } from '../../model/task/task-states.js';
 import type { ImportRequest } from '../../model/types.js';
 import { checkOneOf } from '../../model/validate/check.js';
 import type { View } from '../../store/view.js';
@@ -18,7 +21,6 @@ import { directoriesOf, importNodeLabels, importVolumes } from './staging/import
 import { importService } from './staging/import-services.js';
 import { type OnDifference, StagedCluster } from './staging/staged-cluster.js';
 import { UsedAddresses } from './staging/used-addresses.js';
-import { stopReplacedTask } from './stop-replaced-task.js';
 import { sendSurvey } from './survey.js';
 
 export const migrationRoutes: readonly Route[] = [
@@ -86,4 +88,17 @@ function stageImport(
   for (const node of request.Nodes) importNodeLabels(staged, node);
   importVolumes(staged, [...request.Volumes, ...directoriesOf(staged, request.BindMounts)]);
   return staged;
+}
+
+/** Drains and stops a task without waiting for its successor. One that has none stays: its slot, and with it its volumes, would be given up. */
+async function stopReplacedTask(api: Api, context: RequestContext): Promise<void> {
+  const manager = requireManager(api);
+  const view = await manager.read();
+  const task = resolveReference(view, 'Task', context.params.id!);
+  const hasSuccessor = [...view.tasksOfService(task.ServiceID)].some(
+    ({ ReplacesTaskID, DesiredState }) => ReplacesTaskID === task.ID && !isFinal(DesiredState),
+  );
+  const Stopped = hasSuccessor && task.DesiredState === 'running';
+  if (Stopped) await propose(api, manager, [updateIfUnchanged('Task', { ...task, DesiredState: 'shutdown' })]);
+  sendJSON(context, 200, { Stopped });
 }

@@ -97,12 +97,7 @@ export function movingTasks(view: View): Task[] {
 
 /** Services whose namespaces others share: all would have to move at once. */
 function sharedServices(view: View): ReadonlySet<string> {
-  const names = new Set<string>();
-  for (const { Spec } of view.list('Service')) {
-    const name = namespaceService(Spec?.Labels ?? {});
-    if (name !== undefined) names.add(name);
-  }
-  return names;
+  return new Set([...view.list('Service')].flatMap(({ Spec }) => namespaceService(Spec?.Labels ?? {}) ?? []));
 }
 
 /** Whether the service's tasks can be replaced elsewhere without anything being lost or interrupted. */

@@ -1,7 +1,7 @@
 import { type LabelRow, labelRow } from '../../model/labels/label-row.js';
 import { oneOf } from '../../model/labels/label-values.js';
 
-const row = (description: Pick<LabelRow, 'help' | 'flag' | 'default'> & { on?: 'cluster' }) =>
+const row = (description: Pick<LabelRow, 'help' | 'flag'> & { on?: 'cluster' }) =>
   labelRow('shoal.rebalance', oneOf('on', 'off'), {
     default: 'on',
     guide: 'placement.md#rebalance-tasks-after-adding-a-node',
@@ -13,7 +13,6 @@ export const rebalancingLabels = {
   cluster: row({
     on: 'cluster',
     flag: 'rebalance',
-    default: 'on',
     help: 'Rebalance tasks onto nodes that join or return ("on", "off")',
   }),
 };

@@ -1,16 +1,19 @@
 import type { Controller, ControllerPlan, FeatureController } from '../../manager/controllers/controller.js';
 import { RunningSteps } from '../../manager/controllers/running-steps.js';
+import { nextImageFallback } from '../../manager/images/decide-pin.js';
 import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
 import { updateIfUnchanged } from '../../manager/replicated-store/optimistic-updates.js';
 import { reason } from '../../model/reasons/reasons.js';
 import { asBackgroundWrite } from '../../model/service/background-writes.js';
 import { isCronjob, isCronjobTool, timezoneOfTool } from '../../model/service/cronjob.js';
 import { isStopped } from '../../model/service/downtime.js';
+import { isMovableName } from '../../model/service/image-name.js';
+import { describePin, imageNameOf } from '../../model/service/image-pin.js';
 import { type ServiceSchedule, scheduleOf } from '../../model/service/schedule.js';
+import { runsCurrentImage } from '../../model/service/schedule-labels.js';
 import type { OperationInit, Reason, ScheduledRunState, Service } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { createLeaderLookups, type LeaderLookups } from '../image-updates/lookups/leader-lookups.js';
-import { withImageOfRun } from './run-image.js';
 import {
   awaitsUpdate,
   newScheduleStatus,
@@ -18,7 +21,7 @@ import {
   runs_max,
   withFailingRunsEnded,
   withNextRun,
-  withoutRun,
+  withRun,
 } from './runs.js';
 
 declare module '../../model/reasons/codes.js' {
@@ -116,8 +119,10 @@ function planService(
   const plannedAt = schedule.times.latest(decided, now);
   if (plannedAt === undefined) return schedule.times.next(Math.max(decided, now));
   const tasks = [...view.tasksOfService(service.ID)];
-  const leaveOut = (State: ScheduledRunState, Message: string, why: Reason) =>
-    withoutRun(service, tasks, now, plannedAt, { State, Message, Reasons: [why] });
+  const leaveOut = (State: ScheduledRunState, Message: string, why: Reason): Service => ({
+    ...service,
+    ScheduleStatus: withRun(service, tasks, now, plannedAt, { State, Message, Reasons: [why] }),
+  });
   if (now - plannedAt > schedule.deadline_ms)
     return leaveOut('missed', 'the cluster could not start it within its deadline', reason('run-late', {}));
   if (awaitsUpdate(service, tasks))
@@ -135,4 +140,18 @@ function planService(
   const pinned = withImageOfRun(view, cleared, now, lookups);
   if (pinned === undefined) return now + RunningSteps.poll_ms;
   return withNextRun(view, pinned, now, { plannedAt, replicas: schedule.replicas });
+}
+
+/** The service with the image for the run that is due. Undefined while that is being looked up. */
+function withImageOfRun(view: View, service: Service, now: number, lookups?: LeaderLookups): Service | undefined {
+  const [spec, template] = [service.Spec!, service.Spec!.TaskTemplate!];
+  if (!lookups || !runsCurrentImage(spec.Labels) || !isMovableName(imageNameOf(spec))) return service;
+  const decision = lookups.poll(view, service, now);
+  if (decision === undefined) return undefined;
+  const isSame = describePin(decision.pin) === describePin(template.ImagePin);
+  return {
+    ...service,
+    Spec: isSame ? spec : { ...spec, TaskTemplate: { ...template, ImagePin: decision.pin } },
+    ImageFallback: nextImageFallback(service, decision),
+  };
 }

@@ -6,6 +6,7 @@ import {
 } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate, withRestart } from '../../manager/reconcile/updates/own-changes.js';
 import { complete } from '../../model/encoding/codec.js';
+import { iterationStatus } from '../../model/service/job-iterations.js';
 import { scheduleOf } from '../../model/service/schedule.js';
 import { isJob, totalCompletions } from '../../model/service/service-mode.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
@@ -47,10 +48,8 @@ export function withNextRun(view: View, service: Service, now: number, run: NewR
   const Completions = job ? totalCompletions(job) : 0;
   const started = { StartedAt: rfc3339(now), State: 'running' as const, Iteration, Completions };
   const status = withRun(service, tasks, now, run.plannedAt, started);
-  if (isJobMode) {
-    const JobStatus = { JobIteration: { Index: Iteration }, LastExecution: rfc3339(now) };
-    return { ...service, JobStatus, ScheduleStatus: { ...status, Iteration } };
-  }
+  if (isJobMode)
+    return { ...service, JobStatus: iterationStatus(Iteration, now), ScheduleStatus: { ...status, Iteration } };
   // What swarm-cronjob does: the service gets its replicas, and all tasks are replaced.
   // An update stays paused for as long as its version fails.
   const fails = (task: Task) => task.SpecVersion === service.SpecVersion && hasTaskFailed(task);
@@ -90,18 +89,8 @@ export function withFailingRunsEnded(service: Service, tasks: readonly Task[], n
   return { ...service, ScheduleStatus: { ...status, Runs } };
 }
 
-/** The service with a run left out that was due at `plannedAt`. */
-export function withoutRun(
-  service: Service,
-  tasks: Iterable<Task>,
-  now: number,
-  plannedAt: number,
-  run: Pick<ScheduledRun, 'State' | 'Message' | 'Reasons'>,
-): Service {
-  return { ...service, ScheduleStatus: withRun(service, tasks, now, plannedAt, run) };
-}
-
-function withRun(
+/** The service's status with one more run, which may be one that was left out. */
+export function withRun(
   service: Service,
   tasks: Iterable<Task>,
   now: number,

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { AcmeSteps } from '../../model/certificates/acme-steps.js';
 import type { Random } from '../../model/random.js';
-import type { TransactionInit } from '../../model/types.js';
+import type { OperationInit, TransactionInit } from '../../model/types.js';
 import type { AskWeb, RegistryWay } from '../../model/web-request.js';
 import type { Member, RaftStatus } from '../../raft/node.js';
 import type { Change, View } from '../../store/view.js';
@@ -78,6 +78,11 @@ export interface ControllerPlan {
   notes?: readonly OperatorNote[];
   /** The services that the plan is for; undefined: all, or none. */
   services?: ReadonlySet<string> | undefined;
+}
+
+/** The operations as one transaction, or none if there are no operations. `now`: milliseconds since 1970. */
+export function transactionsOf(Origin: string, now: number, Operations: OperationInit[]): TransactionInit[] {
+  return Operations.length === 0 ? [] : [{ Origin, Time: new Date(now).toISOString(), Operations }];
 }
 
 /** A change of which managers take part in Raft, or of which one leads. */

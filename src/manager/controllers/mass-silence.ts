@@ -2,6 +2,7 @@ import { nextMassSilence } from '../../model/node/mass-silence.js';
 import type { Node } from '../../model/types.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { Controller } from './controller.js';
+import { transactionsOf } from './controller.js';
 
 /** Records when most nodes have gone silent, and when they are back. They return one by one, so the nodes alone do not tell for long. */
 export const massSilenceController: Controller = {
@@ -16,9 +17,8 @@ export const massSilenceController: Controller = {
     const cluster = view.cluster();
     const MassSilence = cluster && nextMassSilence(cluster, view.list('Node'), now);
     if (!cluster || !MassSilence || MassSilence === cluster.MassSilence) return { transactions: [] };
-    const Operations = [updateIfUnchanged('Cluster', { ...cluster, MassSilence })];
     return {
-      transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations }],
+      transactions: transactionsOf('reconcile', now, [updateIfUnchanged('Cluster', { ...cluster, MassSilence })]),
       outcome: {
         message: MassSilence.ReturnedAt ? 'most nodes are reachable again' : 'most other nodes went silent at once',
         details: { since: MassSilence.Since },

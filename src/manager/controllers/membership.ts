@@ -4,6 +4,7 @@ import type { View } from '../../store/view.js';
 import { isReachable, keepsQuorumWithout } from '../membership/quorum.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { Controller, ControllerPlan } from './controller.js';
+import { transactionsOf } from './controller.js';
 
 const reachabilityCheck_ms = 1_000; // it changes with time alone
 
@@ -83,7 +84,5 @@ function isExpectedMember(view: View, member: Member): boolean {
 /** The node is no longer a member. Its Raft id is never used again. */
 function releaseRaftID(node: Node, now: number): MembershipStep {
   const operation = updateIfUnchanged('Node', { ...node, RaftID: 0, ManagerStatus: null });
-  return {
-    transactions: [{ Origin: 'membership', Time: new Date(now).toISOString(), Operations: [operation] }],
-  };
+  return { transactions: transactionsOf('membership', now, [operation]) };
 }

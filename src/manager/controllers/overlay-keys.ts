@@ -4,6 +4,7 @@ import type { DataPathKey } from '../../model/types.js';
 import type { View } from '../../store/view.js';
 import { updateIfUnchanged } from '../replicated-store/optimistic-updates.js';
 import type { Controller } from './controller.js';
+import { transactionsOf } from './controller.js';
 
 /** As in Docker. */
 export const keyRotation_ms = 12 * 3_600_000;
@@ -22,10 +23,9 @@ export const overlayKeysController: Controller = {
     if (cluster === undefined) return { transactions: [] };
     const DataPathKeys = nextKeys(view, now, random);
     if (DataPathKeys === undefined) return { transactions: [], wakeAt: nextRotationAt(view, now) };
-    const Operations = [updateIfUnchanged('Cluster', { ...cluster, DataPathKeys })];
     const generations = DataPathKeys.map(({ Generation }) => Generation);
     return {
-      transactions: [{ Origin: 'networks', Time: new Date(now).toISOString(), Operations }],
+      transactions: transactionsOf('networks', now, [updateIfUnchanged('Cluster', { ...cluster, DataPathKeys })]),
       outcome: { message: 'overlay encryption keys rotated', details: { generations } },
     };
   },
@@ -34,7 +34,7 @@ export const overlayKeysController: Controller = {
 /** The keys that the cluster needs from `now` (milliseconds since 1970) on; undefined if they need not change. */
 export function nextKeys(view: View, now: number, random: Random): DataPathKey[] | undefined {
   const keys = view.cluster()?.DataPathKeys ?? [];
-  if (!hasEncryptedNetwork(view)) return keys.length > 0 ? [] : undefined;
+  if (![...view.list('Network')].some(isEncrypted)) return keys.length > 0 ? [] : undefined;
   const newest = keys.at(-1);
   if (newest === undefined) return [newKey(1, now, random), newKey(2, now, random)];
   if (now < rotationTime(newest, now)) return undefined;
@@ -51,11 +51,6 @@ export function nextRotationAt(view: View, now: number): number | undefined {
 function rotationTime({ CreatedAt }: DataPathKey, now: number): number {
   const created = Date.parse(CreatedAt);
   return Math.abs(created - now) < keyRotation_ms ? created + keyRotation_ms : now;
-}
-
-function hasEncryptedNetwork(view: View): boolean {
-  for (const network of view.list('Network')) if (isEncrypted(network)) return true;
-  return false;
 }
 
 function newKey(Generation: number, now: number, random: Random): DataPathKey {

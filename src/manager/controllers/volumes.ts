@@ -3,6 +3,7 @@ import type { Change, View } from '../../store/view.js';
 import { followRejoinedNodes } from '../volumes/rejoined-nodes.js';
 import { removeVolume } from '../volumes/volume-operations.js';
 import type { Controller, ControllerPlan } from './controller.js';
+import { transactionsOf } from './controller.js';
 
 /** How long it is remembered where the volumes of a removed service are, and that one is missing: it may be deployed again. */
 const keep_ms = 90 * 24 * 3_600_000;
@@ -16,11 +17,7 @@ export const volumesController: Controller = {
   plan(view, now): ControllerPlan {
     const moves = followRejoinedNodes(view);
     const { operations, wakeAt } = moves.length > 0 ? { operations: moves, wakeAt: now } : forget(view, now);
-    if (operations.length === 0) return { transactions: [], wakeAt };
-    return {
-      transactions: [{ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations: operations }],
-      wakeAt,
-    };
+    return { transactions: transactionsOf('reconcile', now, operations), wakeAt };
   },
 };
 

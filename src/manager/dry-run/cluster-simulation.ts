@@ -2,8 +2,10 @@ import { yieldToEventLoop } from '../../model/async/yield-to-event-loop.js';
 import { complete } from '../../model/encoding/codec.js';
 import { featureLevelOf } from '../../model/feature-level.js';
 import type { Random } from '../../model/random.js';
+import { hasReason } from '../../model/reasons/reasons.js';
 import { isFinal, stateOrder } from '../../model/task/task-states.js';
 import type { OperationInit, Service, Task, TaskState, UpdateConfig } from '../../model/types.js';
+import { hostMountsOf } from '../../model/volume/host-mounts.js';
 import { RejectionError } from '../../store/rejection.js';
 import { Store } from '../../store/store.js';
 import { encodeTransaction } from '../../store/transaction-codec.js';
@@ -11,7 +13,8 @@ import type { Commit, View } from '../../store/view.js';
 import type { Controller } from '../controllers/controller.js';
 import { createControllers } from '../controllers/leader-controllers.js';
 import { ControllerSchedule } from '../controllers/schedule.js';
-import { unknownPathReports } from './host-path-reports.js';
+import { kindsOf } from '../volumes/host-directories.js';
+import { storePaths } from '../volumes/path-reports.js';
 
 // An update of thousands of tasks, one at a time, is simulated step by step only so far: every step scans all of them.
 const steps_max = 60;
@@ -239,4 +242,19 @@ export function applyOperations(store: Store, operations: readonly OperationInit
   const transaction = { Operations: [...operations], Origin: origin, Time: new Date(now).toISOString() };
   const verdict = store.apply(store.index + 1, encodeTransaction(transaction, featureLevelOf(store.cluster())));
   if (!verdict.ok) throw new RejectionError(verdict);
+}
+
+/**
+ * The reports of new host paths that the tasks wait for. A dry run asks no node, so each says that the content is unknown. A path that some node has
+ * reported is left out: a file there would count as present on the others.
+ */
+export function unknownPathReports(view: View, tasks: readonly Task[]): OperationInit[] {
+  const waiting = tasks.filter(({ Status }) => hasReason(Status, 'host-paths-awaited'));
+  const mounted = new Set(waiting.flatMap(({ Spec }) => hostMountsOf(Spec).map(({ path }) => path)));
+  const paths = [...mounted].filter((path) => [...kindsOf(view, path)].every((kind) => kind === undefined));
+  if (paths.length === 0) return [];
+  const unknown = paths.map((Path) => ({ Path, Kind: 'unknown' as const }));
+  return [...view.list('Node')]
+    .filter((node) => node.Status?.State === 'ready')
+    .map((node) => storePaths(view, node, [...(view.get('NodePaths', node.ID)?.Paths ?? []), ...unknown]));
 }

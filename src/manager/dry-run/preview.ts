@@ -1,6 +1,7 @@
 import type { Random } from '../../model/random.js';
 import { slotKey } from '../../model/task/task-names.js';
 import { isDesiredUp } from '../../model/task/task-states.js';
+import { compareCodeUnits } from '../../model/text.js';
 import type { Node, OperationInit, Preview, PreviewNode, PreviewTask, Service, Task } from '../../model/types.js';
 import { Store } from '../../store/store.js';
 import type { View } from '../../store/view.js';
@@ -46,7 +47,7 @@ export function previewsByService(before: View, simulation: ClusterSimulation, s
   const idsByName = new Map<string, string[]>();
   for (const id of simulation.plannedServices) {
     const name = (simulation.store.get('Service', id) ?? before.get('Service', id))?.Spec?.Name;
-    if (name !== undefined) idsByName.set(name, [...(idsByName.get(name) ?? []), id]);
+    if (name !== undefined) idsByName.getOrInsert(name, []).push(id);
   }
   const { batchedFromStep, truncated } = simulation;
   const previews = [...idsByName].map(([name, ids]): [string, Preview] => {
@@ -174,9 +175,7 @@ export function previewNodesOf(tasks: readonly PreviewTask[]): PreviewNode[] {
   const nodes = new Map<string, PreviewNode>();
   const count = (id: string | undefined, name: string | undefined, what: 'Kept' | 'Stopped' | 'Started') => {
     if (!id) return;
-    const node = nodes.get(id) ?? { NodeID: id, Node: name ?? '', Kept: 0, Stopped: 0, Started: 0 };
-    node[what]++;
-    nodes.set(id, node);
+    nodes.getOrInsert(id, { NodeID: id, Node: name ?? '', Kept: 0, Stopped: 0, Started: 0 })[what]++;
   };
   for (const { Action, FromNodeID, FromNode, ToNodeID, ToNode } of tasks) {
     if (Action === 'keep') count(ToNodeID, ToNode, 'Kept');
@@ -185,7 +184,5 @@ export function previewNodesOf(tasks: readonly PreviewTask[]): PreviewNode[] {
       count(ToNodeID, ToNode, 'Started');
     }
   }
-  return [...nodes.values()].sort((a, b) =>
-    a.Node < b.Node ? -1 : a.Node > b.Node ? 1 : a.NodeID < b.NodeID ? -1 : 1,
-  );
+  return [...nodes.values()].sort((a, b) => compareCodeUnits(a.Node, b.Node) || compareCodeUnits(a.NodeID, b.NodeID));
 }

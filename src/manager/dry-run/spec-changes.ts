@@ -12,12 +12,8 @@ export function specChanges<N extends MessageName>(
   after: MessageTypes[N] | null,
 ): PreviewChange[] {
   const changes: PreviewChange[] = [];
-  collectChanges(
-    '',
-    before === null ? undefined : toJSON(name, before),
-    after === null ? undefined : toJSON(name, after),
-    changes,
-  );
+  const toFields = (spec: MessageTypes[N] | null) => (spec === null ? undefined : toJSON(name, spec));
+  collectChanges('', toFields(before), toFields(after), changes);
   return changes;
 }
 

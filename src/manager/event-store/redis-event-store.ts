@@ -92,7 +92,8 @@ export class RedisEventStore implements EventStore {
       const found = (await this.redis.xrange(this.key, '-', '+')) as [id: string, fields: string[]][];
       return found.flatMap(([id, fields]) => {
         const [index = 0, at = 0] = id.split('-').map(Number);
-        return parse(fields[1]).map((event) => ({ index, at, event }));
+        const event = tryParseJSON(fields[1]);
+        return isClusterEvent(event) ? { index, at, event } : []; // others may write to the stream too
       });
     } catch {
       return [];
@@ -161,8 +162,3 @@ export class RedisEventStore implements EventStore {
 }
 
 const idOf = ({ index, at }: Entry) => `${index}-${at}`;
-
-/** Ignores entries of the stream that no manager wrote. */
-function parse(text: string | undefined): ClusterEvent[] {
-  return [tryParseJSON(text)].filter(isClusterEvent);
-}

@@ -117,11 +117,8 @@ export class ImageDirectory {
     const now_ms = this.options.clock.monotonic();
     for (const [name, { began_ms }] of this.searches)
       if (now_ms - began_ms > shareSearch_ms) this.searches.delete(name);
-    const known = this.searches.get(image);
-    if (known !== undefined) return known.found;
-    const found = this.options.offers.search(image);
-    this.searches.set(image, { found, began_ms: now_ms });
-    return found;
+    const begin = () => ({ found: this.options.offers.search(image), began_ms: now_ms });
+    return this.searches.getOrInsertComputed(image, begin).found;
   }
 }
 

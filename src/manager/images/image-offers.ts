@@ -102,18 +102,15 @@ export class ImageOffers implements NodeImageNames {
   /** Searches for one image share the questions that are not sent yet, so no answer is older than the search. */
   async search(image: string): Promise<Search> {
     const nodes = await this.nodesToAsk(image);
-    const queue = this.queues.get(image) ?? { limiter: new Limiter(concurrentOffers_max), unsent: new Map() };
-    this.queues.set(image, queue);
-    const ask = (node: Node): Promise<Answer> => {
-      if (queue.unsent.has(node.ID)) return queue.unsent.get(node.ID);
-      const answer = queue.limiter.run(async () => {
-        await undefined; // the limiter may start it at once, and it is not in `unsent` yet
-        queue.unsent.delete(node.ID);
-        return this.offer(node, { Image: image });
-      });
-      queue.unsent.set(node.ID, answer);
-      return answer;
-    };
+    const queue = this.queues.getOrInsert(image, { limiter: new Limiter(concurrentOffers_max), unsent: new Map() });
+    const ask = (node: Node): Promise<Answer> =>
+      queue.unsent.getOrInsertComputed(node.ID, () =>
+        queue.limiter.run(async () => {
+          await undefined; // the limiter may start it at once, and it is not in `unsent` yet
+          queue.unsent.delete(node.ID);
+          return this.offer(node, { Image: image });
+        }),
+      );
     const holders: Holder[] = [];
     const silent: string[] = [];
     const offers = await Promise.all(nodes.map(ask));

@@ -20,10 +20,6 @@ const historyLimit = 5; // as in Docker
 /** Enough for a passing fault, and few enough that the task history has all tasks of the run. */
 const scheduledRestarts_default = 3;
 
-function milliseconds(nanoseconds: number): number {
-  return nanoseconds / 1e6;
-}
-
 /** A run of a scheduled job must come to an end, or later ones would be left out for ever: its attempts are limited, and never expire. */
 export function restartPolicyOf({ Spec, Release }: Pick<Service, 'Spec' | 'Release'>): RestartPolicy {
   const policy = taskRestartPolicy(Spec?.TaskTemplate);
@@ -42,8 +38,8 @@ export function updatePolicyOf(service: Service): UpdatePolicy {
   const otherwise = rollsBack ? 'rollback' : 'pause'; // nobody is there to end a pause
   return {
     parallelism: parallelismOf(config),
-    delay_ms: milliseconds(config?.Delay ?? 0),
-    monitor_ms: config?.Monitor ? milliseconds(config.Monitor) : defaultMonitor_ms(service),
+    delay_ms: (config?.Delay ?? 0) / 1e6,
+    monitor_ms: config?.Monitor ? config.Monitor / 1e6 : defaultMonitor_ms(service),
     failureAction:
       config?.FailureAction === 'continue' || config?.FailureAction === 'rollback' ? config.FailureAction : otherwise,
     maxFailureRatio: config?.MaxFailureRatio ?? 0,

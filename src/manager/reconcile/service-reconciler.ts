@@ -254,7 +254,7 @@ export class ServiceReconciler {
 
 /** The spec that a new task of the service gets. */
 export function taskTemplateOf(service: Service, defaultLogDriver: TaskSpec['LogDriver']): TaskSpec {
-  const template = service.Spec?.TaskTemplate ?? emptyTaskSpec;
+  const template = service.Spec?.TaskTemplate ?? complete('TaskSpec', {});
   return {
     ...template,
     Networks: [...networkAttachmentsOf(service.Spec)],
@@ -262,18 +262,3 @@ export function taskTemplateOf(service: Service, defaultLogDriver: TaskSpec['Log
     EndpointPorts: service.Endpoint?.Ports ?? [],
   };
 }
-
-const emptyTaskSpec: TaskSpec = {
-  PluginSpec: null,
-  ContainerSpec: null,
-  NetworkAttachmentSpec: null,
-  Resources: null,
-  RestartPolicy: null,
-  Placement: null,
-  Networks: [],
-  LogDriver: null,
-  ForceUpdate: 0,
-  Runtime: '',
-  EndpointPorts: [],
-  ImagePin: null,
-};

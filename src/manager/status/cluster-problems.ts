@@ -1,9 +1,10 @@
 import { shoalVersionOf } from '../../model/feature-level.js';
 import { diskTroubleOf, isLowOnDisk } from '../../model/node/disks.js';
 import { abbreviatedList, nodeDisplayName, nodeReference, nodeReferenceByID } from '../../model/node/node-names.js';
+import { flappingOf } from '../../model/node/probation.js';
 import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js';
 import type { Problem } from '../../model/status/report.js';
-import type { Node } from '../../model/types.js';
+import type { Cluster, Node } from '../../model/types.js';
 import { countOf } from '../../model/wording.js';
 import type { View } from '../../store/view.js';
 import { certificateProblem, rootProblem, tokenProblem } from './expiry-problems.js';
@@ -194,4 +195,22 @@ function versionProblem(nodes: readonly Node[]): Problem | undefined {
     Remedy: 'Finish the upgrade: new features become available when all nodes support them.',
     Facts: { versions: versions.join(',') },
   });
+}
+
+/** Of a node that is ready, and that new tasks avoid. */
+export function flappingProblems(node: Node, now_ms: number, cluster?: Cluster): Problem[] {
+  const flapping = flappingOf(node, now_ms);
+  if (flapping === undefined) return [];
+  const period_s = (cluster?.Spec?.Dispatcher?.HeartbeatPeriod ?? 0) / 1e9;
+  return [
+    newProblem('node-flaps', node.ID, {
+      Severity: 'warning',
+      Message: `${nodeDisplayName(node)} goes down repeatedly`,
+      Details: flapping.text,
+      Remedy:
+        "Check the node's network, load and Docker Engine. If the machine stalls occasionally, increase the heartbeat period:",
+      Command: `shoal swarm update --dispatcher-heartbeat ${Math.max(5, Math.ceil(2 * period_s))}s`,
+      Facts: { ...factsOfNode(node), ...flapping.reasons[0]!.Facts },
+    }),
+  ];
 }

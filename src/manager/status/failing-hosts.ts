@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FailingHost, Node } from '../../model/types.js';
-import { type Change, type View, wholeView } from '../../store/view.js';
+import { type Change, memoizedByState, type View, wholeView } from '../../store/view.js';
 
 /** The hosts whose requests mostly get a 5xx response at the node's proxy. */
 export function failingHostsOf(node: Node | undefined): readonly FailingHost[] {
@@ -9,14 +9,11 @@ export function failingHostsOf(node: Node | undefined): readonly FailingHost[] {
 
 export const failingHostsIn = (view: View): FailingHost[] => [...wholeView(view).list('Node')].flatMap(failingHostsOf);
 
-const lastFound = new WeakMap<View, { index: number; serviceIDs: ReadonlySet<string> }>();
+const failingServiceIDs = memoizedByState((view) => new Set(failingHostsIn(view).map(({ ServiceID }) => ServiceID)));
 
 /** Asked for each service of a list, so the nodes are read once for each state. */
 export function hasFailingHost(visible: View, serviceID: string): boolean {
-  const view = wholeView(visible);
-  if (lastFound.get(view)?.index !== view.index)
-    lastFound.set(view, { index: view.index, serviceIDs: new Set(failingHostsIn(view).map((one) => one.ServiceID)) });
-  return lastFound.get(view)!.serviceIDs.has(serviceID);
+  return failingServiceIDs(wholeView(visible)).has(serviceID);
 }
 
 /** The services whose requests have begun or ceased to fail with this change of a node. */

@@ -1,21 +1,22 @@
 import * as features from '../../features/status.js';
-import { factsOf } from '../../model/reasons/reasons.js';
+import { factsOf, hasReason } from '../../model/reasons/reasons.js';
 import { isNeverRestarted, isReleaseJob } from '../../model/service/release-jobs.js';
 import { isJob } from '../../model/service/service-mode.js';
 import type { Problem, ServiceHealth } from '../../model/status/report.js';
 import { measureRollout, type Rollout } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
+import { lastLinesOf } from '../../model/task/task-output.js';
 import { isFinal } from '../../model/task/task-states.js';
-import type { Service } from '../../model/types.js';
+import type { Service, Task } from '../../model/types.js';
 import { isUpdating } from '../reconcile/policy.js';
 import { adviceByReason } from './advice.js';
 import { type FeatureStatus, type JudgedService, type Judgement, serviceProblem } from './judgement.js';
 import { findOutage } from './outages.js';
-import { retriedStepProblem } from './retried-steps.js';
 import { closedPortWarning, rolloutProblems } from './rollout-problems.js';
 import {
   isNodeUp,
   isTaskWanted,
+  recentFailure_ms,
   runsOnLiveNode,
   ServiceSlots,
   type SlotHistory,
@@ -24,7 +25,6 @@ import {
 import { findShortages } from './shortages.js';
 import { healthCheckNotices, overdueProblem, stalledUpdateProblem, tasksLackingNodes } from './slow-starts.js';
 import { explainFailure, failureRemedy, withTaskEvidence } from './task-failures.js';
-import { taskWarningProblem } from './task-warnings.js';
 import { pausedUpdateProblem, reportUpdate, rolledBackProblem } from './update-report.js';
 
 export const featureStatuses: readonly FeatureStatus[] = Object.values(features);
@@ -212,4 +212,41 @@ function failureProblem(slots: ServiceSlots, { Name, Shortages: [worst] }: Servi
       Facts: { task: last.ID },
     }),
   });
+}
+
+/** A recent failure that has not failed its task, such as that of a pre-stop hook. It may quote the hook's output, so it is an excerpt. */
+function taskWarningProblem(slots: ServiceSlots): Problem | undefined {
+  const task = slots.tasks.findLast((one) => one.Status?.Warning && slots.isWithin(stateTimeOf(one), recentFailure_ms));
+  if (task === undefined) return undefined;
+  const problem = serviceProblem('task-warning', slots.service, {
+    Severity: 'warning',
+    Message: `${slots.nameOf(task)} on ${slots.nodeName(task.NodeID)} continued after a failed step`,
+    Remedy: 'This is shown for 15 minutes. To see the warnings of all tasks:',
+    Command: `shoal service ps --no-trunc ${task.ServiceName}`,
+  });
+  return { ...problem, Excerpts: [{ Title: 'Warning', Lines: lastLinesOf(task.Status?.Warning ?? '') }] };
+}
+
+/** Tasks with a step that keeps failing. They may hold up an update of a service that is up. */
+function retriedStepProblem(slots: ServiceSlots, isUp: boolean): Problem | undefined {
+  const { view, service } = slots;
+  const [task, ...others] = slots.tasks.filter(
+    ({ Status, NodeID }) =>
+      Status?.Err && hasReason(Status, 'step-retried') && !isFinal(Status.State) && isNodeUp(view, NodeID),
+  );
+  if (task === undefined) return undefined;
+  const [name, node] = [service.Spec?.Name, slots.nodeName(task.NodeID)];
+  const problem = serviceProblem('tasks-retrying', service, {
+    Severity: isUp ? 'warning' : 'error',
+    Message: `${slots.nameOf(task)} on ${node} ${task.Status?.Err}`,
+    Details: others.length > 0 ? `${others.length + 1} tasks of ${name} are stuck.` : '',
+    Remedy: `The node keeps retrying. Fix the cause on ${node}. To see the errors of all tasks:`,
+    Command: `shoal service ps --no-trunc ${name}`,
+    Facts: { node, nodeID: task.NodeID },
+  });
+  // The flag would also give up the data that other tasks wait for.
+  const awaitsData = (one: Task) => isTaskWanted(one) && (one.NodeID === '' || hasReason(one.Status, 'volume-empty'));
+  if (!hasReason(task.Status, 'volume-unchecked') || slots.tasks.some(awaitsData)) return problem;
+  const Remedy = 'If you have verified that the data is there, start without the check:';
+  return { ...problem, Alternatives: [{ Remedy, Command: `shoal service update --start-empty ${name}` }] };
 }

@@ -56,12 +56,7 @@ export class ServiceSlots implements JudgedService {
     this.tasks = (isSkippedJob(service) ? [] : [...view.tasksOfService(service.ID)]).filter(
       (task) => isOfIteration(task, iteration) && task.DesiredState !== 'remove',
     );
-    const slots = new Map<string, [Task, ...Task[]]>();
-    for (const task of this.tasks) {
-      const slot = slots.get(this.keyOf(task));
-      if (slot) slot.push(task);
-      else slots.set(this.keyOf(task), [task]);
-    }
+    const slots = Map.groupBy(this.tasks, (task) => this.keyOf(task)) as Map<string, [Task, ...Task[]]>;
     const inOrder = (a: Task, b: Task) => Number(isTaskWanted(b)) - Number(isTaskWanted(a)) || (isOlder(a, b) ? 1 : -1);
     this.all = Array.from(slots.values(), (slot) => slot.sort(inOrder)).sort(
       ([a], [b]) => a.Slot - b.Slot || (this.keyOf(a) < this.keyOf(b) ? -1 : 1),

@@ -6,6 +6,7 @@ import { hasTaskFailed } from '../../model/status/rollout.js';
 import { isRestarting } from '../../model/task/local-restarts.js';
 import { isSpared } from '../../model/task/spared-tasks.js';
 import { countOf } from '../../model/wording.js';
+import { isPaused } from '../reconcile/policy.js';
 import { adviceByCode, adviceFor, stepWords } from './advice.js';
 import { isNodeUp, isTaskWanted, type ServiceSlots, type SlotHistory } from './service-slots.js';
 import { failsHealthCheck } from './slow-starts.js';
@@ -23,21 +24,14 @@ export function findShortages(slots: ServiceSlots, lacking: readonly SlotHistory
     const cause = explainSlot(slots, slot);
     if (cause === undefined) continue;
     unexplained--;
-    const same = found.get(cause.Message) ?? { cause, names: [] };
-    found.set(cause.Message, same);
-    same.names.push(slots.nameOf(slot[0]));
+    found.getOrInsert(cause.Message, { cause, names: [] }).names.push(slots.nameOf(slot[0]));
   }
   const shortages = Array.from(found.values(), ({ cause, names }) => ({ ...cause, Tasks: abbreviatedList(names) }));
   const { Spec, UpdateStatus } = slots.service;
   if (unexplained > 0 && !isJob(Spec?.Mode)) {
-    const isPaused = UpdateStatus?.State === 'paused' || UpdateStatus?.State === 'rollback_paused';
-    const Message = isPaused ? 'not started, because the update is paused' : 'not created yet';
-    shortages.push({
-      State: isPaused ? 'waiting' : 'starting',
-      Tasks: countOf(unexplained, 'task'),
-      Message,
-      Remedy: '',
-    });
+    const waits = isPaused(UpdateStatus);
+    const Message = waits ? 'not started, because the update is paused' : 'not created yet';
+    shortages.push({ State: waits ? 'waiting' : 'starting', Tasks: countOf(unexplained, 'task'), Message, Remedy: '' });
   }
   shortages.sort((a, b) => worstStates.indexOf(a.State) - worstStates.indexOf(b.State));
   return shortages.map((shortage, at) => {

@@ -6,9 +6,8 @@ import { type ClusterSummary, type Problem, type StatusReport, worstFirst } from
 import type { Cluster, Node, Service, Task } from '../../model/types.js';
 import type { Change, View } from '../../store/view.js';
 import { withHostPaths } from '../volumes/shown-text.js';
-import { findClusterProblems, type ManagerFacts } from './cluster-problems.js';
+import { findClusterProblems, flappingProblems, type ManagerFacts } from './cluster-problems.js';
 import { servicesOfChangedHosts } from './failing-hosts.js';
-import { flappingProblems } from './flapping-nodes.js';
 import { featureStatuses, judgeService } from './judge-service.js';
 import type { Judgement } from './judgement.js';
 import { limitationProblems } from './limited-nodes.js';

@@ -2,6 +2,7 @@ import { factsOf, hasReason, reasonCodeOf } from '../../model/reasons/reasons.js
 import type { Problem, UpdateReport } from '../../model/status/report.js';
 import { hasTaskFailed } from '../../model/status/rollout.js';
 import { asShownInProgress } from '../../model/task/readiness.js';
+import { capital } from '../../model/text.js';
 import type { Service, Task, UpdateStatus } from '../../model/types.js';
 import { adviceByReason, causeOf, stepWords } from './advice.js';
 import { serviceProblem } from './judgement.js';
@@ -27,7 +28,7 @@ export function reportUpdate(slots: ServiceSlots): UpdateReport | undefined {
     State,
     StartedAt,
     IsByUser: hasReason(update, 'by-user'),
-    Message: saysMore && Message !== '' ? `${Message.charAt(0).toUpperCase()}${Message.slice(1)}.` : '',
+    Message: saysMore && Message !== '' ? `${capital(Message)}.` : '',
     Culprit: task && {
       TaskID: task.ID,
       State: task.Status?.State ?? '',

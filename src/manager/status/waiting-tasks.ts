@@ -14,8 +14,7 @@ export function waitingProblems(view: View, judgements: readonly Judgement[]): P
   for (const { health, waiting, outage } of judgements) {
     for (const task of waiting) {
       const reason = fitsNoAbsentNode(view, task) ? 'constraint' : (reasonCodeOf(task.Status) ?? 'unknown');
-      const group = groups.get(reason) ?? { count: 0, services: new Map(), isOutage: false };
-      groups.set(reason, group);
+      const group = groups.getOrInsertComputed(reason, () => ({ count: 0, services: new Map(), isOutage: false }));
       group.count++;
       group.isOutage ||= outage !== undefined;
       group.services.set(health.Name, task);

@@ -5,14 +5,15 @@ import { codeOf, messageOf, ShoalError } from '../../model/errors.js';
 import { nodeDisplayName } from '../../model/node/node-names.js';
 import type { Runtime } from '../../model/runtime.js';
 import { stackLabel } from '../../model/service/stack-label.js';
-import type { BlobBatch, BlobRequest, MissingBlobs, Node, UploadsHandlers } from '../../model/types.js';
+import { isFinal } from '../../model/task/task-states.js';
+import type { BlobBatch, BlobRequest, MissingBlobs, Node, ServiceSpec, UploadsHandlers } from '../../model/types.js';
+import { hasOwnPlace, uploadDigestsOf } from '../../model/volume/project-mounts.js';
 import { blobDigest } from '../../model/volume/upload-format.js';
 import { callOnce, unaryHandler } from '../../security/grpc-calls.js';
 import type { IdentityOf } from '../../security/identity.js';
 import type { Commit, View } from '../../store/view.js';
 import { blobBatch_count } from './blob-packs.js';
 import type { UploadStore } from './upload-store.js';
-import { usedUploads } from './used-uploads.js';
 
 interface UploadsManager {
   view: View;
@@ -212,3 +213,22 @@ const lostUploads = (stack: string) =>
     'not-found',
     `no reachable manager has the uploaded files of stack ${stack}; deploy them again from the project`,
   );
+
+/** The digests of uploads by stack. `current`: of services and unfinished tasks. `all`: then those that a rollback may need, the newest first. */
+export function usedUploads(view: View, which: 'current' | 'all'): Map<string, Set<string>> {
+  const used = new Map<string, Set<string>>();
+  const add = (spec: Pick<ServiceSpec, 'Labels' | 'TaskTemplate'> | null | undefined) => {
+    const stack = spec?.Labels[stackLabel] ?? '';
+    for (const digest of uploadDigestsOf(spec?.TaskTemplate))
+      if (hasOwnPlace(stack)) used.getOrInsertComputed(stack, () => new Set()).add(digest);
+  };
+  if (view.count('StackProject') === 0) return used;
+  for (const { Spec } of view.list('Service')) add(Spec);
+  for (const { ServiceLabels, Spec, Status } of view.list('Task'))
+    if (!isFinal(Status?.State ?? '')) add({ Labels: ServiceLabels, TaskTemplate: Spec });
+  if (which === 'current') return used;
+  for (const { PreviousSpec, Release } of view.list('Service')) [PreviousSpec, Release?.FormerSpec].forEach(add);
+  for (const { Content } of [...view.list('Deployment')].reverse())
+    for (const { Spec } of Content?.Services ?? []) add(Spec);
+  return used;
+}

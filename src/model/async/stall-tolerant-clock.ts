@@ -55,8 +55,7 @@ export class StallTolerantClock implements Clock {
 
   private callWithTick(tick: number, call: () => void): () => void {
     const entry = () => call(); // the same function may be waiting twice
-    const calls = this.calls.get(tick) ?? new Set();
-    this.calls.set(tick, calls.add(entry));
+    const calls = this.calls.getOrInsertComputed(tick, () => new Set()).add(entry);
     return () => calls.delete(entry);
   }
 

@@ -39,27 +39,22 @@ export function describeCanaryRequests(status: ApiType<Omit<CanaryStatus, 'Stabl
 }
 
 /** What the running update of a service waits for; undefined if that is not its canaries. */
-export function canaryProgress({
-  CanaryStatus: status,
-  UpdateStatus,
-  Spec,
-}: Service | ApiType<Service>): { Message: string; AwaitsUser?: true } | undefined {
+export function canaryProgress(service: Service): { Message: string; AwaitsUser?: true } | undefined {
+  const { CanaryStatus: status, UpdateStatus, Spec } = service;
   if (!status || UpdateStatus?.State !== 'updating' || Spec?.Mode?.Replicated?.Replicas === 0) return undefined;
   const counts = describeCanaryRequests(status);
   switch (status.State) {
     case 'starting':
       return { Message: 'canaries are starting' };
     case 'observing':
-      return {
-        Message: `canaries get ${status.Share ?? 0}% of new traffic; ${status.Message || counts}`,
-      };
+      return { Message: `canaries get ${status.Share}% of new traffic; ${status.Message || counts}` };
     case 'passed':
       return {
         Message: `canaries have passed (${counts}); to continue: shoal service promote ${Spec?.Name}`,
         AwaitsUser: true,
       };
     case 'failed':
-      return { Message: status.Message ?? '' };
+      return { Message: status.Message };
     default:
       return undefined;
   }

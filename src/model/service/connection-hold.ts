@@ -24,7 +24,6 @@ export const holdLabels = {
     ...shared,
     on: 'cluster',
     help: "How long to hold requests and new connections while a service's last running task is replaced",
-    flag: 'connection-hold',
     default: '2m',
   }),
 };

@@ -6,25 +6,25 @@ import { checkObjectName } from './names.js';
 const descriptionLength_max = 500;
 
 /** Throws `invalid-argument`. `now_ms`: milliseconds since 1970. */
-export function validateAccessTokenSpec(spec: AccessTokenSpec, now_ms: number, where = 'Spec'): void {
-  checkObjectName(`${where}.Name`, spec.Name);
-  checkOneOf(`${where}.Role`, spec.Role, accessRoles);
+export function validateAccessTokenSpec(spec: AccessTokenSpec, now_ms: number): void {
+  checkObjectName('Spec.Name', spec.Name);
+  checkOneOf('Spec.Role', spec.Role, accessRoles);
   if (spec.Stack !== '' && !/^[\w.*?-]{1,128}$/.test(spec.Stack)) {
-    fail(`${where}.Stack`, `${quotedValue(spec.Stack)} is not a valid stack name or pattern (* and ? are wildcards)`);
+    fail('Spec.Stack', `${quotedValue(spec.Stack)} is not a valid stack name or pattern (* and ? are wildcards)`);
   }
   if (spec.Stack !== '' && spec.Role === 'admin') {
-    fail(`${where}.Stack`, 'the role admin always applies to the whole cluster; use the role operate or view');
+    fail('Spec.Stack', 'the role admin always applies to the whole cluster; use the role operate or view');
   }
   if (spec.AllowsBuilds && (spec.Role !== 'operate' || spec.Stack === '')) {
-    fail(`${where}.AllowsBuilds`, "needs the role operate and a stack; use --stack '*' for all stacks");
+    fail('Spec.AllowsBuilds', "needs the role operate and a stack; use --stack '*' for all stacks");
   }
   if (spec.ExpiresAt !== '') {
     const expires_ms = /^\d{4}-\d\d-\d\dT/.test(spec.ExpiresAt) ? Date.parse(spec.ExpiresAt) : Number.NaN;
-    if (Number.isNaN(expires_ms)) fail(`${where}.ExpiresAt`, `${quotedValue(spec.ExpiresAt)} is not an RFC 3339 time`);
-    if (expires_ms <= now_ms) fail(`${where}.ExpiresAt`, `${quotedValue(spec.ExpiresAt)} is in the past`);
+    if (Number.isNaN(expires_ms)) fail('Spec.ExpiresAt', `${quotedValue(spec.ExpiresAt)} is not an RFC 3339 time`);
+    if (expires_ms <= now_ms) fail('Spec.ExpiresAt', `${quotedValue(spec.ExpiresAt)} is in the past`);
   }
-  checkNoControlCharacters(`${where}.Description`, spec.Description);
+  checkNoControlCharacters('Spec.Description', spec.Description);
   if (spec.Description.length > descriptionLength_max) {
-    fail(`${where}.Description`, `at most ${descriptionLength_max} characters`);
+    fail('Spec.Description', `at most ${descriptionLength_max} characters`);
   }
 }

@@ -7,21 +7,21 @@ const secretLimit_bytes = 500 * 1024;
 const configLimit_bytes = 1000 * 1024;
 
 /** Throws `invalid-argument` with Docker's message, or `not-supported`. */
-export function validateSecretSpec(spec: SecretSpec, where = 'Spec'): void {
-  checkObjectName(`${where}.Name`, spec.Name);
-  checkObjectLabels(where, spec.Labels);
-  checkTemplating(`${where}.Templating`, spec.Templating);
+export function validateSecretSpec(spec: SecretSpec): void {
+  checkObjectName('Spec.Name', spec.Name);
+  checkObjectLabels('Spec', spec.Labels);
+  checkTemplating('Spec.Templating', spec.Templating);
   if (spec.Driver) {
-    fail(`${where}.Driver`, 'secret drivers are not supported; set Data instead', 'not-supported');
+    fail('Spec.Driver', 'secret drivers are not supported; set Data instead', 'not-supported');
   }
-  checkData(`${where}.Data`, 'secret', spec.Data, secretLimit_bytes);
+  checkData('Spec.Data', 'secret', spec.Data, secretLimit_bytes);
 }
 
-export function validateConfigSpec(spec: ConfigSpec, where = 'Spec'): void {
-  checkObjectName(`${where}.Name`, spec.Name);
-  checkObjectLabels(where, spec.Labels);
-  checkTemplating(`${where}.Templating`, spec.Templating);
-  checkData(`${where}.Data`, 'config', spec.Data, configLimit_bytes);
+export function validateConfigSpec(spec: ConfigSpec): void {
+  checkObjectName('Spec.Name', spec.Name);
+  checkObjectLabels('Spec', spec.Labels);
+  checkTemplating('Spec.Templating', spec.Templating);
+  checkData('Spec.Data', 'config', spec.Data, configLimit_bytes);
 }
 
 function checkTemplating(where: string, driver: Driver | null): void {

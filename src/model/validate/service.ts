@@ -19,13 +19,13 @@ import { checkNetworkAttachments, checkTaskTemplate } from './task.js';
 const specLimit_bytes = 1024 * 1024;
 
 /** Throws `invalid-argument` or `not-supported`, with the path of the first field that is wrong. */
-export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
-  checkServiceName(`${where}.Name`, spec.Name);
-  checkObjectLabels(where, spec.Labels);
-  if (!spec.TaskTemplate) failWith('mismatched Runtime and *Spec fields', `${where}.TaskTemplate.ContainerSpec`);
-  checkTaskTemplate(`${where}.TaskTemplate`, spec.TaskTemplate);
-  checkNetworkAttachments(`${where}.Networks`, spec.Networks);
-  if (spec.Mode) checkMode(`${where}.Mode`, spec.Mode);
+export function validateServiceSpec(spec: ServiceSpec): void {
+  checkServiceName('Spec.Name', spec.Name);
+  checkObjectLabels('Spec', spec.Labels);
+  if (!spec.TaskTemplate) failWith('mismatched Runtime and *Spec fields', 'Spec.TaskTemplate.ContainerSpec');
+  checkTaskTemplate('Spec.TaskTemplate', spec.TaskTemplate);
+  checkNetworkAttachments('Spec.Networks', spec.Networks);
+  if (spec.Mode) checkMode('Spec.Mode', spec.Mode);
   const hasJobMode = isJob(spec.Mode);
   for (const [field, actions] of [
     ['UpdateConfig', ['', 'pause', 'continue', 'rollback']],
@@ -34,23 +34,20 @@ export function validateServiceSpec(spec: ServiceSpec, where = 'Spec'): void {
     const config = spec[field];
     if (!config) continue;
     if (hasJobMode) {
-      failWith(
-        `Jobs may not have ${field === 'UpdateConfig' ? 'an update' : 'a rollback'} config`,
-        `${where}.${field}`,
-      );
+      failWith(`Jobs may not have ${field === 'UpdateConfig' ? 'an update' : 'a rollback'} config`, `Spec.${field}`);
     }
-    checkUpdateConfig(`${where}.${field}`, config, actions);
+    checkUpdateConfig(`Spec.${field}`, config, actions);
   }
   if (hasJobMode && spec.TaskTemplate.RestartPolicy?.Condition === 'any') {
     fail(
-      `${where}.TaskTemplate.RestartPolicy.Condition`,
+      'Spec.TaskTemplate.RestartPolicy.Condition',
       'a job runs to completion; "any" is not allowed, expected one of none, on-failure',
     );
   }
-  if (spec.EndpointSpec) checkEndpoint(`${where}.EndpointSpec`, spec.EndpointSpec);
-  validateServiceLabels(where, spec);
+  if (spec.EndpointSpec) checkEndpoint('Spec.EndpointSpec', spec.EndpointSpec);
+  validateServiceLabels('Spec', spec);
   const size = encode('ServiceSpec', spec).length;
-  if (size > specLimit_bytes) fail(where, `${size} bytes are above the limit of ${specLimit_bytes} bytes per service`);
+  if (size > specLimit_bytes) fail('Spec', `${size} bytes are above the limit of ${specLimit_bytes} bytes per service`);
 }
 
 function checkMode(where: string, mode: ServiceMode): void {

@@ -6,25 +6,25 @@ import { checkObjectLabels } from './names.js';
 const nanosecondsAnHour = 3600 * 1e9;
 
 /** Throws `invalid-argument` that names the field. */
-export function validateSwarmSpec(spec: SwarmSpec, where = 'Spec'): void {
-  if (spec.Name !== '' && spec.Name !== 'default') failWith('swarm spec must be named "default"', `${where}.Name`);
-  checkObjectLabels(where, spec.Labels);
-  validateLabels(where, 'cluster', spec.Labels);
+export function validateSwarmSpec(spec: SwarmSpec): void {
+  if (spec.Name !== '' && spec.Name !== 'default') failWith('swarm spec must be named "default"', 'Spec.Name');
+  checkObjectLabels('Spec', spec.Labels);
+  validateLabels('Spec', 'cluster', spec.Labels);
   const history = spec.Orchestration?.TaskHistoryRetentionLimit;
-  if (history !== undefined) checkNotNegative(`${where}.Orchestration.TaskHistoryRetentionLimit`, history);
+  if (history !== undefined) checkNotNegative('Spec.Orchestration.TaskHistoryRetentionLimit', history);
   if ((spec.Dispatcher?.HeartbeatPeriod ?? 0) < 0) {
-    failWith('heartbeat time period cannot be a negative duration', `${where}.Dispatcher.HeartbeatPeriod`);
+    failWith('heartbeat time period cannot be a negative duration', 'Spec.Dispatcher.HeartbeatPeriod');
   }
   const { ElectionTick: election = 0, HeartbeatTick: heartbeat = 0 } = spec.Raft ?? {};
-  checkNotNegative(`${where}.Raft.ElectionTick`, election);
-  checkNotNegative(`${where}.Raft.HeartbeatTick`, heartbeat);
+  checkNotNegative('Spec.Raft.ElectionTick', election);
+  checkNotNegative('Spec.Raft.HeartbeatTick', heartbeat);
   if (election > 0 && heartbeat > 0 && election <= heartbeat) {
-    fail(`${where}.Raft.ElectionTick`, `${election} must be above HeartbeatTick (${heartbeat})`);
+    fail('Spec.Raft.ElectionTick', `${election} must be above HeartbeatTick (${heartbeat})`);
   }
-  if (spec.CAConfig) checkCA(`${where}.CAConfig`, spec.CAConfig);
+  if (spec.CAConfig) checkCA('Spec.CAConfig', spec.CAConfig);
   if (spec.TaskDefaults?.LogDriver) {
-    checkNoControlCharacters(`${where}.TaskDefaults.LogDriver.Name`, spec.TaskDefaults.LogDriver.Name);
-    checkLabels(`${where}.TaskDefaults.LogDriver.Options`, spec.TaskDefaults.LogDriver.Options);
+    checkNoControlCharacters('Spec.TaskDefaults.LogDriver.Name', spec.TaskDefaults.LogDriver.Name);
+    checkLabels('Spec.TaskDefaults.LogDriver.Options', spec.TaskDefaults.LogDriver.Options);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { Controller, ControllerInputs, ControllerPlan } from '../../../manager/controllers/controller.js';
+import { transactionsOf } from '../../../manager/controllers/controller.js';
 import { RunningSteps } from '../../../manager/controllers/running-steps.js';
 import { earliestOf } from '../../../manager/reconcile/plan/plan.js';
 import { followsImage } from '../../../model/service/image-following.js';
@@ -81,11 +82,7 @@ class ImageCheckController implements Controller {
     for (const id of this.#memories.keys()) if (!this.#needs.has(id)) this.#memories.delete(id);
     if (this.#steps.areRunning) wakeTimes.push(now + RunningSteps.poll_ms);
     const Operations = operations.slice(0, operations_max);
-    const Time = new Date(now).toISOString();
-    return {
-      transactions: Operations.length > 0 ? [{ Origin: 'reconcile', Time, Operations }] : [],
-      wakeAt: earliestOf(wakeTimes),
-    };
+    return { transactions: transactionsOf('reconcile', now, Operations), wakeAt: earliestOf(wakeTimes) };
   }
 
   #changeOf(

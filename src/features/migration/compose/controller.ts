@@ -1,4 +1,5 @@
 import type { FeatureController } from '../../../manager/controllers/controller.js';
+import { transactionsOf } from '../../../manager/controllers/controller.js';
 import { isTakingOver } from '../../../manager/reconcile/placement/compose-takeover.js';
 import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { judgeSpec, type SpecOutcome } from '../../../manager/status/spec-outcome.js';
@@ -24,9 +25,7 @@ export const createTakeoverController: FeatureController = ({ monotonic_ms }) =>
     concerns: ({ kind }) => kind === 'ComposeTakeover',
     plan(view, now) {
       const open = [...view.list('ComposeTakeover')].filter(isTakingOver);
-      const transactions = open
-        .map((one) => ({ Origin: 'reconcile', Time: new Date(now).toISOString(), Operations: advance(view, one, now) }))
-        .filter(({ Operations }) => Operations.length > 0);
+      const transactions = open.flatMap((one) => transactionsOf('reconcile', now, advance(view, one, now)));
       return { transactions, wakeAt: open.length > 0 ? now + check_ms : undefined };
     },
   };

@@ -37,12 +37,6 @@ export function locateBindMounts(service: Service, tasks: readonly Task[], names
   const hasHostPath = mounts.some(
     ({ Type, VolumeOptions }) => Type === 'bind' || VolumeOptions?.DriverConfig?.Options?.device,
   );
-  return hasHostPath
-    ? locateReplicas(
-        service,
-        mounts.map(({ Source = '' }) => Source),
-        tasks,
-        names,
-      )
-    : [];
+  const sources = mounts.map(({ Source = '' }) => Source);
+  return hasHostPath ? locateReplicas(service, sources, tasks, names) : [];
 }

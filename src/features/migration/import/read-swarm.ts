@@ -52,20 +52,19 @@ interface Info {
 /** Reads the Swarm whose manager `client` is connected to. Changes nothing there. Throws `CliError` with what to do. */
 export async function readSwarm(client: Client): Promise<DockerSwarm> {
   const member = await readSwarmMember(client, { mustManage: true });
-  const get = <T>(path: string) => getFrom<T>(client, path, member.apiVersion);
-  const services = (await get<Service[] | null>('/services')) ?? [];
-  const [networks, secrets, configs, nodes, tasks] = [
-    (await get<DockerNetwork[] | null>('/networks')) ?? [],
-    (await get<Secret[] | null>('/secrets')) ?? [],
-    (await get<Config[] | null>('/configs')) ?? [],
-    (await get<Node[] | null>('/nodes')) ?? [],
-    (await get<Task[] | null>('/tasks')) ?? [],
-  ];
+  const list = <T>(path: string) => listFrom<T>(client, path, member);
+  const services = await list<Service>('/services');
+  const networks = await list<DockerNetwork>('/networks');
+  const secrets = await list<Secret>('/secrets');
+  const configs = await list<Config>('/configs');
+  const nodes = await list<Node>('/nodes');
+  const tasks = await list<Task>('/tasks');
   // The list leaves out the Swarm's entries for `host` and `bridge`, which services refer to.
   const listed = new Set(networks.map(({ Id }) => Id));
   const targets = services.flatMap(({ Spec }) => [...(Spec?.TaskTemplate?.Networks ?? []), ...(Spec?.Networks ?? [])]);
   for (const target of new Set(targets.map(({ Target = '' }) => Target))) {
-    if (!listed.has(target)) networks.push(await get<DockerNetwork>(`/networks/${encodeURIComponent(target)}`));
+    if (!listed.has(target))
+      networks.push(await getFrom(client, `/networks/${encodeURIComponent(target)}`, member.apiVersion));
   }
   return { ...member, nodes, networks, secrets, configs, services, tasks };
 }
@@ -75,7 +74,7 @@ export async function readSwarm(client: Client): Promise<DockerSwarm> {
  * services use can neither be removed nor get another content.
  */
 export async function refreshSwarm(client: Client, known: DockerSwarm): Promise<DockerSwarm> {
-  const list = async <T>(path: string) => (await getFrom<T[] | null>(client, path, known.apiVersion)) ?? [];
+  const list = <T>(path: string) => listFrom<T>(client, path, known);
   if (versionsOf(await list<Service>('/services')) !== versionsOf(known.services)) return readSwarm(client);
   return { ...known, nodes: await list<Node>('/nodes'), tasks: await list<Task>('/tasks') };
 }
@@ -103,12 +102,12 @@ async function getFrom<T>(client: Client, path: string, version: string): Promis
   }
 }
 
+async function listFrom<T>(client: Client, path: string, { apiVersion }: SwarmMember): Promise<T[]> {
+  return (await getFrom<T[] | null>(client, path, apiVersion)) ?? [];
+}
+
 async function negotiateVersion(client: Client): Promise<string> {
-  const { ApiVersion = '', Components } = await client
-    .get<Version>('/version', { version: '', timeout_ms })
-    .catch((thrown) => {
-      throw explainError(client.host, thrown);
-    });
+  const { ApiVersion = '', Components } = await getFrom<Version>(client, '/version', '');
   if (Components?.some(({ Name }) => Name === 'Shoal')) {
     throw new CliError(
       `${client.host} is the API of a Shoal cluster; specify a manager of a Docker Swarm with --from. ` +

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Api } from '../../../api/http/request-context.js';
 import { newVersion } from '../../../api/objects/file-versions.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -31,15 +32,10 @@ export function importFile(
         staged.apply(newVersion(staged.store, api.random, kind, existing, spec)),
       );
     }
-    if (hasSameEntries(Labels, spec.Labels)) return kept;
+    if (isDeepStrictEqual({ ...Labels }, { ...spec.Labels })) return kept;
     return staged.resolveDifference('its labels differ', () => {
       const changed = complete(kind, { ...existing, Spec: { ...existing.Spec, Labels: spec.Labels } });
       staged.apply([{ Action: 'update', ID: existing.ID, [kind]: changed }]);
     });
   });
-}
-
-function hasSameEntries(a: Readonly<Record<string, string>>, b: Readonly<Record<string, string>>): boolean {
-  const names = Object.keys(a);
-  return names.length === Object.keys(b).length && names.every((name) => a[name] === b[name]);
 }

@@ -1,3 +1,4 @@
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { hostDirectoriesOf } from '../../../manager/volumes/host-directories.js';
 import { volumeLocationID } from '../../../manager/volumes/replica-data.js';
 import { complete } from '../../../model/encoding/codec.js';
@@ -30,14 +31,7 @@ export function importNodeLabels(staged: StagedCluster, { Hostname, Labels }: Im
     if (missing.length === 0) return kept;
     const addLabels = () => {
       const Spec = { ...node.Spec!, Labels: { ...present, ...Labels } };
-      staged.apply([
-        {
-          Action: 'update',
-          ID: node.ID,
-          ExpectedVersion: node.Version?.Index ?? 0,
-          Node: complete('Node', { ...node, Spec }),
-        },
-      ]);
+      staged.apply([updateIfUnchanged('Node', complete('Node', { ...node, Spec }))]);
     };
     const changed = missing.map(([name]) => name).filter((name) => present[name] !== undefined);
     if (changed.length > 0)

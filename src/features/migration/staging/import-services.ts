@@ -3,6 +3,7 @@ import type { Api } from '../../../api/http/request-context.js';
 import { applyNetworkOptions } from '../../../api/services/network-options.js';
 import { resolveSpecReferences } from '../../../api/services/spec-references.js';
 import { withStackDefaults } from '../../../api/services/stack-defaults.js';
+import { updateIfUnchanged } from '../../../manager/replicated-store/optimistic-updates.js';
 import { createdService, updatedService, validateSpecAndTemplates } from '../../../manager/services/write-service.js';
 import { toJSON } from '../../../model/encoding/message-json.js';
 import { ShoalError } from '../../../model/errors.js';
@@ -37,15 +38,8 @@ export function importService(
       return staged.resolveDifference('its specification differs', () => {
         const given = isHeld ? heldBack(spec) : spec;
         const service = updatedService({ view: store, now: api.clock.now(), before: existing, given });
-        staged.apply([
-          {
-            Action: 'update',
-            ID,
-            ExpectedVersion: existing.Version?.Index ?? 0,
-            Service: { ...service, ...ofCronjob, ...(RegistryAuth && { RegistryAuth }) },
-          },
-          ...checks,
-        ]);
+        const updated = { ...service, ...ofCronjob, ...(RegistryAuth && { RegistryAuth }) };
+        staged.apply([updateIfUnchanged('Service', updated), ...checks]);
       });
     }
     const addresses = VirtualIPs.flatMap(({ NetworkID: name, Addr }) => {

@@ -88,18 +88,9 @@ export class ReconcileQueue {
 
   /** Records when the services of a plan are due again. Call it before the plan is committed, so that changes in the meantime are not missed. */
   recordPlan(taken: Set<string> | 'all', plan: Plan): void {
-    if (taken === 'all') {
-      this.#unplaced.clear();
-      this.#awaitingProgress.clear();
-      this.#awaitedServices.clear();
-      this.#wakeTimes.clear();
-    } else {
-      for (const id of taken) {
-        this.#unplaced.delete(id);
-        this.#awaitingProgress.delete(id);
-        this.#awaitedServices.delete(id);
-        this.#wakeTimes.delete(id);
-      }
+    for (const noted of [this.#unplaced, this.#awaitingProgress, this.#awaitedServices, this.#wakeTimes]) {
+      if (taken === 'all') noted.clear();
+      else for (const id of taken) noted.delete(id);
     }
     for (const id of plan.unplaced) this.#unplaced.add(id);
     for (const id of plan.awaitingProgress) this.#awaitingProgress.add(id);

@@ -50,7 +50,7 @@ export class PublishedPorts {
   }
 
   #take(protocol: string, except?: ReadonlySet<string>): number {
-    this.#used ??= portsInUse(this.#view);
+    this.#used ??= new Set([...this.#view.list('Service')].flatMap(ingressPortKeys));
     for (let tried = firstPort; tried <= lastPort; tried++) {
       const port = this.#next;
       this.#next = port === lastPort ? firstPort : port + 1;
@@ -67,12 +67,6 @@ export interface EndpointParts {
   view: View;
   ports: PublishedPorts;
   addresses: IPAllocator;
-}
-
-function portsInUse(view: View): Set<string> {
-  const used = new Set<string>();
-  for (const service of view.list('Service')) for (const port of ingressPortKeys(service)) used.add(port);
-  return used;
 }
 
 /**

@@ -1,7 +1,8 @@
 import { isEncrypted } from '../../../model/network/encrypted-networks.js';
-import { areSameReasons, type Explanation, explained, reason } from '../../../model/reasons/reasons.js';
+import { areSameReasons, type Explanation, explained, hasReason, reason } from '../../../model/reasons/reasons.js';
 import { recoveryLabels } from '../../../model/recovery.js';
 import { namespaceService } from '../../../model/service/container-options/shared-namespaces.js';
+import { imageReferences } from '../../../model/service/image-pin.js';
 import { isBinpacked, priorityOf } from '../../../model/service/placement-labels.js';
 import { isNetworkAttachment } from '../../../model/task/network-attachment.js';
 import { containerName } from '../../../model/task/task-names.js';
@@ -20,19 +21,18 @@ import { mustNotStartEmpty } from '../../volumes/lost-data.js';
 import { exclusivePathsOf, overlapReason } from '../../volumes/overlap.js';
 import type { ReconcileContext } from '../context.js';
 import { allocateAttachments } from '../networking/network-attachments.js';
-import type { NewTask } from '../plan/plan-builder.js';
 import { servesUntilRelease } from '../restarts/previous-release.js';
 import { mustRelocate } from '../restarts/replace-tasks.js';
 import { throttleStandIns } from '../restarts/throttle-stand-ins.js';
 import type { ServiceReconciler } from '../service-reconciler.js';
 import { exclusiveRunHold } from '../slots/one-off.js';
+import type { Slot } from '../slots/slot.js';
 import { nodeBeforeStop } from '../slots/suspension.js';
 import { isTaskEnded } from '../slots/task-state.js';
 import { parseTime } from '../time.js';
 import { canariesAwaitedBy } from '../updates/canary-slots.js';
 import { nodeOfTakeover, takeoverOf } from './compose-takeover.js';
 import { awaitedDependency } from './dependencies.js';
-import { nodeWithImage } from './former-node.js';
 import { displaceTasks, occupantsOf, preemptorOf, withPreemptor } from './priorities.js';
 import { isBeingMoved } from './rebalancing.js';
 import { recentFailures } from './recent-failures.js';
@@ -60,37 +60,34 @@ interface UnplacedTask {
  * its status.
  */
 export function placeTasks(context: ReconcileContext, reconcilers: readonly ServiceReconciler[]): void {
-  const newTasks = new Map<string, NewTask>();
-  for (const newTask of context.plan.newTasks) newTasks.set(newTask.task.ID, newTask);
   const unplacedTasks = new Map<string, UnplacedTask>();
   const groups: Group[] = [];
   const volumes = new VolumePlacement(context);
-  for (const reconciler of reconcilers) groups.push(...groupsOf(reconciler, newTasks, unplacedTasks, volumes));
+  for (const reconciler of reconcilers) groups.push(...groupsOf(reconciler, unplacedTasks, volumes));
   if (groups.length === 0) return;
   const { placed, unplaced, awaitingRoom } = placeGroups(context, groups, volumes);
   const assigned = new Map<string, Task[]>(); // by node
   for (const [id, place] of placed) {
     const unplacedTask = unplacedTasks.get(id)!;
-    const attachments = allocateAttachments(unplacedTask.task, context.view, context.addresses);
+    const { task, reconciler, runningTask } = unplacedTask;
+    const attachments = allocateAttachments(task, context.view, context.addresses);
     if ('why' in attachments) {
-      const { runningTask } = unplacedTask;
       const stopsFirst = runningTask !== undefined && attachments.isResolvedBy(runningTask);
       leavePending(context, unplacedTask, attachments.why, stopsFirst);
       continue;
     }
-    assigned.getOrInsert(place.nodeID, []).push(unplacedTask.task);
+    assigned.getOrInsert(place.nodeID, []).push(task);
     // Set even if the update order is stop-first now: it may change, and both tasks cannot run.
-    const { task, runningTask } = unplacedTask;
     const stopFirstReason =
       runningTask === undefined
         ? ''
         : overlapReason(context.view, { ...task, NodeID: place.nodeID }, runningTask) || (place.stopFirst?.text ?? '');
-    const status = assignedStatus(context, unplacedTask.reconciler.updatePolicy.startFirst ? stopFirstReason : '');
-    const ExpectedVolumes = volumes.expectedVolumes(unplacedTask.reconciler, unplacedTask.task, place.nodeID);
+    const status = assignedStatus(context, reconciler.updatePolicy.startFirst ? stopFirstReason : '');
+    const ExpectedVolumes = volumes.expectedVolumes(reconciler, task, place.nodeID);
     const isRecoverable = (name: string) => mustNotStartEmpty(context.view, context.view.volumeOn(place.nodeID, name));
-    const kept = volumes.keptVolumes(unplacedTask.task, place.nodeID);
+    const kept = volumes.keptVolumes(task, place.nodeID);
     const withData = volumes.volumesWithData(task, place.nodeID, ExpectedVolumes);
-    const paths = volumes.hostPathsOf(unplacedTask.reconciler)?.expectedPaths(task, place.nodeID) ?? [];
+    const paths = volumes.hostPathsOf(reconciler)?.expectedPaths(task, place.nodeID) ?? [];
     // Such a move is given up: see moveTask.
     const movesNowhere = runningTask?.NodeID === place.nodeID && isBeingMoved(runningTask);
     const placement = {
@@ -103,16 +100,16 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
       ...exclusivePathsOf(context.view, task, place.nodeID, kept.length > 0),
       ...(withData.length > 0 && { VolumesWithData: { Volumes: withData } }),
       ...(kept.length > 0 && { KeptVolumes: { Mounts: kept } }),
-      ...((movesNowhere || takeoverOf(unplacedTask.reconciler)) && { DesiredState: 'ready' as const }),
+      ...((movesNowhere || takeoverOf(reconciler)) && { DesiredState: 'ready' as const }),
       ...(stopFirstReason !== '' && { StopFirstReason: stopFirstReason, DesiredState: 'ready' as const }),
       ...(unplacedTask.namespaceTask && { NamespaceContainer: containerName(unplacedTask.namespaceTask) }),
       ...(place.displaces && { AwaitedTaskIDs: place.displaces.map(({ ID }) => ID), DesiredState: 'ready' as const }),
     };
-    if (place.displaces) displaceTasks(unplacedTask.reconciler, place.displaces);
-    if (unplacedTask.isNew) Object.assign(unplacedTask.task, placement, { Status: status });
+    if (place.displaces) displaceTasks(reconciler, place.displaces);
+    if (unplacedTask.isNew) Object.assign(task, placement, { Status: status });
     else {
-      context.plan.changeTask(unplacedTask.task, placement);
-      context.plan.setStatus(unplacedTask.task, status);
+      context.plan.changeTask(task, placement);
+      context.plan.setStatus(task, status);
     }
   }
   for (const [id, found] of unplaced) {
@@ -124,7 +121,7 @@ export function placeTasks(context: ReconcileContext, reconcilers: readonly Serv
     const stopsFirst = runningTask !== undefined && !awaitingRoom.has(id) && mustRelocate(reconciler, runningTask);
     leavePending(context, unplacedTask, withPreemptor(context, task, why), stopsFirst);
   }
-  for (const nodeID of assigned.keys()) checkNode(context, context.view.get('Node', nodeID));
+  for (const nodeID of assigned.keys()) context.plan.checkNode(context.view.get('Node', nodeID)!);
 }
 
 /** Groups that may use a node which is closed to all others have a pool of their own, and take room on that node alone. */
@@ -144,7 +141,6 @@ function placeGroups(context: ReconcileContext, groups: readonly Group[], volume
 /** One group for each spec: new tasks share the service's template, pending ones may have an older spec. */
 function groupsOf(
   reconciler: ServiceReconciler,
-  newTasks: ReadonlyMap<string, NewTask>,
   unplacedTasks: Map<string, UnplacedTask>,
   volumes: VolumePlacement,
 ): Group[] {
@@ -154,7 +150,7 @@ function groupsOf(
   throttleStandIns(reconciler);
   for (const slot of reconciler.slots.values()) {
     for (const task of slot.live) {
-      const newTask = newTasks.get(task.ID);
+      const newTask = reconciler.plan.newTask(task.ID);
       const isPending = task.NodeID === '' && !isFinal(task.Status?.State ?? '') && task.Spec !== null;
       if (newTask === undefined && (!isPending || slot.awaitsAdoption)) continue;
       const { runningTask } = slot;
@@ -188,11 +184,9 @@ function groupsOf(
         }
       }
       unplacedTasks.set(task.ID, unplacedTask);
-      const group = bySpec.get(spec) ?? [];
-      bySpec.set(spec, group);
       const followed =
         runningTask && !task.VolumeChangeID ? nodeOfCompanions(reconciler, slot, runningTask) : undefined;
-      group.push({
+      bySpec.getOrInsert(spec, []).push({
         id: task.ID,
         slot: slot.number,
         targetNodeID: reconciler.isGlobal
@@ -341,6 +335,13 @@ function emptyStatus(context: ReconcileContext): Omit<TaskStatus, 'State'> {
   };
 }
 
-function checkNode(context: ReconcileContext, node: Node | undefined): void {
-  if (node !== undefined) context.plan.checkNode(node.ID, node.Version?.Index ?? 0);
+/** The node on which a task of the slot last had the images of this spec. */
+function nodeWithImage({ ended, stopping, live }: Slot, spec: TaskSpec): string | undefined {
+  const hasImages = (task: Task) =>
+    hadImage(task) && imageReferences(task.Spec).join() === imageReferences(spec).join();
+  return (live.findLast(hasImages) ?? stopping.findLast(hasImages) ?? ended.findLast(hasImages))?.NodeID;
 }
+
+/** On a disk without any space, failed creations push the task that ran out of the history. */
+const hadImage = ({ Status }: Task) =>
+  Boolean(Status?.RunningAt || Status?.ContainerStatus?.ContainerID) || hasReason(Status, 'create-failed');

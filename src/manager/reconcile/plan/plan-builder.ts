@@ -1,6 +1,7 @@
 import { isDesiredUp } from '../../../model/task/task-states.js';
 import type {
   Network,
+  Node,
   OperationInit,
   Reason,
   Service,
@@ -112,8 +113,8 @@ export class PlanBuilder {
     this.#newTasks.set(newTask.task.ID, newTask);
   }
 
-  get newTasks(): Iterable<NewTask> {
-    return this.#newTasks.values();
+  newTask(id: string): NewTask | undefined {
+    return this.#newTasks.get(id);
   }
 
   writeService(before: Service, after: Service): void {
@@ -149,8 +150,8 @@ export class PlanBuilder {
   }
 
   /** The same of a node. */
-  checkNode(id: string, version: number): void {
-    this.#checkedNodes.set(id, version);
+  checkNode({ ID, Version }: Node): void {
+    this.#checkedNodes.set(ID, Version?.Index ?? 0);
   }
 
   wakeAt(serviceID: string, at: number): void {
@@ -182,7 +183,7 @@ export class PlanBuilder {
       volumeLocations: this.#volumeLocations,
       removed: [...this.#removed.values()],
       changes: [...this.#changes.values()],
-      newTasks: Array.from(this.newTasks, ({ task }) => task),
+      newTasks: Array.from(this.#newTasks.values(), ({ task }) => task),
       checkedServices: this.#checkedServices,
       checkedNodes: this.#checkedNodes,
       specBytes: (spec) => this.#specBytes.get(spec) ?? 0,
@@ -200,12 +201,9 @@ export class PlanBuilder {
   }
 
   #changeOf(task: Task): TaskChange {
-    let change = this.#changes.get(task.ID);
-    if (change === undefined) {
+    return this.#changes.getOrInsertComputed(task.ID, () => {
       this.#countBytes(task);
-      change = { task, fields: {} };
-      this.#changes.set(task.ID, change);
-    }
-    return change;
+      return { task, fields: {} };
+    });
   }
 }

@@ -1,5 +1,6 @@
 import { asPlannedWrite } from '../../../model/service/background-writes.js';
 import { serviceSlotKey } from '../../../model/task/task-names.js';
+import { compareCodeUnits } from '../../../model/text.js';
 import type {
   Network,
   OperationInit,
@@ -9,6 +10,7 @@ import type {
   TaskStatus,
   TransactionInit,
 } from '../../../model/types.js';
+import { updateIfUnchanged } from '../../replicated-store/optimistic-updates.js';
 
 // While a manager applies an entry it does nothing else, not even answer Raft heartbeats. This many tasks take about 0.2 s, well below the
 // shortest election timeout of 1 s.
@@ -87,14 +89,12 @@ function divideIntoEntries({ services, removed, changes, newTasks, specBytes }: 
   const slots = new Map<string, SlotChanges>();
   const changedServices = new Set(services.map(({ after }) => after.ID));
   const addToSlot = (task: Task, spec: TaskSpec | null) => {
-    const key = serviceSlotKey(task);
     const changesService = changedServices.has(task.ServiceID);
-    const slot = slots.get(key) ?? { tasks: 0, bytes: 0, specs: [], changesService, nodeID: '' };
+    const slot = slots.getOrInsert(serviceSlotKey(task), { tasks: 0, bytes: 0, specs: [], changesService, nodeID: '' });
     slot.tasks++;
     slot.bytes += taskBytes(task);
     slot.nodeID = task.NodeID || slot.nodeID;
     if (spec !== null) slot.specs.push(spec);
-    slots.set(key, slot);
   };
   for (const task of removed) addToSlot(task, null);
   for (const { task } of changes) addToSlot(task, task.Spec);
@@ -113,7 +113,8 @@ function divideIntoEntries({ services, removed, changes, newTasks, specBytes }: 
   };
   for (const [key, slot] of slots) if (slot.changesService) addToEntry(key, slot);
   const rest = [...slots].filter(([, { changesService }]) => !changesService);
-  for (const [key, slot] of isGroupedByNode(rest, specBytes) ? rest.sort(byNode) : rest) {
+  if (isGroupedByNode(rest, specBytes)) rest.sort(([, a], [, b]) => compareCodeUnits(a.nodeID, b.nodeID));
+  for (const [key, slot] of rest) {
     if (tasks >= operations_max || bytes >= bytes_max) {
       entries.push({ removed: [], changes: [], newTasks: [] });
       specs.clear();
@@ -150,10 +151,6 @@ function isGroupedByNode(slots: readonly [string, SlotChanges][], specBytes: Pla
 
 const repeatedSpecs_bytes_max = bytes_max / 8;
 
-function byNode([, { nodeID: a }]: [string, SlotChanges], [, { nodeID: b }]: [string, SlotChanges]): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
 function versionChecks({ removed, changes, newTasks }: EntryContents, contents: PlanContents): OperationInit[] {
   const checks: OperationInit[] = [];
   const written = new Set(contents.services.map(({ after }) => after.ID));
@@ -176,22 +173,8 @@ function versionChecks({ removed, changes, newTasks }: EntryContents, contents: 
 
 function objectUpdates({ services, networks }: PlanContents, Time: string): OperationInit[] {
   return [
-    ...services.map(
-      ({ before, after }): OperationInit => ({
-        Action: 'update',
-        ID: after.ID,
-        ExpectedVersion: before.Version?.Index ?? 0,
-        Service: asPlannedWrite(before, after, Time),
-      }),
-    ),
-    ...networks.map(
-      (network): OperationInit => ({
-        Action: 'update',
-        ID: network.ID,
-        ExpectedVersion: network.Version?.Index ?? 0,
-        Network: network,
-      }),
-    ),
+    ...services.map(({ before, after }) => updateIfUnchanged('Service', asPlannedWrite(before, after, Time))),
+    ...networks.map((network) => updateIfUnchanged('Network', network)),
   ];
 }
 
@@ -201,10 +184,7 @@ function removeOperation(task: Task): OperationInit {
 
 function changeOperations({ task, fields, status }: TaskChange): OperationInit[] {
   const operations: OperationInit[] = [];
-  if (Object.keys(fields).length > 0) {
-    const ExpectedVersion = task.Version?.Index ?? 0;
-    operations.push({ Action: 'update', ID: task.ID, ExpectedVersion, Task: { ...task, ...fields } });
-  }
+  if (Object.keys(fields).length > 0) operations.push(updateIfUnchanged('Task', { ...task, ...fields }));
   if (status !== undefined) operations.push({ Action: 'observe', ID: task.ID, Task: { ID: task.ID, Status: status } });
   return operations;
 }

@@ -28,9 +28,7 @@ export class SilencedTasks {
 
   silenceOf(task: Task): MassSilence | undefined {
     if (!this.mayBeSilenced(task)) return undefined;
-    const { NodeID } = task;
-    if (!this.#byNode.has(NodeID)) this.#byNode.set(NodeID, this.#silenceOfNode(this.view.get('Node', NodeID)!));
-    return this.#byNode.get(NodeID);
+    return this.#byNode.getOrInsertComputed(task.NodeID, (id) => this.#silenceOfNode(this.view.get('Node', id)!));
   }
 
   /**

@@ -78,13 +78,8 @@ function scaleDownCandidates(slots: readonly Slot[], count: number, emptiesNodes
   const load = new Map<string, number>();
   for (const slot of slots) load.set(nodeOf(slot), (load.get(nodeOf(slot)) ?? 0) + 1);
   for (const running of [false, true]) {
-    const byNode = new Map<string, Slot[]>();
     const group = slots.filter((slot) => slot.live.some(isTaskReady) === running).sort((a, b) => a.number - b.number);
-    for (const slot of group) {
-      const here = byNode.get(nodeOf(slot));
-      if (here === undefined) byNode.set(nodeOf(slot), [slot]);
-      else here.push(slot);
-    }
+    const byNode = Map.groupBy(group, nodeOf);
     while (chosen.length < count && byNode.size > 0) {
       let next = '';
       for (const [nodeID, here] of byNode) {

@@ -49,8 +49,9 @@ export class ExpectedPorts {
   ofNewTask(task: Task, slot: Slot): TaskReadiness | undefined {
     const { service, slots, updatePolicy } = this.reconciler;
     const settings = settingsOf(service);
-    const ports = this.#bySpecVersion.get(task.SpecVersion) ?? (settings.IsOff ? [] : this.#commonPorts(task));
-    this.#bySpecVersion.set(task.SpecVersion, ports);
+    const ports = this.#bySpecVersion.getOrInsertComputed(task.SpecVersion, () =>
+      settings.IsOff ? [] : this.#commonPorts(task),
+    );
     if (ports.length === 0) return hasSettings(task, settings) ? undefined : { ...nothingExpected, ...settings };
     const mayFail = updatePolicy.failureAction !== 'continue' || openCanariesOf(service) !== undefined;
     return {

@@ -1,6 +1,6 @@
 import { type Explanation, explained, hasReason, reason, taskFailure } from '../../../model/reasons/reasons.js';
 import { openCanariesOf } from '../../../model/service/canary-status.js';
-import { isEndingCronjob } from '../../../model/service/cronjob.js';
+import { isCronjob, isEndingCronjob } from '../../../model/service/cronjob.js';
 import { lacksHttpPort } from '../../../model/service/http-backends.js';
 import { firstLocalExit } from '../../../model/task/local-restarts.js';
 import { awaitsPorts, isTaskReady } from '../../../model/task/readiness.js';
@@ -14,7 +14,7 @@ import type { ServiceReconciler } from '../service-reconciler.js';
 import { isEligibleNode } from '../slots/global.js';
 import { countsAsReplica } from '../slots/replicated.js';
 import type { Slot } from '../slots/slot.js';
-import { isTaskPrepared } from '../slots/task-state.js';
+import { isTaskPrepared, isTaskRunning } from '../slots/task-state.js';
 import { isInTheFuture, parseTime } from '../time.js';
 import { canariesAwaitedBy } from './canary-slots.js';
 import { pauseFailedUpdate, stopFailedRelease, stopUpdate, writeUpdateStatus } from './failure-action.js';
@@ -22,9 +22,7 @@ import { awaitsFrontendProbes } from './frontend-probes.js';
 import { explainListenTimeout, hasListenTimedOut, updatesByClosedPort } from './listen-timeout.js';
 import { explainLoss, lostSuccessorOf, mayReturn } from './lost-successors.js';
 import { awaitsRollbackOfBuild } from './migrated-data.js';
-import { mixedImages } from './mixed-images.js';
 import { forceUpdateOf, hasUntriedUpdate } from './own-changes.js';
-import { updatesByRestart } from './update-by-restart.js';
 
 /**
  * Rolling updates and rollbacks. `advanceUpdate` replaces outdated slots, as many at a time as the policy's parallelism allows;
@@ -308,4 +306,42 @@ function reportStopFirst(reconciler: ServiceReconciler): void {
   if (note === undefined || !reconciler.plan.mayWriteService()) return;
   const { Message } = status.State === 'updating' && !status.Restart ? updateInProgress('') : status;
   writeUpdateStatus(reconciler, { Message: Message + note.text, Reasons: [...status.Reasons, ...note.reasons] });
+}
+
+/**
+ * Whether this plan gives a slot the new spec by restarting a crashed task. In a crash loop that may leave no slot for the rolling update, which must
+ * begin all the same: otherwise no failure action applies.
+ */
+function updatesByRestart(reconciler: ServiceReconciler): boolean {
+  const { service, slots, specMatch } = reconciler;
+  if (service.UpdateStatus !== null || service.PreviousSpec === null || isCronjob(service.Spec)) return false;
+  return [...slots.values()].some(({ live, ended }) => {
+    const successor = live.find((task) => reconciler.isNew(task));
+    const replaced = successor && ended.find(({ ID }) => ID === successor.ReplacesTaskID);
+    return replaced !== undefined && hasExited(replaced) && !specMatch.hasPresentSpec(replaced);
+  });
+}
+
+/**
+ * Why an update is not complete although all tasks are replaced; undefined if it is. Where the service's image is not pinned, each node has looked its
+ * name up by itself, and nodes of one platform may have found different images.
+ */
+function mixedImages({ slots, nodes, specMatch }: ServiceReconciler): Explanation | undefined {
+  const firstOfPlatform = new Map<string, Task>();
+  const hostname = ({ NodeID }: Task) => nodes.get(NodeID)?.Description?.Hostname || NodeID;
+  for (const { live } of slots.values()) {
+    for (const task of live) {
+      const image = task.Status?.Image;
+      if (!image || !isTaskRunning(task) || !specMatch.hasPresentSpec(task)) continue;
+      const [platform = ''] = image.split(' ');
+      const first = firstOfPlatform.getOrInsert(platform, task);
+      if (first.Status?.Image === image) continue;
+      const name = task.Spec?.ContainerSpec?.Image ?? '';
+      return explained(
+        `different images named ${name} on ${hostname(first)} and ${hostname(task)}: update the service with --force`,
+        reason('mixed-images', { image: name }, [{ ID: first.NodeID }, { ID: task.NodeID }]),
+      );
+    }
+  }
+  return undefined;
 }

@@ -7,10 +7,10 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
-import { engineProxyFor } from '../../../../src/features/image-updates/registry/machine/engine-proxy.js';
 import { registryReachOn } from '../../../../src/features/image-updates/registry/machine/engine-reach.js';
 import {
   type EngineRegistrySettings,
+  engineProxyFor,
   isInsecureRegistry,
 } from '../../../../src/features/image-updates/registry/machine/engine-settings.js';
 import { buyCertificate, rootPEM } from '../../../helpers/https/bought-certificates.js';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { unknownPathReports } from '../../../../src/manager/dry-run/host-path-reports.js';
+import { unknownPathReports } from '../../../../src/manager/dry-run/cluster-simulation.js';
 import { hasReason } from '../../../../src/model/reasons/reasons.js';
 import { mounting, VolumeHarness } from '../../../helpers/manager/volume-harness.js';
 

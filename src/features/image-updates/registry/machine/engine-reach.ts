@@ -1,14 +1,13 @@
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf, ShoalError } from '../../../../model/errors.js';
 import type { AskWeb, RegistryWay } from '../../../../model/web-request.js';
 import { askWeb } from '../../../../security/ask-web.js';
-import { machineRootFiles } from '../../../../security/certificates/machine-roots.js';
+import { machineRootFiles, machineRoots } from '../../../../security/certificates/machine-roots.js';
 import type { EngineAccess } from '../../../../worker/engine/engine-requests.js';
-import { engineCertificates } from './engine-certificates.js';
-import { engineProxyFor } from './engine-proxy.js';
-import { type EngineRegistrySettings, isInsecureRegistry } from './engine-settings.js';
+import { type EngineRegistrySettings, engineProxyFor, isInsecureRegistry } from './engine-settings.js';
 
 const info_ms_max = 10_000;
 
@@ -75,4 +74,22 @@ function withRemedy(error: Error, folder: string): Error {
     return new Error("it does not use TLS; to allow plain HTTP, start the managers' engines with --insecure-registry");
   if (!/SELF_SIGNED|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)/.test(code)) return error;
   return new Error(`${error.message}; to trust its CA, save the CA certificate as ${folder}/ca.crt on all managers`);
+}
+
+/**
+ * What the engine trusts and presents. `folder`: the registry's in certs.d, with authorities in `*.crt`, and a client's certificate in `NAME.cert`
+ * and `NAME.key`. Throws `failed-precondition` if one of them cannot be read.
+ */
+async function engineCertificates(folder: string, rootFiles: readonly string[]): Promise<SecureContextOptions> {
+  const names = (await readdir(folder).catch(() => [])).sort();
+  const read = (name: string) =>
+    readFile(join(folder, name), 'utf8').catch((error) => {
+      throw new ShoalError('failed-precondition', `a file in ${folder} cannot be read: ${messageOf(error)}`);
+    });
+  const own = await Promise.all(names.filter((name) => name.endsWith('.crt')).map(read));
+  const client = names.find((name) => name.endsWith('.cert'));
+  return {
+    ca: [...machineRoots(rootFiles), ...own],
+    ...(client && { cert: await read(client), key: await read(client.replace(/cert$/, 'key')) }),
+  };
 }

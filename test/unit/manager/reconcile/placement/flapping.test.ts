@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { flappingProblems } from '../../../../../src/manager/status/flapping-nodes.js';
+import { flappingProblems } from '../../../../../src/manager/status/cluster-problems.js';
 import { probationEnd } from '../../../../../src/model/node/probation.js';
 import { ReconcileHarness } from '../../../../helpers/manager/reconcile-harness.js';
 
