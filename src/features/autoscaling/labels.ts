@@ -1,3 +1,4 @@
+import type { LabelMap } from '../../model/labels/label-row.js';
 import { countsTraffic, labelGroup, labelRow, type TrafficOptions } from '../../model/labels/label-row.js';
 import { durationFrom, integerFrom, numberLike } from '../../model/labels/label-values.js';
 import { isAutoscaled, scaleLabelNames } from '../../model/service/autoscaling.js';
@@ -7,8 +8,6 @@ import { serviceMode, tasksMax } from '../../model/service/service-mode.js';
 import { networkAttachmentsOf } from '../../model/service/service-networks.js';
 import type { ServiceSpec } from '../../model/types.js';
 import { cpuTarget, memoryTarget } from './resource-targets.js';
-
-type Labels = Readonly<Record<string, string>>;
 
 /** What a target can be set for. */
 export const scaleMetrics = ['cpu', 'memory', 'requests', 'connections'] as const;
@@ -75,7 +74,7 @@ export const scaleLabels = labelGroup('max', {
   }),
 });
 
-function startsOnDemand(labels: Labels): TrafficOptions | undefined {
+function startsOnDemand(labels: LabelMap): TrafficOptions | undefined {
   const mayStop = isAutoscaled(labels) && scaleLabels.min.read(labels) === 0;
   return mayStop ? { CountsTraffic: true, StartsOnDemand: true } : undefined;
 }
@@ -111,7 +110,7 @@ function balancerConflict(_: number, spec: ServiceSpec): string | undefined {
 }
 
 /** For people: "1 to 10", and "cpu 70%, requests 100". */
-export function describeScaleLabels(labels: Labels): { range: string; targets: string } {
+export function describeScaleLabels(labels: LabelMap): { range: string; targets: string } {
   const given = scaleMetrics.filter((metric) => labels[scaleLabels[metric].name] !== undefined);
   return {
     range: `${scaleLabels.min.read(labels)} to ${labels[scaleLabels.max.name]}`,

@@ -44,14 +44,13 @@ class ImageUpdateController implements Controller {
     const updated: Service[] = [];
     for (const service of view.list('Service')) {
       if (Operations.length >= operations_max) break;
-      const policy = followPolicyOf(service.Spec);
-      if (policy === undefined) continue;
+      if (followPolicyOf(service.Spec) === undefined) continue;
       const rolledBack = afterFailedFirstRun(view, service, now);
       if (rolledBack !== undefined) {
         Operations.push(updateIfUnchanged('Service', rolledBack));
         continue;
       }
-      const verdict = imageVerdictOf(view, service, findingsOf(view, service, policy.follow), now)!;
+      const verdict = imageVerdictOf(view, service, findingsOf(view, service), now)!;
       if (verdict.code === 'busy' || awaitsBackups(verdict) || awaitsTrialRun(view, service))
         this.#waiting.add(service.ID);
       if (verdict.changesAt_ms !== undefined) times.push(verdict.changesAt_ms);

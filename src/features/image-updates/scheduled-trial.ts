@@ -1,5 +1,5 @@
 import { completedUpdate } from '../../manager/reconcile/policy.js';
-import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import { observedRuns } from '../../manager/reconcile/slots/observed-run.js';
 import { isOwnImageUpdate } from '../../model/service/image-following.js';
 import { isScheduledJob } from '../../model/service/schedule-labels.js';
 import type { ScheduledRun, Service } from '../../model/types.js';
@@ -11,8 +11,7 @@ import { followedImageAfterRollback, followedImageOf } from './followed-image.js
 /** The runs that have completed or failed, before and since the leader gave the job its image. Undefined: that is not its last update. */
 function runsAroundUpdate(view: View, service: Service): { before: ScheduledRun[]; since: ScheduledRun[] } | undefined {
   if (!isScheduledJob(service.Spec!.Labels) || !isOwnImageUpdate(service) || !service.PreviousSpec) return undefined;
-  const runs = service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID)));
-  const ended = runs?.filter(({ State }) => State === 'complete' || State === 'failed') ?? [];
+  const ended = observedRuns(view, service).filter(({ State }) => State === 'complete' || State === 'failed');
   const isSince = ({ StartedAt }: ScheduledRun) =>
     Date.parse(StartedAt) >= Date.parse(followedImageOf(service).TakenAt);
   return { before: ended.filter((run) => !isSince(run)), since: ended.filter(isSince) };

@@ -1,6 +1,6 @@
 import type { FeatureStatus } from '../../manager/status/judgement.js';
+import { findingsOf } from './checks/findings.js';
 import type {} from './problem-codes.js';
-import { storedFindingsOf } from './report/image-update.js';
 import { imageProblems } from './report/problems.js';
 import { imageVerdictOf } from './verdict.js';
 
@@ -12,8 +12,7 @@ export const imageUpdatesStatus: FeatureStatus = {
     shoal_service_image_state: {
       help: 'Services with automatic image updates by state, such as up-to-date, reported, rolled-back or check-failed',
       isState: true,
-      read: (service, _, { view, now_ms }) =>
-        imageVerdictOf(view, service, storedFindingsOf(view, service), now_ms)?.code,
+      read: (service, _, { view, now_ms }) => imageVerdictOf(view, service, findingsOf(view, service), now_ms)?.code,
     },
   },
 };

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { completedUpdate } from '../../manager/reconcile/policy.js';
-import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import { observedRuns } from '../../manager/reconcile/slots/observed-run.js';
 import { forceUpdateOf, withForceUpdate } from '../../manager/reconcile/updates/own-changes.js';
 import { findNetwork } from '../../manager/services/find-network.js';
 import type { ServiceRules, ServiceUpdate } from '../../manager/services/service-rules.js';
@@ -115,8 +115,7 @@ function withKeptReplicas(after: Service, { before, given, deploymentID }: Servi
 
 /** How a run has ended follows from its tasks, which an update may remove. */
 function withEndedRuns(view: View, service: Service): Service['ScheduleStatus'] {
-  const { ScheduleStatus: status, ID } = service;
-  return status && { ...status, Runs: status.Runs.map((run) => observedRun(service, run, view.tasksOfService(ID))) };
+  return service.ScheduleStatus && { ...service.ScheduleStatus, Runs: observedRuns(view, service) };
 }
 
 function hasOtherTimes(before: Service, after: Service): boolean {

@@ -1,4 +1,4 @@
-import { observedRun } from '../../manager/reconcile/slots/observed-run.js';
+import { observedRuns } from '../../manager/reconcile/slots/observed-run.js';
 import {
   atRest,
   type FeatureStatus,
@@ -23,7 +23,7 @@ export const schedulesStatus: FeatureStatus = {
   judge(given, of) {
     const schedule = scheduleOf(of.service);
     if (schedule === undefined || isSuspended(of.service)) return given;
-    const runs = runsOf(of);
+    const runs = observedRuns(of.view, of.service);
     const found = schedule.replicas === undefined ? given : withoutPauseByRun(given);
     const failure = runProblem(of, runs);
     // Runs have an outcome of their own.
@@ -45,7 +45,7 @@ export const schedulesStatus: FeatureStatus = {
   },
   rollout(found, of, { health: { State, Message = '', Update } }) {
     if (scheduleOf(of.service) === undefined) return found;
-    const withRuns = { ...found, Runs: runsOf(of), Update: Update && found.Update };
+    const withRuns = { ...found, Runs: observedRuns(of.view, of.service), Update: Update && found.Update };
     if (State !== 'scheduled') return withRuns;
     return { ...withRuns, IsReached: true, Waiting: undefined, Note: { Subject: 'schedule', Message } };
   },
@@ -60,10 +60,6 @@ export const schedulesStatus: FeatureStatus = {
 
 /** Problems that the outcome of a run takes the place of. */
 const ofTasks = ['tasks-failing', 'service-failed', 'replicas-missing'];
-
-function runsOf({ view, service }: JudgedService): ScheduledRun[] {
-  return service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID))) ?? [];
-}
 
 /** A wait for another service is usually reported once it has lasted. Runs that replace each other sooner would wait for ever unreported. */
 function withDependencyWaits({ view, service }: JudgedService, waiting: readonly Task[]): Task[] {

@@ -1,11 +1,10 @@
+import type { LabelMap } from '../labels/label-row.js';
 import { labelRow } from '../labels/label-row.js';
 import { expecting } from '../labels/label-values.js';
 import type { ServiceSpec } from '../types.js';
 import { parseDuration } from '../units.js';
 
 // What specifications say about proxies that send to the addresses of tasks, and ask for those at intervals.
-
-type Labels = Readonly<Record<string, string>>;
 
 /** Every task that stops waits this long, so a larger value is more likely a mistake. */
 const interval_ms_max = 600_000;
@@ -19,7 +18,7 @@ const margin_ms = 5_000;
  * How long after a change of its tasks the proxies of a service with these labels have seen it; 0 if it has none. `ofTraefik` is called only where
  * they lead Traefik to the tasks, and returns its interval, or 0 if there is no Traefik.
  */
-export function discoveryTimeByLabels_ms(labels: Labels, ofTraefik = () => traefikInterval_ms_default): number {
+export function discoveryTimeByLabels_ms(labels: LabelMap, ofTraefik = () => traefikInterval_ms_default): number {
   const interval_ms = discoveryLabel.read(labels) ?? (routesTraefikToTasks(labels) ? ofTraefik() : 0);
   return interval_ms === 0 ? 0 : interval_ms + margin_ms;
 }
@@ -35,7 +34,7 @@ export const discoveryLabel = labelRow('shoal.lb.discovery', parseDiscovery, {
 });
 
 /** Whether the labels have Traefik send to the service's tasks, and not to its virtual IP. Traefik ignores the case of their names. */
-function routesTraefikToTasks(labels: Labels): boolean {
+function routesTraefikToTasks(labels: LabelMap): boolean {
   let isRouted = false;
   for (const [name, value] of Object.entries(labels)) {
     if (!/^traefik\./i.test(name)) continue;

@@ -81,24 +81,17 @@ function withModeDefaults(given: ServiceMode | null): ServiceMode {
 
 /** A stored spec with the defaults that apply to what it leaves out: for `insertDefaults`. */
 export function withEffectiveDefaults(stored: ServiceSpec): ServiceSpec {
-  const defaults = complete('ServiceSpec', {
-    TaskTemplate: {
-      ContainerSpec: { StopGracePeriod: stopGracePeriod_ms_default * 1e6, DNSConfig: {} },
-      Resources: {},
-      RestartPolicy: { Condition: 'any', Delay: restartDelay_ms_default * 1e6, MaxAttempts: 0 },
-      Placement: {},
-    },
-  }).TaskTemplate!;
   const spec = complete('ServiceSpec', stored);
   const template = spec.TaskTemplate!;
   if (template.ContainerSpec) {
-    template.ContainerSpec.StopGracePeriod ??= defaults.ContainerSpec!.StopGracePeriod;
-    template.ContainerSpec.DNSConfig ??= defaults.ContainerSpec!.DNSConfig;
+    template.ContainerSpec.StopGracePeriod ??= stopGracePeriod_ms_default * 1e6;
+    template.ContainerSpec.DNSConfig ??= complete('DNSConfig', {});
   }
-  template.Resources ??= defaults.Resources;
-  template.RestartPolicy ??= defaults.RestartPolicy;
-  template.RestartPolicy!.Delay ??= defaults.RestartPolicy!.Delay;
-  template.Placement ??= defaults.Placement;
+  template.Resources ??= complete('ResourceRequirements', {});
+  const Delay = restartDelay_ms_default * 1e6;
+  template.RestartPolicy ??= complete('RestartPolicy', { Condition: 'any', Delay, MaxAttempts: 0 });
+  template.RestartPolicy.Delay ??= Delay;
+  template.Placement ??= complete('Placement', {});
   spec.UpdateConfig ??= defaultUpdate();
   spec.RollbackConfig ??= defaultUpdate();
   for (const config of [spec.UpdateConfig, spec.RollbackConfig]) {

@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { findingsOf } from '../../../src/features/image-updates/checks/findings.js';
 import { questionOf, tagAndDigest } from '../../../src/features/image-updates/checks/question.js';
-import { followPolicyOf } from '../../../src/features/image-updates/labels.js';
 import { imageOfSpec } from '../../../src/features/image-updates/spec-image.js';
 import { imageVerdictOf } from '../../../src/features/image-updates/verdict.js';
 import { sha256Hex } from '../../../src/model/sha256.js';
@@ -17,8 +16,7 @@ export const app = 'registry.test/app';
 /** What the leader's checks would store of these images, for each service that follows its own. */
 export function storedChecks(view: View, Images: SeenImage[], now_ms: number, fields: ImageCheckInit = {}) {
   const questions = [...view.list('Service')].flatMap((service) => {
-    const policy = followPolicyOf(service.Spec);
-    return (policy && questionOf(service, policy.follow)) ?? [];
+    return questionOf(service) ?? [];
   });
   const AnsweredFor = questions.map(({ present }) => tagAndDigest(present));
   return [...new Set(questions.map(({ id }) => id))].map((ID) => ({
@@ -29,7 +27,7 @@ export function storedChecks(view: View, Images: SeenImage[], now_ms: number, fi
 }
 
 export function storedVerdict(view: View, service: Service, now_ms: number) {
-  const findings = findingsOf(view, service, followPolicyOf(service.Spec)!.follow);
+  const findings = findingsOf(view, service);
   return imageVerdictOf(view, service, findings, now_ms)!;
 }
 

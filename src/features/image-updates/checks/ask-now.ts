@@ -3,7 +3,6 @@ import { Limiter } from '../../../model/async/limiter.js';
 import { complete } from '../../../model/encoding/codec.js';
 import type { ImageCheck, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { followPolicyOf } from '../labels.js';
 import { pauseMessage } from '../registry/session.js';
 import { attemptCheck, registryReachOf } from './attempt.js';
 import { findingsIn, type ImageFindings } from './findings.js';
@@ -59,8 +58,7 @@ export async function askRegistriesNow(
   );
   const findings = new Map<string, ImageFindings>();
   for (const service of services) {
-    const policy = followPolicyOf(service.Spec);
-    const question = policy && questionOf(service, policy.follow);
+    const question = questionOf(service);
     if (question !== undefined) findings.set(service.ID, findingsIn(checks.get(question.id), question));
   }
   return findings;

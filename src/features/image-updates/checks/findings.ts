@@ -1,7 +1,7 @@
 import { registryOf } from '../../../model/service/image-name.js';
 import type { ImageCheck, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
-import { newerVersions, newerWithOtherSuffix, type VersionStep } from '../versions.js';
+import { newerVersions, newerWithOtherSuffix } from '../versions.js';
 import { questionOf, type RegistryQuestion, type TaggedImage, tagAndDigest } from './question.js';
 
 export interface ImageCandidate extends TaggedImage {
@@ -26,13 +26,9 @@ export interface ImageFindings {
   failure: { message: string; since_ms: number } | undefined;
 }
 
-/** What the leader has stored for the service. Undefined: no registry can be asked, since only nodes have the image, or it has no tag. */
-export function findingsOf(
-  view: View,
-  service: Pick<Service, 'Spec' | 'RegistryAuth'>,
-  follow: VersionStep | 'digest',
-): ImageFindings | undefined {
-  const question = questionOf(service, follow);
+/** What the leader's last check has found. Undefined: see `questionOf`. */
+export function findingsOf(view: View, service: Service): ImageFindings | undefined {
+  const question = questionOf(service);
   return question && findingsIn((view.all ?? view).get('ImageCheck', question.id), question);
 }
 

@@ -21,7 +21,7 @@ export function checkNeedsOf(services: Iterable<Service>): Map<string, CheckNeed
   const needs = new Map<string, CheckNeed>();
   for (const service of services) {
     const policy = followPolicyOf(service.Spec);
-    const question = policy && questionOf(service, policy.follow);
+    const question = questionOf(service);
     if (policy === undefined || question === undefined) continue;
     const { present, ...shared } = question;
     const need = needs.getOrInsertComputed(question.id, () => ({
@@ -34,13 +34,8 @@ export function checkNeedsOf(services: Iterable<Service>): Map<string, CheckNeed
     need.presents.set(tagAndDigest(present), present);
     need.interval_ms = Math.min(need.interval_ms, policy.interval_ms);
     need.waitsForAge ||= policy.minAge_ms > 0;
-    const former = formerQuestionOf(service);
+    const former = questionOf({ Spec: service.PreviousSpec, RegistryAuth: service.PreviousRegistryAuth });
     if (former?.repository === need.repository && former.id !== need.id) need.formerID ??= former.id;
   }
   return needs;
-}
-
-function formerQuestionOf({ PreviousSpec: Spec, PreviousRegistryAuth: RegistryAuth }: Service) {
-  const policy = followPolicyOf(Spec);
-  return policy && questionOf({ Spec, RegistryAuth }, policy.follow);
 }

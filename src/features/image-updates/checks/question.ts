@@ -1,6 +1,7 @@
 import { imageFallbackOf } from '../../../manager/images/decide-pin.js';
 import { sha256Hex } from '../../../model/sha256.js';
 import type { Service } from '../../../model/types.js';
+import { followPolicyOf } from '../labels.js';
 import { imageOfSpec } from '../spec-image.js';
 import { type VersionStep, versionSeriesOf } from '../versions.js';
 
@@ -23,12 +24,13 @@ export interface RegistryQuestion {
   present: TaggedImage;
 }
 
-/** Undefined: no registry can be asked, since only nodes have the image, or it has no tag. */
+/** Undefined: the service follows no image, or no registry can be asked, since only nodes have the image or it has no tag. */
 export function questionOf(
   service: Pick<Service, 'Spec' | 'RegistryAuth' | 'ImageFallback'>,
-  follow: VersionStep | 'digest',
 ): RegistryQuestion | undefined {
   const { Spec, RegistryAuth: login } = service;
+  const follow = followPolicyOf(Spec)?.follow;
+  if (follow === undefined) return undefined;
   const isLocal = Spec?.TaskTemplate?.ImagePin?.Images.length && !imageFallbackOf(service)?.IsOutdated;
   const image = imageOfSpec(Spec);
   if (image === undefined || isLocal) return undefined;

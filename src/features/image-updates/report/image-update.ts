@@ -2,20 +2,13 @@ import { complete } from '../../../model/encoding/codec.js';
 import type { ImageUpdate, Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import { findingsOf, type ImageFindings } from '../checks/findings.js';
-import { followPolicyOf } from '../labels.js';
 import { imageVerdictOf } from '../verdict.js';
 
 const timeOf = (time_ms: number | undefined) => (time_ms === undefined ? '' : new Date(time_ms).toISOString());
 
-/** What the leader's last check has found. Undefined also for a service that follows no image. */
-export function storedFindingsOf(view: View, service: Service): ImageFindings | undefined {
-  const policy = followPolicyOf(service.Spec);
-  return policy && findingsOf(view, service, policy.follow);
-}
-
 /** The service as clients get it. */
 export function withImageUpdate(service: Service, view: View, now_ms: number): Service {
-  const ImageUpdate = imageUpdateOf(view, service, storedFindingsOf(view, service), now_ms);
+  const ImageUpdate = imageUpdateOf(view, service, findingsOf(view, service), now_ms);
   return ImageUpdate ? { ...service, ImageUpdate } : service;
 }
 

@@ -5,10 +5,10 @@ import type { Problem } from '../../../model/status/report.js';
 import type { Service } from '../../../model/types.js';
 import type { View } from '../../../store/view.js';
 import type { ImageFindings } from '../checks/findings.js';
+import { findingsOf } from '../checks/findings.js';
 import { followedImageOf } from '../followed-image.js';
 import { followPolicyOf, imageLabels } from '../labels.js';
 import { type ImageVerdict, imageVerdictOf } from '../verdict.js';
-import { storedFindingsOf } from './image-update.js';
 import { nameOfNewer } from './wording.js';
 
 /** Registries stumble, and nothing waits for their answer. */
@@ -26,7 +26,7 @@ interface Follower {
 export function imageProblems(view: View, now_ms: number): Problem[] {
   const followers: Follower[] = [];
   for (const service of view.list('Service')) {
-    const findings = storedFindingsOf(view, service);
+    const findings = findingsOf(view, service);
     if (findings === undefined) continue;
     const answered = { ...findings, failure: undefined };
     const verdict = mayBeHeldBack(service) ? imageVerdictOf(view, service, answered, now_ms) : undefined;

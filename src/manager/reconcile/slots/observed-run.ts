@@ -4,6 +4,11 @@ import { hasTaskFailed } from '../../../model/status/rollout.js';
 import { completedSlots, nodesLeftOfRun, slotKeyOf } from '../../../model/task/slot-tasks.js';
 import { stateOrder } from '../../../model/task/task-states.js';
 import type { ScheduledRun, Service, Task } from '../../../model/types.js';
+import type { View } from '../../../store/view.js';
+
+/** The service's runs, oldest first, with what their tasks tell of them now. */
+export const observedRuns = (view: View, service: Service): ScheduledRun[] =>
+  service.ScheduleStatus?.Runs.map((run) => observedRun(service, run, view.tasksOfService(service.ID))) ?? [];
 
 /** The run with what its tasks tell of it now. */
 export function observedRun(service: Service, run: ScheduledRun, tasksOfService: Iterable<Task>): ScheduledRun {

@@ -3,7 +3,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { askRegistriesNow } from '../../../../src/features/image-updates/checks/ask-now.js';
 import { createImageCheckController } from '../../../../src/features/image-updates/checks/controller.js';
 import { findingsOf } from '../../../../src/features/image-updates/checks/findings.js';
-import { followPolicyOf } from '../../../../src/features/image-updates/labels.js';
 import type { Controller } from '../../../../src/manager/controllers/controller.js';
 import {
   answerWith,
@@ -60,7 +59,7 @@ class CheckedCluster extends ReconcileHarness {
 
   findings(name = 'web') {
     const service = this.service(name);
-    return findingsOf(this.store, service, followPolicyOf(service.Spec)!.follow)!;
+    return findingsOf(this.store, service)!;
   }
 
   askNow() {
